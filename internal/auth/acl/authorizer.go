@@ -46,7 +46,7 @@ func (a *Authorizer) Publish(delta *metadata.Delta, image *metadata.Image) {
 // same pointer.
 func (a *Authorizer) Index() *Index { return a.index.Load() }
 
-// Reason says why something is allowed or denied.
+// Reason is the result of an authorization check, with its cause.
 type Reason struct {
 	Allowed bool
 	Decision

@@ -30,7 +30,7 @@ const (
 // Result is the outcome for an event or a resource.
 type Result string
 
-// The results.
+// The possible values of Result.
 const (
 	Success Result = "success"
 	Denied  Result = "denied"
@@ -59,7 +59,7 @@ func ResultOf(code int16) Result {
 // Changed reports whether a change with this result was made, or may have been made.
 func (r Result) Changed() bool { return r != Denied && r != Failed }
 
-// Client says who caused an event, and from where.
+// Client identifies the principal and connection that caused an event.
 type Client struct {
 	Principal      string `json:"principal,omitempty"`
 	Token          string `json:"token,omitempty"` // id of the delegation token that the client logged in with

@@ -27,7 +27,7 @@ const (
 type Log struct {
 	settings    Settings
 	log         *slog.Logger
-	file, topic *output // nil: not configured
+	file, topic *output // each is nil if that destination is not configured
 	outputs     []*output
 	denials     *logging.Limiter
 	rates       *logging.Limiter

@@ -23,7 +23,7 @@ type Destination interface {
 	Close() error
 }
 
-// ErrTooLarge is the error of a [Destination] that will never accept the first line.
+// ErrTooLarge is returned by [Destination.Write] if the first line is too large ever to be stored.
 var ErrTooLarge = errors.New("the event is too large for the destination")
 
 const (

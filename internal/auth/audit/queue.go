@@ -20,7 +20,7 @@ const (
 	refusals      // denials, and changes that were refused
 	logins
 	failedLogins
-	notes // events about the log itself; there are few, and they are always admitted
+	notes // the rare events about the audit log itself; this lane has no limit
 	lanes
 )
 

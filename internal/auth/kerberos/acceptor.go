@@ -67,7 +67,7 @@ func (a *Acceptor) Begin() sasl.Server {
 type serverLogin struct {
 	*Acceptor
 	session
-	step      func(message []byte) (answer []byte, err error) // nil: the login is over
+	step      func(message []byte) (answer []byte, err error) // handles the next message; nil once the login has ended
 	principal string
 	user      string
 }

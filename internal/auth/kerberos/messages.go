@@ -55,7 +55,7 @@ var (
 	serverSide = side{1, keyusage.GSSAPI_ACCEPTOR_SEAL}
 )
 
-// noLayer is the bit for "no security layer".
+// noLayer is the bit that selects "no security layer" in the last GSSAPI messages (RFC 4752).
 const noLayer = 1
 
 func (s session) sign(by side) ([]byte, error) {

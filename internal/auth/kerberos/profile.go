@@ -159,7 +159,7 @@ func (p *profileParser) openBrace(tag string) error {
 	return nil
 }
 
-// relation reads name = value, or name = {.
+// relation parses a line of the form "name = value" or "name = {".
 func (p *profileParser) relation(line string) error {
 	tag, written, found := strings.Cut(line, "=")
 	tag, written = strings.TrimSpace(tag), strings.TrimSpace(written)

@@ -16,7 +16,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// ticket lets a client log in at one service.
+// ticket is a Kerberos ticket with its session key and lifetime.
 type ticket struct {
 	messages.Ticket
 	key            types.EncryptionKey

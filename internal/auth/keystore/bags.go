@@ -63,7 +63,7 @@ func (bag safeBag) labels() (l labels, err error) {
 type bagReader struct {
 	*reader
 	named        aliases
-	unnamed      int // how many entries got a number as their alias
+	unnamed      int // number of entries without an alias, which are numbered instead
 	shrouded     int // number of encrypted private keys read so far
 	keys         []labeled[keyEntry]
 	unmarked     []labeled[certificate]

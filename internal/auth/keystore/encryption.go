@@ -89,7 +89,7 @@ func (r *reader) decryptPBES2(der, data []byte, password string) ([]byte, error)
 type oldScheme struct {
 	derive  func(password string, salt []byte, iterations int) (key, iv []byte)
 	decrypt decrypter
-	legacy  bool // openssl 3 needs -legacy
+	legacy  bool // openssl 3 reads this scheme only with -legacy
 }
 
 func oldSchemeOf(oid string) (oldScheme, bool) {

@@ -22,9 +22,9 @@ const (
 )
 
 const (
-	// maxIterations is Java's limit for one derivation.
+	// maxIterations is Java's limit on the iterations of one key derivation.
 	maxIterations = 5_000_000
-	// maxIterationsOfStore limits all derivations of a store together.
+	// maxIterationsOfStore limits the total iterations of all key derivations for one store.
 	maxIterationsOfStore = 20 * maxIterations
 	// maxScryptBlocks limits scrypt to 64 MiB, which is twice what openssl allows.
 	maxScryptBlocks = 64 << 20 / 128
@@ -111,7 +111,7 @@ type pbkdf2Parameters struct {
 	HMAC       pkix.AlgorithmIdentifier `asn1:"optional"`
 }
 
-// derivePBES2 derives a key with the function that the parameters of PBES2 name.
+// derivePBES2 derives a key with PBKDF2 or scrypt, as kdf specifies.
 func (r *reader) derivePBES2(kdf pkix.AlgorithmIdentifier, password string, size int) ([]byte, error) {
 	switch kdf.Algorithm.String() {
 	case oidPBKDF2:

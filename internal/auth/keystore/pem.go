@@ -20,7 +20,8 @@ type block struct {
 	firstLine, lastLine int
 }
 
-// maxBlocks is more than the number of certificates that fit into MaxBytes.
+// maxBlocks limits the number of PEM blocks. It exceeds the number of certificates that fit into
+// MaxBytes.
 const maxBlocks = 25_000
 
 var (
@@ -101,7 +102,7 @@ func (b *block) decode(body, endLabel string) {
 	}
 }
 
-// withoutHeaders removes the lines with a colon at the beginning of a block.
+// withoutHeaders removes the leading "Name: value" lines from the body of a PEM block.
 func withoutHeaders(body string) string {
 	for {
 		body = strings.TrimSpace(body)

@@ -56,7 +56,8 @@ func (s settings) forChecker() oauth.Settings {
 	}
 }
 
-// lookup is an [oauth.Settings]. Java's properties are read without a prefix, because they count for the whole process.
+// lookup implements [oauth.Settings]. It reads Java's properties without a listener prefix, because
+// they apply to the whole process.
 func (s settings) lookup(key string) (string, bool) {
 	if config.IsJava(key) {
 		return s.v.Text(key)

@@ -15,7 +15,7 @@ var scramNumbers = map[string]int8{sasl.ScramSHA256: 1, sasl.ScramSHA512: 2}
 // scramUsers are the users of one SCRAM mechanism.
 type scramUsers struct {
 	mechanism string
-	image     func() *metadata.Image // nil: the metadata is not there yet
+	image     func() *metadata.Image // nil if the metadata is not loaded yet
 	// node is this node's own credential, which the other nodes share. Controller listeners accept
 	// it, because controllers must connect to each other before they can read the users from the
 	// metadata. It is nil on other listeners.

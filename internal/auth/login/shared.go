@@ -181,7 +181,8 @@ func (s *Shared) open(v *config.Values, listener string, log *slog.Logger) (*oau
 	return checker, checker.Open(s.byListener[listener], log.With("listener", listener))
 }
 
-// use replaces the checkers.
+// use installs new checkers, starts them if s is running, and closes the checkers that they
+// replace.
 func (s *Shared) use(checkers map[string]*oauth.Checker) {
 	for name, checker := range checkers {
 		if !checker.Unsecured() {

@@ -103,7 +103,8 @@ func findFiles(props, system map[string]string) ([]file, error) {
 			return nil, fmt.Errorf("%s: a URL with %s is not supported; name a file", f.key, scheme)
 		}
 		if _, err := os.Stat(files[i].path); err != nil && files[i].path != path {
-			// Java also tries a URL whose percent signs are part of the file's name.
+			// Like Java, fall back to treating percent signs in the URL as literal characters of
+			// the file name.
 			if _, err := os.Stat(jvm.Path(strings.ReplaceAll(path, "%", "%25"))); err == nil {
 				files[i].path = jvm.Path(strings.ReplaceAll(path, "%", "%25"))
 			}

@@ -80,7 +80,7 @@ func (c *Checker) Open(old *Checker, log *slog.Logger) error {
 	return nil
 }
 
-// Start fetches the keys of a provider in the background: now, after failures, and when they are old.
+// Start fetches the provider's keys in the background, and keeps refreshing them until Close.
 func (c *Checker) Start() {
 	if k := c.keys(); k != nil {
 		k.start()

@@ -135,7 +135,9 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 	if isValid && now.Before(s.renew) && !s.inFile {
 		return s.token, nil
 	}
-	if deadline, ok := ctx.Deadline(); ok && isValid { // leave time to log in with the last token
+	// While the cached token is valid, spend only half of the time on the refresh, so that time
+	// remains to log in with the cached token.
+	if deadline, ok := ctx.Deadline(); ok && isValid {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, deadline.Sub(now)/2)
 		defer cancel()

@@ -17,7 +17,7 @@ const (
 	expiresClaim = "exp"
 )
 
-// unsecured checks tokens without a signature, as Kafka's OAuthBearerUnsecuredValidatorCallbackHandler.
+// unsecured validates unsigned tokens, like Kafka's OAuthBearerUnsecuredValidatorCallbackHandler.
 type unsecured struct {
 	expected expectations
 	sub      string // name of the claim that contains the user
@@ -136,7 +136,7 @@ func timeOf(claim any) (time.Time, bool) {
 	return time.UnixMilli(int64(seconds * 1000)), true
 }
 
-// makeUnsecured makes a token from the options unsecuredLogin... of the login configuration, as Kafka's
+// makeUnsecured builds an unsigned token from the unsecuredLogin* JAAS options, like Kafka's
 // OAuthBearerUnsecuredLoginCallbackHandler.
 func makeUnsecured(options map[string]string, now time.Time) (string, error) {
 	seconds, err := strconv.ParseInt(option(options, "unsecuredLoginLifetimeSeconds", "3600"), 10, 32)

@@ -37,7 +37,8 @@ func (s settings) text(key string) string {
 	return strings.TrimSpace(value)
 }
 
-// New reads Java's properties for proxies. Variables such as https_proxy count only with java.net.useSystemProxies=true.
+// New reads Java's proxy properties. Environment variables such as https_proxy apply only with
+// java.net.useSystemProxies=true.
 func New(lookup func(key string) (value string, ok bool)) (*Routes, error) {
 	s := settings(lookup)
 	r := &Routes{proxies: map[string]*url.URL{}}
@@ -139,7 +140,8 @@ func (r *Routes) systemProxyTo(target *url.URL) (*url.URL, error) {
 	}
 	found, err := r.system(&http.Request{URL: target})
 	if err != nil {
-		// The cause is not shown, because it quotes the variable, which may have a password.
+		// Omit the original error, because it quotes the environment variable, which may contain a
+		// password.
 		return nil, fmt.Errorf("the variable %s_proxy cannot be used; it must be a URL such as http://proxy.example.com:3128", target.Scheme)
 	}
 	if found == nil {

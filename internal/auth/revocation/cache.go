@@ -73,7 +73,7 @@ func (c *cache[V]) get(ctx context.Context, key string, maxAge time.Duration, fe
 		case s.value != nil && age < 2*watchMaxAge:
 			remaining := slowAfter - time.Since(s.began)
 			if remaining <= 0 {
-				return s.value, s.err // recent enough not to wait for a slow server
+				return s.value, s.err // use the recent cached value instead of waiting for a slow server
 			}
 			slow = time.After(remaining)
 		}

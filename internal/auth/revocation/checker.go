@@ -37,7 +37,8 @@ type Options struct {
 	Previous *Checker
 }
 
-// Checker tells whether certificates are revoked. A nil Checker accepts all. Any goroutine may call its methods.
+// Checker checks whether certificates are revoked. A nil *Checker accepts every certificate. It is
+// safe for concurrent use.
 type Checker struct {
 	policy      *policy
 	options     Options

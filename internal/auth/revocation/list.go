@@ -70,7 +70,7 @@ type entry struct {
 	at     time.Time
 	reason int
 
-	issuer          []byte // in an indirect list, the issuer of this entry and those after it
+	issuer          []byte // in an indirect CRL, the issuer of this and the following entries
 	unknownCritical bool
 }
 

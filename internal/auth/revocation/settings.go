@@ -53,14 +53,15 @@ func Keys() []string {
 const (
 	// clockSkew is the tolerated difference between a CA's clock and the local clock, as in Java.
 	clockSkew = 15 * time.Minute
-	// defaultTimeout is shorter than Java's 15 s, so that a second source can be asked before a client gives up after 10 s.
+	// defaultTimeout applies to CRL and OCSP requests. It is shorter than Java's 15 s, so that a
+	// second source can be tried before a client gives up after 10 s.
 	defaultTimeout = 5 * time.Second
 )
 
 // policy contains the parsed revocation settings.
 type policy struct {
 	locations []string
-	points    bool // distribution points are fetched
+	points    bool // fetch CRLs from the certificates' distribution points
 	ocsp      bool
 	softFail  bool
 	leafOnly  bool

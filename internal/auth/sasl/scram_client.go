@@ -18,7 +18,7 @@ type scramClient struct {
 	newHash     func() hash.Hash
 	nonce       string
 
-	bare   string // the first message without its header
+	bare   string // the client's first message without the GS2 header
 	verify []byte // the expected signature in the server's final message
 	steps  int
 }

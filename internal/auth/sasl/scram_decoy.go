@@ -36,7 +36,8 @@ const (
 // least 32 bytes, and at least len(like).
 func saltLike(like, random []byte) []byte {
 	consistsOf := func(characters string) bool { return strings.Trim(string(like), characters) == "" }
-	if consistsOf(javaSalt) && len(like) >= 24 && len(like) <= 26 { // Kafka's tools write a number of 130 bits in base 36
+	// Kafka's tools generate a salt as a 130-bit number in base 36.
+	if consistsOf(javaSalt) && len(like) >= 24 && len(like) <= 26 {
 		random[0] &= 0b11
 		return new(big.Int).SetBytes(random[:17]).Append(nil, 36)
 	}

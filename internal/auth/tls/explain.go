@@ -32,7 +32,7 @@ func refuseCertificate(c *x509.Certificate, reason string) *refusal {
 	return refuse(reason, "%s", shortName(c.RawSubject))
 }
 
-// errDates is the cause of a refusal because of the dates of a certificate.
+// errDates marks a refusal of a certificate that has expired or is not valid yet.
 var errDates = errors.New("a certificate is not valid now")
 
 func refuseDates(c *x509.Certificate, what string) *refusal {

@@ -18,7 +18,8 @@ func (s *Server) HTTPS() *tls.Config {
 			return nil, err
 		}
 		config := current.Clone()
-		// HTTP/2 ends a connection whose cipher suite it forbids. With such a suite in ssl.cipher.suites, clients get HTTP/1.1.
+		// HTTP/2 closes a connection that uses a cipher suite which it forbids. So if
+		// ssl.cipher.suites contains such a suite, offer only HTTP/1.1.
 		if !slices.ContainsFunc(config.CipherSuites, forbiddenInHTTP2) && slices.Contains(hello.SupportedProtos, "h2") {
 			config.NextProtos = []string{"h2"}
 		}
@@ -43,8 +44,9 @@ func (s *Server) UserOf(cert *x509.Certificate) (string, error) {
 	return s.current.Load().rules.Name(cert)
 }
 
-// PortForHTTPS wraps the TCP listener of an HTTP server that uses [Server.HTTPS]. Without it, a handshake with a second ClientHello
-// fails if the suites of TLS 1.3 are limited: see hideSuites.
+// PortForHTTPS wraps the TCP listener of an HTTP server that uses [Server.HTTPS]. Without the
+// wrapper, a handshake with a HelloRetryRequest fails if the TLS 1.3 suites are restricted; see
+// hideSuites.
 func PortForHTTPS(l net.Listener) net.Listener { return httpsPort{l} }
 
 type httpsPort struct{ net.Listener }

@@ -131,7 +131,7 @@ type batchingConn struct {
 	mu   sync.Mutex
 	held *[]byte // the current batch; nil if writes go straight to the socket
 
-	beforeNextWrite func() // only the handshake sets it
+	beforeNextWrite func() // called once before the next write; see hideSuites
 }
 
 // buffers pools the buffers of batchingConns. Buffers for large writes have their own pool, so that

@@ -53,7 +53,7 @@ type Monitor struct {
 	log *slog.Logger
 
 	mu        sync.Mutex
-	endpoints map[string]Endpoint // by use, such as "listener SSL"
+	endpoints map[string]Endpoint // keyed by description, such as "listener SSL"
 	started   bool
 	timer     *time.Timer // nil until there is an Endpoint
 	reminded  map[string]time.Time

@@ -21,7 +21,7 @@ func NewNodeServer(s Settings, log *slog.Logger) (*Server, error) {
 // HasKeyStore tells whether the settings name a key store.
 func (s Settings) HasKeyStore() bool { return s.keyStore().isSet() }
 
-// Client returns the client of a server from NewNodeServer.
+// Client returns the Client that shares this server's settings. s must come from NewNodeServer.
 func (s *Server) Client() *Client { return &Client{server: s, log: s.log} }
 
 // CheckOwnClient returns an error if two nodes with the current settings could not connect to each

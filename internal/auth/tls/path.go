@@ -21,7 +21,8 @@ import (
 // If there is no such chain, it finds the precise cause, where crypto/x509 mostly reports just an
 // unknown authority.
 
-// maxSignatureChecks limits the work that a peer can cause with many certificates of one name.
+// maxSignatureChecks limits the signature checks of one path search, because a peer can send many
+// certificates with the same name.
 const maxSignatureChecks = 20
 
 // pathSearch is a depth-first search for a chain from a peer's certificate to a trust anchor.

@@ -30,7 +30,7 @@ func (s Settings) revocationState() string {
 	return state.String()
 }
 
-// readRevocation gives the verifier the revocation checks that the settings ask for, if any.
+// readRevocation sets v.revocation, which stays nil if revocation checks are disabled.
 func (v *verifier) readRevocation(s Settings, h revocationHistory, w *warnings) (err error) {
 	v.revocation, err = revocation.New(s, revocation.Options{
 		Log: h.log, Previous: h.previous, Trusted: v.trusted, FormatName: DN,
@@ -111,7 +111,7 @@ func (c *Client) watchRevocation(conn *clientConn) (net.Conn, error) {
 // revocationWatch checks the peer of a connection from its handshake until it is closed.
 type revocationWatch struct {
 	mu        sync.Mutex
-	closeConn func() // nil: the watch closes the socket
+	closeConn func() // called on revocation; if nil, the socket is closed directly
 	revoked   bool
 	ended     bool
 	stop      func() // nil if there is nothing to stop

@@ -13,7 +13,7 @@ import (
 
 var allSuites13 = []uint16{tls.TLS_AES_128_GCM_SHA256, tls.TLS_AES_256_GCM_SHA384, tls.TLS_CHACHA20_POLY1305_SHA256}
 
-// reservedSuite is a number that no suite will ever have (RFC 8701).
+// reservedSuite is a GREASE value, which is never assigned to a real cipher suite (RFC 8701).
 const reservedSuite = 0x0a0a
 
 // checkSuite refuses a connection whose suite of TLS 1.3 is not allowed.

@@ -171,7 +171,9 @@ func (v *verifier) accept(chain []*x509.Certificate, keyUsage x509.KeyUsage) err
 	if err := checkRSASize(chain[0]); err != nil {
 		return err
 	}
-	if len(chain) > 1 { // a certificate that is itself in the trust store is trusted for everything
+	// Skip the usage check if the leaf itself is in the trust store, because it is then trusted for
+	// every usage.
+	if len(chain) > 1 {
 		if err := checkUsage(chain[0], v.usage, keyUsage); err != nil {
 			return err
 		}

@@ -1,6 +1,6 @@
-// Package token computes the HMAC of a delegation token (KIP-48). A token is an id and an HMAC, with which a client logs in as if they
-// were a user and a password. The metadata log has the id, the owner and the times, but not the HMAC: every node computes it with
-// delegation.token.secret.key.
+// Package token computes the HMAC of a delegation token (KIP-48). A client logs in with the token's
+// id as the user name and its HMAC as the password. The metadata log stores the id, owner and
+// timestamps, but not the HMAC, which every node derives from delegation.token.secret.key.
 package token
 
 import (

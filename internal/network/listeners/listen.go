@@ -19,7 +19,7 @@ import (
 // ErrPortInUse is returned if another process listens at an address.
 var ErrPortInUse = errors.New("port in use")
 
-// Bound is an open listener. Connections are accepted later.
+// Bound is a listener whose port is open, but which may not be served yet.
 type Bound struct {
 	config.Listener
 	Socket net.Listener
@@ -35,7 +35,7 @@ func (b *Bound) port() int {
 	return b.Port
 }
 
-// listen opens all listeners, or none.
+// listen opens the ports of the listeners. If any port fails, it closes the others again.
 func (s *Set) listen(ctx context.Context, listeners []config.Listener) (list []*Bound, err error) {
 	defer func() {
 		if err != nil {

@@ -102,7 +102,8 @@ func (s *Set) Check(values *config.Values) error {
 	return s.Logins.Check(values)
 }
 
-// Open opens all listeners, or none. Connections wait until a server accepts them.
+// Open opens the ports of all listeners. If any port fails, it closes the others again. Connections
+// wait in the accept queue until a server is started.
 func (s *Set) Open(ctx context.Context) error {
 	v := s.o.Live.Load()
 	opened, err := s.listen(ctx, s.Configured.Broker)

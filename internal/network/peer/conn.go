@@ -97,7 +97,7 @@ type Conn struct {
 type pending struct {
 	id     int32
 	resp   kmsg.Response // the value to decode the response into
-	pooled bool          // the response refers to the frame's buffer, and done gets the frame
+	pooled bool          // decode without copying; done must release the frame
 	done   func(kmsg.Response, *wire.Frame, error)
 }
 

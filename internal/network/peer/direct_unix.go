@@ -15,7 +15,7 @@ type direct struct {
 	n    int
 }
 
-// newDirect returns nil if the connection is not a socket.
+// newDirect returns a non-blocking writer for c, or nil if c is not a plain socket.
 func newDirect(c net.Conn) *direct {
 	sc, ok := c.(syscall.Conn)
 	if !ok {

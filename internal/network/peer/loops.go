@@ -128,7 +128,7 @@ func (c *Conn) answer(frame *wire.Frame) error {
 		return err
 	}
 	if !p.pooled {
-		frame.Abandon() // the response may refer to the buffer
+		frame.Abandon() // do not reuse the buffer, because the response may point into it
 	}
 	p.done(p.resp, frame, nil)
 	return nil

@@ -12,8 +12,8 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// FirstPrivateKey is the lowest API key of private requests between the nodes of this program. They are not listed in
-// ApiVersions, so they are sent in their own version.
+// FirstPrivateKey is the lowest API key of the private requests between gregor nodes. ApiVersions
+// does not list them, so their version is not negotiated.
 const FirstPrivateKey = 26000
 
 // SoftwareName is the client software name in ApiVersions requests between nodes (KIP-511).
@@ -90,7 +90,8 @@ func (c *Conn) askVersions(ctx context.Context, version int16) (*kmsg.ApiVersion
 	return resp.(versionsResponse).ApiVersionsResponse, nil
 }
 
-// versionsRequest is an ApiVersions request whose response may be an error in version 0.
+// versionsRequest is an ApiVersions request that also accepts an UNSUPPORTED_VERSION response,
+// which is always encoded in version 0.
 type versionsRequest struct{ *kmsg.ApiVersionsRequest }
 
 func (r versionsRequest) ResponseKind() kmsg.Response {

@@ -11,7 +11,7 @@ type Buckets struct {
 }
 
 type bucket struct {
-	tokens float64 // below 0: the client must wait
+	tokens float64 // negative while the client is throttled
 	filled time.Time
 }
 

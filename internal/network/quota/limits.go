@@ -13,7 +13,7 @@ const (
 // Client identifies the sender of a request.
 type Client struct {
 	User string // the name in the principal
-	ID   string // client id
+	ID   string
 }
 
 // Entity is the target of a quota: a user, a client id, or both.

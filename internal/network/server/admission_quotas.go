@@ -21,7 +21,7 @@ type connLimits struct {
 // listenerLimits are max.connections and max.connection.creation.rate of the broker or of one listener.
 type listenerLimits struct {
 	connections int
-	rate        int // per second
+	rate        int // new connections per second
 }
 
 const noConnLimit = 1<<31 - 1

@@ -12,7 +12,7 @@ import (
 // API is one row of the table: a request type, its versions, and the function that answers it.
 type API struct {
 	Key      kmsg.Key
-	Min, Max int16 // versions
+	Min, Max int16 // the range of supported versions
 	// Serve answers a request, at once or later. It must not block for long, because the next requests of the
 	// connection wait. ctx ends with the connection.
 	Serve func(ctx context.Context, r *Request)
@@ -49,7 +49,8 @@ type SelfDecoder interface {
 	Carrier() *Request
 }
 
-// Always is the value of [API.BeforeReady] for requests that never wait until the server is ready.
+// Always returns true. Use it as [API.BeforeReady] for requests that are served even before the
+// server is ready.
 func Always(kmsg.Request) bool { return true }
 
 func (a *API) request() kmsg.Request {

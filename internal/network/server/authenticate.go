@@ -49,7 +49,9 @@ func (c *Conn) authenticate() error {
 	defer c.chargeHandshake()()
 	principal, err := a.Authenticate(ctx)
 	if err != nil {
-		if !isDisconnect(err) { // a port check connects and disconnects without a handshake
+		// Do not report a plain disconnect as a failed login, because TCP health checks cause
+		// those.
+		if !isDisconnect(err) {
 			c.reportLogin(LoginResult{Mechanism: CertificateMechanism, Claimed: certificateSubject(err), Err: err})
 		}
 		return &handshakeError{err}

@@ -51,7 +51,7 @@ func (b *budget) acquire(ctx context.Context, n int64, begun bool) error {
 	defer b.mu.Unlock()
 	if i := slices.Index(*queue, w); i >= 0 {
 		*queue = slices.Delete(*queue, i, i+1)
-	} else { // granted while ctx ended
+	} else { // the bytes were granted just as ctx ended, so give them back
 		b.used -= n
 	}
 	b.grant()
@@ -65,7 +65,7 @@ func (b *budget) charge(n int64) {
 	b.used += n
 }
 
-// release returns n bytes.
+// release gives n bytes back to the budget.
 func (b *budget) release(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -48,7 +48,8 @@ func (b *loginBudget) hold(c *Conn, n int) (excess []*Conn) {
 	for b.used > loginBudgetBytes {
 		largest, most := c, b.holders[c]
 		for other, held := range b.holders {
-			if held > most || held == most && largest == c { // in a tie, the connection that makes progress stays open
+			// In a tie, close the other connection, because c is making progress.
+			if held > most || held == most && largest == c {
 				largest, most = other, held
 			}
 		}

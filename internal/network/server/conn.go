@@ -23,7 +23,7 @@ import (
 
 // Conn is the connection of one client.
 type Conn struct {
-	// State belongs to the handlers: see [Options.NewState].
+	// State is per-connection data for the handlers; see [Options.NewState].
 	State any
 
 	server    *Server
@@ -33,9 +33,9 @@ type Conn struct {
 	received  []byte // bytes that were read before the server took over; see wire.EarlyConn
 	host      string // client address in Kafka's form: "/127.0.0.1"
 	listener  string
-	principal string         // set by the reader, before requests that depend on it
+	principal string         // the authenticated user; set by the reader during authentication
 	quota     *listenerQuota // the listener's quota that counts this connection
-	shed      bool           // selected by Server.selectExcess; guarded by Server.mu
+	shed      bool           // selected to be closed by selectExcess; guarded by Server.mu
 	ctx       context.Context
 	cancel    context.CancelFunc
 	replies   replyQueue
@@ -59,8 +59,10 @@ type Conn struct {
 	loginBytes int
 	refused    bool // a login has failed; used only by the reader
 
-	fromNode   atomic.Bool            // the peer is another node
-	mutedUntil atomic.Int64           // time since Server.began until which nothing is read; 0: the client is not muted
+	fromNode atomic.Bool // the peer is another node
+	// mutedUntil is the end of the throttle time, in nanoseconds since Server.began, or 0 if the
+	// connection is not muted.
+	mutedUntil atomic.Int64
 	mutedAs    atomic.Pointer[string] // the principal when the connection was muted, for metrics
 	// writes counts socket writes, to sample their duration. Only the goroutine that has the right
 	// to write uses it.

@@ -34,7 +34,7 @@ func (s *Server) end(ctx context.Context, conns []*Conn) {
 		}
 	})
 	defer stop()
-	// In parallel, so that a slow connection does not delay the others.
+	// Drain in parallel, so that a slow connection does not delay the others.
 	var drained sync.WaitGroup
 	for _, c := range conns {
 		drained.Go(c.drain)

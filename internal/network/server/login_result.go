@@ -12,7 +12,7 @@ type LoginResult struct {
 	Claimed  string
 	ClientID string // client id of the latest request; "" for a TLS handshake
 	Again    bool   // the connection had logged in before (KIP-368)
-	Err      error  // nil: the client is now [Conn.Principal]
+	Err      error  // nil on success, when [Conn.Principal] is the authenticated user
 }
 
 // TokenID returns the id of the delegation token with which the client has logged in, or "".

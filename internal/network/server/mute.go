@@ -37,7 +37,8 @@ func (c *Conn) Mute(d time.Duration) {
 	}
 }
 
-// waitMuted returns when the client may send requests again. It returns false if the connection closes, also for a shutdown.
+// waitMuted sleeps until the throttle time is over. It returns false if the connection is closed
+// first.
 func (c *Conn) waitMuted() bool {
 	c.flush() // while the reader sleeps, workers write the remaining responses
 	for {

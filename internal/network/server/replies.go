@@ -19,7 +19,7 @@ const (
 // records, each followed by more encoded bytes.
 type outgoing struct {
 	buf   []byte // pooled buffer that holds head and the bytes in parts
-	head  []byte // empty: nothing to send
+	head  []byte // the encoded bytes before the first part; empty if there is no response
 	parts []wire.Part
 }
 
@@ -89,7 +89,7 @@ func (q *replyQueue) grow() {
 	}
 }
 
-// shrink releases a ring that has grown, unless it is in use.
+// shrink frees the ring buffer if it has grown and no response is pending.
 func (q *replyQueue) shrink() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -144,9 +144,9 @@ func (q *replyQueue) uncork() (write, full bool) {
 
 func (q *replyQueue) frontDone() bool { return q.first < q.next && q.at(q.first).done }
 
-// take moves finished responses to dst, until dst is full or their heads exceed limit bytes. It counts the responses of
-// the previous call as written. ok is false if nothing is ready or the connection is closed: then the caller has lost
-// the right to write.
+// take moves finished responses to dst, until dst is full or their size exceeds limit. It also
+// releases the memory accounting for the previous batch, which the caller has written. If nothing
+// is ready or the connection is closed, ok is false, and the caller loses the right to write.
 func (q *replyQueue) take(dst []outgoing, limit int) (_ []outgoing, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -134,7 +134,8 @@ func (r *Request) Ahead() int { return r.Conn.replies.ahead(r.slot) }
 // Drop ends a request that gets no response (Produce with acks=0).
 func (r *Request) Drop() { r.finish(outgoing{}) }
 
-// DropConn ends a request by closing its connection, where Kafka does the same instead of answering.
+// DropConn ends a request by closing its connection. Use it in the cases where Kafka closes the
+// connection instead of responding.
 func (r *Request) DropConn(reason string) {
 	r.Conn.close(reason)
 	r.finish(outgoing{})

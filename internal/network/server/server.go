@@ -77,7 +77,7 @@ type Server struct {
 
 	mu              sync.Mutex
 	closing         bool
-	idleLoopStarted bool                    // closeIdleLoop was started
+	idleLoopStarted bool
 	listeners       map[net.Listener]string // names of the open listeners
 	conns           map[*Conn]struct{}
 	quotas          *connQuotas

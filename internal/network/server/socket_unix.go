@@ -11,8 +11,8 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// frameSource returns the reader for a connection's frames: the socket itself where that is possible, because it saves
-// memory.
+// frameSource returns the reader for a connection's frames. Where possible it reads the raw socket,
+// so that no buffer is held while waiting for data.
 func frameSource(c net.Conn) io.Reader {
 	if secure, ok := c.(tlsConn); ok {
 		if socket, ok := frameSource(secure.NetConn()).(*rawReader); ok {
@@ -95,9 +95,9 @@ func (r *rawReader) once() error {
 	return r.err
 }
 
-// read reads once without blocking. It returns false if there is no data yet. It must try before each wait, though
-// there is often no data: the runtime reports a change of the socket only once. Without this read, a close that arrives
-// together with the last bytes would not be noticed.
+// read performs one non-blocking read, and returns false if there is no data yet. The read must be
+// attempted before each wait, although there is often no data, because Go's poller is
+// edge-triggered. Otherwise a close that arrives together with the last bytes would be missed.
 func (r *rawReader) read(fd uintptr) bool {
 	if r.pool != nil {
 		r.buf = r.pool.Take()

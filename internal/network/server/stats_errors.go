@@ -118,7 +118,7 @@ func findCodeFields(t reflect.Type, outer map[reflect.Type]bool) *codeFields {
 func (f *codeFields) count(v reflect.Value, counts *ErrorCounts) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		f.count(v.Elem(), counts) // the value behind a nil pointer has no kind
+		f.count(v.Elem(), counts) // a nil pointer yields an invalid Value, which is ignored
 	case reflect.Slice:
 		for i := range v.Len() {
 			f.count(v.Index(i), counts)

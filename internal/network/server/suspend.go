@@ -16,8 +16,8 @@ const (
 	// busy. A client needs fewer round trips to log in and fetch metadata, so a crowd of connecting
 	// clients shares a few stacks.
 	busyWaits = 8
-	// pauseAfter is the silence that counts as a pause. It is longer than the usual long poll. The reader of a busy connection notices a
-	// pause after at most twice this time.
+	// pauseAfter is how long a connection must be silent to stop being busy. It is longer than a
+	// typical long poll. The reader notices such a pause after at most twice this time.
 	pauseAfter = time.Second
 )
 
@@ -80,14 +80,17 @@ func (c *Conn) suspend() bool {
 	if c.server.poller.add(c) {
 		return true
 	}
-	c.socket = nil // the connection is closed, or the system lacks resources
+	// The connection is closed or the system is out of resources, so stop trying to suspend this
+	// reader.
+	c.socket = nil
 	return false
 }
 
 // resume continues a suspended reader. The caller has taken the connection from the poller.
 func (c *Conn) resume() {
 	if !c.server.Do((*resumedReader)(c)) {
-		go c.read() // the server is closed, and waits for this reader to end
+		// The server is closed and starts no workers, but Close still waits for this reader to end.
+		go c.read()
 	}
 }
 

@@ -1,8 +1,9 @@
 package server
 
-// workers are goroutines that finish waiting requests, mostly long polls: one record may end a hundred of them. Idle
-// workers are kept, because the stack of a new goroutine must first grow, which costs a tenth of the time of a
-// response. Their number is not limited, because each may have to wait for its client.
+// workers are the goroutines that complete waiting requests, mostly long polls, of which one
+// produced record can wake hundreds. Idle workers are kept, because growing the stack of a new
+// goroutine costs a tenth of the time of a response. The number of busy workers is unlimited,
+// because each may block on a slow client.
 type workers struct {
 	next chan Task // tasks for idle workers
 	idle int       // number of idle workers that have no task in next; guarded by Server.mu

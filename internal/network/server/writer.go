@@ -131,7 +131,7 @@ func (w *progressConn) replies(batch []outgoing) error {
 	return nil
 }
 
-// heads writes the heads of all responses, with writev where the system supports it.
+// heads writes the head buffer of each response, with writev where the system supports it.
 func (w *progressConn) heads(batch []outgoing) error {
 	switch len(batch) {
 	case 0:

@@ -17,7 +17,8 @@ const (
 	largeCopies = 16
 )
 
-// copyBuffers join responses for connections that cannot use writev and sendfile.
+// copyBuffers pools the buffers in which responses are combined for connections that cannot use
+// writev and sendfile, such as TLS.
 type copyBuffers struct {
 	small, large sync.Pool
 	used         atomic.Int32

@@ -56,7 +56,9 @@ func (c *connections) add(conn net.Conn, cancel context.CancelFunc) (excess net.
 	c.changes++
 	if len(c.open) >= c.limit {
 		excess = c.chooseToClose()
-		c.open[excess].cancel() // a request that has not read its body would not notice the end of its connection
+		// Cancel explicitly, because a handler that has not read its request body would not notice
+		// that the connection is closed.
+		c.open[excess].cancel()
 		delete(c.open, excess)
 	}
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
@@ -64,7 +66,8 @@ func (c *connections) add(conn net.Conn, cancel context.CancelFunc) (excess net.
 	return excess
 }
 
-// note is the server's ConnState function.
+// note is the http.Server.ConnState callback. It records a connection's activity, and forgets
+// closed connections.
 func (c *connections) note(conn net.Conn, state http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -140,7 +140,8 @@ func limitRequests(next http.Handler) http.Handler {
 // SetConsole starts serving a console. The server closes the console in Drain.
 func (s *Server) SetConsole(c Console) { s.console.Store(&c) }
 
-// Drain closes the console and ends scrapes, so that the node can stop its parts. Health checks go on.
+// Drain closes the console, and stops collecting the node's metrics, so that the node can shut down
+// its components. Health checks keep working.
 func (s *Server) Drain() {
 	if c := s.console.Swap(nil); c != nil {
 		(*c).Close()

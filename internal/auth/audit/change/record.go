@@ -42,7 +42,7 @@ func frequent(k *Kind) *Kind {
 // Context provides the information that is needed to resolve the ids in a request.
 type Context struct {
 	Image *metadata.Image
-	// TokenID returns the id of the delegation token that has an HMAC, or "".
+	// TokenID returns the id of the delegation token with the given HMAC, or "".
 	TokenID func(hmac []byte) string
 }
 
@@ -85,8 +85,9 @@ func partition(topic string, index int32) key { return key{"topic", topic, index
 
 func position(kind string, index int) key { return key{kind: kind, number: int32(index)} }
 
-// Begin reads a request before it is authorized. It returns nil if there is nothing to record: the request only validates, names no
-// resource, or is part of the ordinary work of an application.
+// Begin starts the Record of a request. Call it before authorization removes the denied resources.
+// It returns nil if there is nothing to record: the request is validate-only, names no resource, or
+// is routine work of an application.
 func (k *Kind) Begin(c Context, req kmsg.Request) *Record {
 	if k == None {
 		return nil

@@ -27,7 +27,8 @@ func Suite(name string) Use {
 	} else if parts[0] == "CHACHA20" {
 		names = append(names, "ChaCha20-Poly1305")
 	}
-	if hash == "SHA" { // SHA-1 protects the records, and SHA-256 the handshake
+	// A suite that ends in _SHA uses SHA-1 for the record MAC, and SHA-256 for the handshake.
+	if hash == "SHA" {
 		names = append(names, "SHA1", "SHA-1", "HmacSHA1")
 		hash = "SHA256"
 	}
