@@ -28,7 +28,8 @@ func withLeaderBehind(t *testing.T, test func(f *fixture, p *Partition, catchUp 
 	})
 }
 
-// A coordinator that was told of the end of a leadership is told of the next one, although the role has skipped the time between them.
+// After OnResign, a coordinator gets OnLeader for the next leadership, even if the replica has
+// skipped the role in between.
 func TestCoordinatorIsLoadedAgainAfterASkippedEpoch(t *testing.T) {
 	withLeaderBehind(t, func(f *fixture, p *Partition, catchUp func()) {
 		f.publish(elect("t", metadata.NoLeader, node))

@@ -188,7 +188,8 @@ func (d *manyDirs) wantTold(name string, index int32) {
 	}
 }
 
-// The controller hears where replicas are, in one request for many, again after a failure, and not of what it knows.
+// The directories of many replicas are reported in one request, which is retried after a failure. A
+// directory that the metadata already shows is not reported.
 func TestControllerHearsOfDirectories(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.refuse = kerr.NotController
@@ -218,8 +219,9 @@ func TestControllerHearsOfDirectories(t *testing.T) {
 	})
 }
 
-// A directory that fails takes its own replicas offline: their waiters are told, appends are refused, and they stay
-// offline whatever the metadata makes of them. The others go on, and new ones are made in the other directories.
+// When a log directory fails, the waiting requests of its replicas end, appends are refused, and
+// the replicas stay offline in any role. Other replicas keep working, and new replicas are created
+// in the other directories.
 func TestFailedDirectory(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 9)
@@ -348,7 +350,8 @@ func (d *manyDirs) wantValues(p *Partition, n int) {
 	}
 }
 
-// A replica moves while it is written to: it has everything in the end, those who wait are told, and the controller hears.
+// A replica moves while producers write to it. Afterwards it contains all records, waiting requests
+// are answered, and the controller knows the new directory.
 func TestMoveReplica(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 2)
@@ -539,7 +542,6 @@ func TestMoveAfterRestart(t *testing.T) {
 	})
 }
 
-// Where a replica is to be made can be said before it comes.
 func TestPreferredDirectory(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		for i, path := range []string{"/c", "/c", "/b"} {

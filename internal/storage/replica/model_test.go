@@ -34,9 +34,9 @@ type model struct {
 	committed []string       // by offset: what was below a high watermark
 	acked     map[int64]string
 	highest   map[int32]int64    // high watermark of each process
-	damaged   map[int32]*log.Log // given up, to be copied anew
+	damaged   map[int32]*log.Log // logs that were reported as lost, and must be copied again
 	slow      int                // how slowly responses are sent
-	anew      int                // replicas that were
+	anew      int                // the number of replicas that were copied again
 	cut       int                // responses that the leader could not send to their end
 }
 
@@ -288,7 +288,7 @@ func (m *model) down(id int32) {
 	delete(m.damaged, id)
 }
 
-// damage has a broker give its replica up, if another one is whole as far as it knows.
+// damage makes a broker report its replica as lost, if its metadata shows another complete replica.
 func (m *model) damage(id int32) {
 	b := m.brokers[id]
 	p, err := b.manager.Partition("t", 0)
@@ -439,7 +439,7 @@ func (m *model) heal() {
 	}
 	m.partitionMax = 1 << 20
 	m.settle()
-	m.clock = m.clock.Add(maxPlacePause) // what the controller did not take is told again
+	m.clock = m.clock.Add(maxPlacePause) // Let failed directory reports be retried.
 	for range 5 {
 		for _, id := range m.ids() {
 			m.copyAnew(id)
@@ -451,7 +451,7 @@ func (m *model) heal() {
 		m.t.Fatalf("replicas are not made anew: %v; leader %d, ISR %v, directories %v", m.damaged, p.Leader, p.ISR, p.Dirs)
 	}
 	m.settle()
-	m.clock = m.clock.Add(maxPlacePause) // a replica that was made anew may have its directory still to report
+	m.clock = m.clock.Add(maxPlacePause) // A recreated replica may not have reported its directory yet.
 	m.settle()
 	m.check()
 	p := m.truth.Topic("t").Partitions[0]

@@ -91,8 +91,9 @@ func (w *world) canRepair(broker int32) {
 	}
 }
 
-// TestDamagedReplicaIsMended: a start finds damage in the log of a leader or of a follower. The replica is given up, serves
-// nobody, is repaired in place or copied again, and comes back into the ISR. Without another whole replica it stays as it is.
+// A start finds damage in the log of a leader or a follower. The replica goes offline, is repaired
+// in place or copied again, and rejoins the ISR. Without another complete replica its files stay
+// unchanged.
 func TestDamagedReplicaIsMended(t *testing.T) {
 	const file = "/d/t-0/00000000000000000000.log"
 	flip := func(at int) func(b []byte) []byte { return func(b []byte) []byte { b[at] ^= 4; return b } }
@@ -100,7 +101,7 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 		name   string
 		broker int32
 		harm   func(b []byte) []byte
-		anew   bool // in place it does not fit
+		anew   bool // A repair in place fails, so the whole replica is copied.
 		alone  bool
 	}{
 		{"a follower", 2, flip(150), false, false},
@@ -183,8 +184,8 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 	}
 }
 
-// A replica is given up because another one is whole, and that one fails before this one is copied anew. What is left is neither
-// deleted nor kept out of service for ever.
+// A damaged replica is reported as lost, and the complete replica fails before the copying begins.
+// The damaged log must be kept, and must serve again.
 func TestGivenUpReplicaIsNeeded(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -29,7 +29,7 @@ type fixture struct {
 	image   *metadata.Image
 
 	mu     sync.Mutex
-	events []string // leadership, as it was told
+	events []string // the calls of OnLeader and OnResign
 }
 
 func newFixture(t testing.TB) *fixture {
@@ -173,7 +173,7 @@ func TestPartitionsFollowTheMetadata(t *testing.T) {
 	_, err = f.partition("t", 2).Read(ReadOptions{LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch})
 	wantErr(t, "read from a follower", err, ErrNotLeader)
 
-	// Leadership comes and goes; each epoch is told once.
+	// Each leader epoch causes exactly one call of OnLeader.
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), PartitionID: 2, Leader: node, LeaderRecoveryState: -1})
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), PartitionID: 2, Leader: node, LeaderRecoveryState: -1})
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), PartitionID: 2, Leader: 2, LeaderRecoveryState: -1})
@@ -297,7 +297,7 @@ func TestHighWatermarkAndAcks(t *testing.T) {
 	}
 	p.AwaitCommit(info.LastOffset, info.LeaderEpoch-1, func(err error) { wantErr(t, "wait for an append of an older epoch", err, ErrNotLeader) })
 	p.AwaitCommit(info.LastOffset, info.LeaderEpoch, func(err error) { last = err })
-	// Another leader: who waits is told.
+	// When another broker is elected, the waiting request fails.
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 2, LeaderRecoveryState: -1})
 	wantErr(t, "wait across a change of leader", last, ErrNotLeader)
 }
@@ -355,7 +355,7 @@ func TestNewLeaderHoldsBackOffsets(t *testing.T) {
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: node, LeaderRecoveryState: -1})
 	_, err := p.ListOffset(LatestTimestamp, ReadUncommitted, NoEpoch)
 	wantErr(t, "before the followers fetched", err, ErrOffsetNotAvailable)
-	// What is known to be committed is told.
+	// Offsets that are known to be committed are still returned.
 	for _, timestamp := range []int64{0, 100, EarliestTimestamp} {
 		if got, err := p.ListOffset(timestamp, ReadUncommitted, NoEpoch); err != nil || got.Offset != 0 {
 			t.Errorf("%d before the followers fetched: %+v, %v", timestamp, got, err)

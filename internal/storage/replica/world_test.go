@@ -98,7 +98,7 @@ func (w *world) ids() []int32 {
 	return ids
 }
 
-// change appends a step to the metadata; brokers hear of it by deliver.
+// change appends a delta to the metadata. Brokers apply it only when the test calls deliver.
 func (w *world) change(records ...metadata.Record) {
 	w.t.Helper()
 	d := metadata.NewDelta(w.truth)
@@ -424,7 +424,8 @@ func (w *world) partition(broker int32, topic string) *Partition {
 	return p
 }
 
-// produce appends values as one batch and has done told of the commit, if it is not nil.
+// produce appends values as one batch. If done is not nil, it is called with the result of the
+// commit.
 func (w *world) produce(leader int32, topic string, acks int16, done func(error), values ...string) Appended {
 	w.t.Helper()
 	p := w.partition(leader, topic)
