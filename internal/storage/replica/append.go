@@ -58,15 +58,10 @@ func (p *Partition) AppendMarker(m log.Marker, epoch int32) (Appended, error) {
 	return p.appendUnlessHung(epoch, appendArgs{marker: &m})
 }
 
-// AppendOwn is Append with acks=all, for records that this broker produces itself.
-func (p *Partition) AppendOwn(records []byte) (Appended, error) {
-	return p.appendUnlessHung(NoEpoch, appendArgs{records: slices.Clone(records), origin: log.Client, guard: producer.Unverified})
-}
-
 // AppendAndWait appends records that this broker produces itself, with acks=all, and blocks until they are committed
 // or ctx ends. It does not modify records. After an error the records may still be committed later.
 func (p *Partition) AppendAndWait(ctx context.Context, records []byte) error {
-	appended, err := p.AppendOwn(records)
+	appended, err := p.appendUnlessHung(NoEpoch, appendArgs{records: slices.Clone(records), origin: log.Client, guard: producer.Unverified})
 	if err != nil {
 		return err
 	}
@@ -112,15 +107,15 @@ type appendArgs struct {
 
 func (a *appendArgs) to(ld *leader) (log.AppendInfo, error) {
 	if a.marker != nil {
-		return ld.log.AppendMarker(*a.marker, ld.epoch)
+		return ld.log.Load().AppendMarker(*a.marker, ld.epoch)
 	}
 	if a.refusal != nil {
-		return ld.log.load().RefuseUnlessDuplicate(a.records, a.refusal)
+		return ld.log.Load().RefuseUnlessDuplicate(a.records, a.refusal)
 	}
 	if a.at != nil {
-		return ld.log.load().AppendAt(a.records, ld.epoch, *a.at)
+		return ld.log.Load().AppendAt(a.records, ld.epoch, *a.at)
 	}
-	return ld.log.AppendGuarded(a.records, ld.epoch, a.origin, a.guard)
+	return ld.log.Load().AppendGuarded(a.records, ld.epoch, a.origin, a.guard)
 }
 
 // checkRestored refuses an append while the topic is being restored from the remote tier. Markers
@@ -146,13 +141,12 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	if err == nil {
 		err = a.checkRestored(ld)
 	}
+	if err == nil && acks == AcksAll && !ld.hasMinISR() {
+		err = p.errorf(ErrNotEnoughReplicas)
+	}
 	if err != nil {
 		p.roleMu.RUnlock()
 		return Appended{}, err
-	}
-	if acks == AcksAll && !ld.hasMinISR() {
-		p.roleMu.RUnlock()
-		return Appended{}, p.errorf(ErrNotEnoughReplicas)
 	}
 	info, err := a.to(ld)
 	p.roleMu.RUnlock()

@@ -1,11 +1,9 @@
 package replica
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"gregor/internal/base/health"
@@ -21,16 +19,9 @@ import (
 // is in flight at a time, and later changes wait for the next request. There is no goroutine: new
 // placements, responses and Manager.Tick trigger the sending.
 type placements struct {
-	manager *Manager
-	ctx     context.Context
-
-	mu sync.Mutex
+	batcher
 	// want maps replicas to the directories that the controller has not acknowledged yet.
-	want  map[ident.TopicIDPartition]metadata.UUID
-	asked bool
-	pause time.Duration
-	until time.Time // no request before that
-	held  int
+	want map[ident.TopicIDPartition]metadata.UUID
 }
 
 // maxPlacements is Kafka's limit on the number of replicas in one AssignReplicasToDirs request.
@@ -41,10 +32,15 @@ const (
 	maxPlacePause = 10 * time.Second
 )
 
+// reportsDirs reports whether this broker can inform the controller of its replicas' log directories.
+func (m *Manager) reportsDirs() bool {
+	return m.o.AssignDirs != nil && m.current.Load().HasDirectories()
+}
+
 // place compares the directory of a replica's log with the metadata, and tells the controller if they differ.
 func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 	l := p.log.Load()
-	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || !m.current.Load().HasDirectories() {
+	if l == nil || p.leaving.Load() || !m.reportsDirs() {
 		return
 	}
 	if target := p.switchingTo.Load(); target != nil && target.id == mp.Dir(m.o.NodeID) {
@@ -97,40 +93,25 @@ func (ps *placements) forget(key ident.TopicIDPartition) {
 	delete(ps.want, key)
 }
 
-// hold delays requests until release, so that many partitions share one.
-func (ps *placements) hold() {
-	ps.mu.Lock()
-	ps.held++
-	ps.mu.Unlock()
-}
-
-func (ps *placements) release() {
-	ps.mu.Lock()
-	ps.held--
-	ps.mu.Unlock()
-	ps.send()
-}
-
 // due returns when a failed request may be retried, or the zero time if no placement waits for a
 // retry.
 func (ps *placements) due() time.Time {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if ps.asked || len(ps.want) == 0 {
+	if ps.inFlight || len(ps.want) == 0 {
 		return time.Time{}
 	}
-	return ps.until
+	return ps.retryAt
 }
 
 // send sends the queued placements, unless a request is in flight, requests are held, or a backoff
 // is running.
 func (ps *placements) send() {
 	ps.mu.Lock()
-	if ps.asked || ps.held > 0 || len(ps.want) == 0 || ps.manager.now().Before(ps.until) {
+	if len(ps.want) == 0 || !ps.begin() {
 		ps.mu.Unlock()
 		return
 	}
-	ps.asked = true
 	asked := make(map[ident.TopicIDPartition]metadata.UUID, min(len(ps.want), maxPlacements))
 	// Sorting keeps simulations repeatable, and keeps the partitions of a topic together.
 	for _, key := range slices.SortedFunc(maps.Keys(ps.want), ident.TopicIDPartition.Compare) {
@@ -140,7 +121,7 @@ func (ps *placements) send() {
 		asked[key] = ps.want[key]
 	}
 	ps.mu.Unlock()
-	ps.manager.o.AssignDirs(ps.ctx, placementRequest(ps.manager.o.NodeID, ps.manager.brokerEpoch(), asked), func(resp *kmsg.AssignReplicasToDirsResponse, err error) {
+	ps.manager.o.AssignDirs(ps.manager.ticker.ctx, placementRequest(ps.manager.o.NodeID, ps.manager.brokerEpoch(), asked), func(resp *kmsg.AssignReplicasToDirsResponse, err error) {
 		ps.answered(asked, resp, err)
 	})
 }
@@ -148,29 +129,19 @@ func (ps *placements) send() {
 func placementRequest(broker int32, epoch int64, asked map[ident.TopicIDPartition]metadata.UUID) *kmsg.AssignReplicasToDirsRequest {
 	req := kmsg.NewPtrAssignReplicasToDirsRequest()
 	req.BrokerID, req.BrokerEpoch = broker, epoch
-	dirs := make(map[metadata.UUID]int)
-	topics := make(map[ident.TopicIDPartition]int) // of a directory: by topic and the directory's place
 	for _, key := range slices.SortedFunc(maps.Keys(asked), ident.TopicIDPartition.Compare) {
-		d, ok := dirs[asked[key]]
-		if !ok {
+		d := slices.IndexFunc(req.Directories, func(d kmsg.AssignReplicasToDirsRequestDirectory) bool { return d.ID == asked[key] })
+		if d < 0 {
 			d = len(req.Directories)
-			dirs[asked[key]] = d
-			dir := kmsg.NewAssignReplicasToDirsRequestDirectory()
-			dir.ID = asked[key]
-			req.Directories = append(req.Directories, dir)
+			req.Directories = append(req.Directories, kmsg.AssignReplicasToDirsRequestDirectory{ID: asked[key]})
 		}
+		// The keys are sorted by topic, so only the directory's last topic can match.
 		dir := &req.Directories[d]
-		t, ok := topics[ident.TopicIDPartition{TopicID: key.TopicID, Partition: int32(d)}]
-		if !ok {
-			t = len(dir.Topics)
-			topics[ident.TopicIDPartition{TopicID: key.TopicID, Partition: int32(d)}] = t
-			topic := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()
-			topic.TopicID = key.TopicID
-			dir.Topics = append(dir.Topics, topic)
+		if n := len(dir.Topics); n == 0 || dir.Topics[n-1].TopicID != key.TopicID {
+			dir.Topics = append(dir.Topics, kmsg.AssignReplicasToDirsRequestDirectoryTopic{TopicID: key.TopicID})
 		}
-		p := kmsg.NewAssignReplicasToDirsRequestDirectoryTopicPartition()
-		p.Partition = key.Partition
-		dir.Topics[t].Partitions = append(dir.Topics[t].Partitions, p)
+		t := &dir.Topics[len(dir.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition{Partition: key.Partition})
 	}
 	return req
 }
@@ -187,7 +158,6 @@ func (ps *placements) answered(asked map[ident.TopicIDPartition]metadata.UUID, r
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	ps.mu.Lock()
-	ps.asked = false
 	if err == nil {
 		for i := range resp.Directories {
 			for j := range resp.Directories[i].Topics {
@@ -210,20 +180,17 @@ func (ps *placements) answered(asked map[ident.TopicIDPartition]metadata.UUID, r
 			err = fmt.Errorf("%w: %d replicas are not in the answer", errProtocol, len(asked))
 		}
 	}
+	pause := ps.end(err == nil)
 	if err == nil {
-		ps.pause, ps.until = 0, time.Time{}
 		ps.mu.Unlock()
 		ps.manager.failures.Clear(health.ControllerRefuses, dirsSubject)
 		ps.send()
 		return
 	}
 	ps.manager.failures.Note(health.ControllerRefuses, dirsSubject, err.Error())
-	ps.pause = min(max(2*ps.pause, minPlacePause), maxPlacePause)
-	ps.until = ps.manager.now().Add(ps.pause)
-	told := ps.pause == maxPlacePause
 	ps.mu.Unlock()
-	if told && ps.ctx.Err() == nil {
-		ps.manager.logger.Warn("cannot tell the controller which log directories hold the replicas; trying again", "error", err.Error(), "retry_in", ps.pause)
+	if pause == maxPlacePause && ps.manager.ticker.ctx.Err() == nil {
+		ps.manager.logger.Warn("cannot tell the controller which log directories hold the replicas; trying again", "error", err.Error(), "retry_in", pause)
 	}
 	ps.manager.wake()
 }

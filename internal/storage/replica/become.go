@@ -63,7 +63,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	// may still append, and the new epoch would start at a wrong offset. Followers truncate by that
 	// offset. The intermediate role accepts no appends.
 	previous := p.endRole(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
-	goesOn := previous != nil && !p.isDeposed(previous) && previous.log.load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
+	goesOn := previous != nil && !p.isDeposed(previous) && previous.log.Load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
 	if !goesOn {
 		p.announceEnd(m, previous)
 	}

@@ -24,7 +24,7 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 		done(-1, p.errorf(ErrPolicy))
 		return
 	}
-	hw := ld.log.HighWatermark()
+	hw := ld.log.Load().HighWatermark()
 	if before == -1 {
 		before = hw
 	}
@@ -57,7 +57,7 @@ func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
 	p.roleMu.RLock()
 	ld, err := p.lead(epoch)
 	if err == nil {
-		_, err = ld.log.DeleteRecordsBefore(offset)
+		_, err = ld.log.Load().DeleteRecordsBefore(offset)
 	}
 	p.roleMu.RUnlock()
 	if err != nil {
@@ -110,7 +110,7 @@ func (ld *leader) settleDeletions(todo *effects) {
 // lowWatermark returns the lowest log start of all replicas whose brokers are alive. As in Kafka, a broker that is down deletes
 // the records when it returns. ld.mu is held.
 func (ld *leader) lowWatermark() int64 {
-	low := ld.log.StartOffset()
+	low := ld.log.Load().StartOffset()
 	for id, r := range ld.remote {
 		if b := ld.p.manager.broker(id); b == nil || !b.Fenced {
 			low = min(low, r.startOffset)

@@ -61,7 +61,7 @@ func (d *Doubt) Age() time.Duration { return d.Partition.manager.now().Sub(d.rai
 // is still unsettled and its leader still leads. It also returns false if the disk hangs.
 func (d *Doubt) Review() (isOpen bool) {
 	open, err := OnDisk(d.Partition, func() ([]producer.State, error) {
-		return d.leader.log.load().OpenTransactionsBelow(d.Producer.CurrentTxnStartOffset + 1), nil
+		return d.leader.log.Load().OpenTransactionsBelow(d.Producer.CurrentTxnStartOffset + 1), nil
 	})
 	if err != nil {
 		return false

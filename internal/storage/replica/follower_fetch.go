@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica/fetcher"
 )
@@ -58,7 +57,7 @@ func classifyFetchError(err error) fetcher.ErrorClass {
 }
 
 func (f *follower) Assignment() fetcher.Assignment {
-	return fetcher.Assignment{ID: f.p.key(), Name: ident.TopicPartition(f.p.name()), Leader: f.leader, LeaderEpoch: f.epoch}
+	return fetcher.Assignment{ID: f.p.key(), Name: f.p.name(), Leader: f.leader, LeaderEpoch: f.epoch}
 }
 
 func (f *follower) IsCurrent() bool { return f.p.role.Load().follower == f }

@@ -146,7 +146,7 @@ func (m *Manager) depose(p *Partition, epoch int32) {
 // the metadata.
 func (m *Manager) placeEarly(p *Partition, mp *metadata.Partition) {
 	isUnplaced := mp.Dir(m.o.NodeID) == metadata.DirUnassigned && !p.begun.Load()
-	if isUnplaced && !p.dir().IsZero() && m.o.AssignDirs != nil && m.current.Load().HasDirectories() {
+	if isUnplaced && !p.dir().IsZero() && m.reportsDirs() {
 		m.placements.tell(p.key(), p.dir())
 	}
 }

@@ -32,7 +32,7 @@ func (ld *leader) expand(now time.Time, todo *effects) {
 	if ld.proposed != nil || ld.resigned || len(ld.isr) >= len(ld.replicas) {
 		return
 	}
-	hw := ld.log.HighWatermark()
+	hw := ld.log.Load().HighWatermark()
 	var join []int32
 	for _, id := range ld.replicas {
 		r := ld.remote[id]
@@ -59,14 +59,14 @@ func (ld *leader) shrink(now time.Time, todo *effects) {
 	if ld.proposed != nil || ld.resigned || len(ld.isr) == 1 || ld.wait.Load() != nil {
 		return
 	}
-	end, lag := ld.log.EndOffset(), ld.p.manager.lag()
+	end, lag := ld.log.Load().EndOffset(), ld.p.manager.lag()
 	isr := slices.DeleteFunc(slices.Clone(ld.isr), func(id int32) bool {
 		r := ld.remote[id]
 		return r != nil && !r.caughtUp(end, now, lag)
 	})
 	if len(isr) < len(ld.isr) {
 		ld.p.manager.logger.Info("removing lagging followers from the ISR", "topic", ld.p.topic, "partition", ld.p.index, "isr", ld.isr, "proposed", isr,
-			"high_watermark", ld.log.HighWatermark(), "log_end", end)
+			"high_watermark", ld.log.Load().HighWatermark(), "log_end", end)
 		// ld.isr stays unchanged until the controller has accepted the proposal, so the high
 		// watermark keeps waiting for the lagging followers. Otherwise a leader that is cut off
 		// from the cluster could shrink the ISR to itself and acknowledge records, while the

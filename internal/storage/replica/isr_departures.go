@@ -62,7 +62,7 @@ func (ld *leader) inheritedEnd() int64 {
 	for _, r := range ld.remote {
 		end = min(end, r.endOffset)
 	}
-	if end <= ld.log.HighWatermark() {
+	if end <= ld.log.Load().HighWatermark() {
 		return end
 	}
 	// An election assumes that no commit beyond the end offset of a departure has relied on the
@@ -95,7 +95,7 @@ func (ld *leader) endInLog(d metadata.Departure) int64 {
 	if last < 0 {
 		last = d.LeaderEpoch
 	}
-	for _, e := range ld.log.load().Epochs() {
+	for _, e := range ld.log.Load().Epochs() {
 		if e.Epoch > last {
 			return min(d.EndOffset, e.Start)
 		}
@@ -120,8 +120,8 @@ func (ld *leader) tellProgress(now time.Time, todo *effects) {
 // watermark of a new leader may be too low, but everything that earlier leaders have committed is
 // below the start of its epoch. ld.mu is held.
 func (ld *leader) progress(isr []int32) logreport.Progress {
-	end := max(ld.log.HighWatermark(), ld.start)
-	return logreport.Progress{EndOffset: end, LastEpoch: ld.log.load().EpochForOffset(end - 1), Commits: len(isr) >= ld.minISR()}
+	end := max(ld.log.Load().HighWatermark(), ld.start)
+	return logreport.Progress{EndOffset: end, LastEpoch: ld.log.Load().EpochForOffset(end - 1), Commits: len(isr) >= ld.minISR()}
 }
 
 // progressAccepted updates ld.departures after the controller has accepted a proposal. It must run

@@ -14,8 +14,10 @@ import (
 // failover: followers report their positions with their next fetches, and clients retry
 // unacknowledged requests.
 type leader struct {
-	p     *Partition
-	log   leaderLog
+	p *Partition
+	// log changes within an epoch when the replica moves to another log directory. No append runs at
+	// that moment. A read of the old log fails with log.ErrClosed, and is repeated (see awaitSwitch).
+	log   atomic.Pointer[log.Log]
 	epoch int32
 	start int64 // start is the log end offset at which the epoch began.
 
@@ -83,7 +85,7 @@ func (ld *leader) do(c *effects) {
 
 func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 	ld := &leader{p: p, epoch: m.LeaderEpoch, start: l.EndOffset(), seenEnd: l.EndOffset(), partitionEpoch: -1, remote: make(map[int32]*remoteReplica)}
-	ld.log.store(l)
+	ld.log.Store(l)
 	ld.recovering = p.hasTier() // update clears the flag unless the metadata has it too.
 	ld.wait.Store(p.waitFor(l, m))
 	ld.leadership = &leadership{}
@@ -151,7 +153,7 @@ func (ld *leader) appended(offset int64) (committed bool) {
 	var todo effects
 	ld.mu.Lock()
 	ld.settle(ld.now(), &todo)
-	committed = !ld.resigned && ld.log.HighWatermark() >= offset && ld.maximalISRSize() >= ld.minISR()
+	committed = !ld.resigned && ld.log.Load().HighWatermark() >= offset && ld.maximalISRSize() >= ld.minISR()
 	followers := len(ld.remote) > 0
 	ld.mu.Unlock()
 	// If the high watermark has moved, ld.do wakes the followers.
@@ -175,7 +177,7 @@ func (ld *leader) now() time.Time {
 // time of their last fetch cannot be used, because incremental fetches omit idle partitions. ld.mu
 // is held.
 func (ld *leader) lagFrom(now time.Time) {
-	end := ld.log.EndOffset()
+	end := ld.log.Load().EndOffset()
 	if end <= ld.seenEnd {
 		return
 	}
@@ -197,14 +199,14 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 	}
 	ld.lagFrom(now)
 	ld.tellProgress(now, todo)
-	if hw := ld.nextHighWatermark(now); hw >= 0 && ld.log.SetHighWatermark(hw) {
+	if hw := ld.nextHighWatermark(now); hw >= 0 && ld.log.Load().SetHighWatermark(hw) {
 		todo.moved = true
 	}
 	if ld.flushes.len() > 0 {
-		todo.flushed = ld.flushes.upTo(ld.log.EndOffset())
+		todo.flushed = ld.flushes.upTo(ld.log.Load().EndOffset())
 	}
 	if ld.acks.len() > 0 {
-		todo.due = ld.acks.upTo(ld.log.HighWatermark())
+		todo.due = ld.acks.upTo(ld.log.Load().HighWatermark())
 		if len(todo.due) > 0 && ld.maximalISRSize() < ld.minISR() {
 			todo.err = ld.p.errorf(ErrNotEnoughReplicasAfterAppend)
 		}
@@ -227,7 +229,7 @@ func (ld *leader) nextHighWatermark(now time.Time) int64 {
 	if ld.departures.holdCommits() {
 		return -1
 	}
-	end := ld.log.EndOffset()
+	end := ld.log.Load().EndOffset()
 	hw := end
 	for _, id := range ld.replicas {
 		r := ld.remote[id]
@@ -267,7 +269,7 @@ func (ld *leader) highWatermark() int64 {
 	if ld.resigned {
 		return ld.last
 	}
-	return ld.log.HighWatermark()
+	return ld.log.Load().HighWatermark()
 }
 
 // await calls done when all records below offset are committed, or with an error when this broker
@@ -280,7 +282,7 @@ func (ld *leader) await(offset int64, done func(error)) (cancel func() bool) {
 		done(ld.p.errorf(ErrNotLeader))
 		return nil
 	}
-	if ld.log.HighWatermark() >= offset {
+	if ld.log.Load().HighWatermark() >= offset {
 		var err error
 		if ld.maximalISRSize() < ld.minISR() {
 			err = ld.p.errorf(ErrNotEnoughReplicasAfterAppend)
@@ -289,19 +291,14 @@ func (ld *leader) await(offset int64, done func(error)) (cancel func() bool) {
 		done(err)
 		return nil
 	}
-	id := ld.acks.add(offset, done)
-	ld.mu.Unlock()
-	return func() bool {
-		ld.mu.Lock()
-		defer ld.mu.Unlock()
-		return ld.acks.remove(id)
-	}
+	defer ld.mu.Unlock()
+	return ld.enqueue(&ld.acks, offset, done)
 }
 
 // awaitFlush is like await, but waits only until the records are synced to this broker's disk.
 func (ld *leader) awaitFlush(offset int64, done func(error)) (cancel func() bool) {
 	ld.mu.Lock()
-	if ld.resigned || ld.log.EndOffset() >= offset {
+	if ld.resigned || ld.log.Load().EndOffset() >= offset {
 		var err error
 		if ld.resigned {
 			err = ld.p.errorf(ErrNotLeader)
@@ -310,12 +307,17 @@ func (ld *leader) awaitFlush(offset int64, done func(error)) (cancel func() bool
 		done(err)
 		return nil
 	}
-	id := ld.flushes.add(offset, done)
-	ld.mu.Unlock()
+	defer ld.mu.Unlock()
+	return ld.enqueue(&ld.flushes, offset, done)
+}
+
+// enqueue adds a waiting request to one of the leader's queues, and returns the function that removes it. ld.mu is held.
+func (ld *leader) enqueue(q *ackQueue, offset int64, done func(error)) (cancel func() bool) {
+	id := q.add(offset, done)
 	return func() bool {
 		ld.mu.Lock()
 		defer ld.mu.Unlock()
-		return ld.flushes.remove(id)
+		return q.remove(id)
 	}
 }
 
@@ -325,7 +327,7 @@ func (ld *leader) resign() {
 	// Save the high watermark only once. At a second call the log may already have the high
 	// watermark of another leader.
 	if !ld.resigned {
-		ld.last = ld.log.HighWatermark()
+		ld.last = ld.log.Load().HighWatermark()
 	}
 	ld.resigned = true
 	ld.proposed = nil

@@ -34,9 +34,9 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	}
 	switch {
 	case errors.Is(err, log.ErrCorrupt):
-		m.noteBroken(p, err)
+		m.repairs.broken.add(p)
 	case m.o.Dirs.Broken(p.topic, p.index) != nil, !errors.Is(err, log.ErrDirOffline):
-		m.openLater(p)
+		m.repairs.closed.add(p)
 	}
 }
 

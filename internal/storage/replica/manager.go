@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"fmt"
-	"iter"
 	"log/slog"
 	"slices"
 	"sync"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
@@ -39,50 +37,10 @@ type TopicConfig struct {
 	Validation *metadata.Validation
 }
 
-// Logs holds the logs of this broker's partitions: [logdirs.Dirs].
-type Logs interface {
-	Get(topic string, partition int32) *log.Log
-	Create(topic string, id [16]byte, partition int32, dir [16]byte, c *log.Config) (*log.Log, error)
-	Plan(name ident.TopicPartition, wanted [16]byte) [16]byte
-	Unplan(name ident.TopicPartition)
-	Watchdog(dir [16]byte) *vfs.Watchdog
-	Delete(logs ...ident.TopicPartition) error
-	Abandon(names ...ident.TopicPartition) error
-	MarkStray(topic string, partition int32) error
-	MarkStrays(names ...ident.TopicPartition) error
-	MoveToTrash(names ...ident.TopicPartition) error
-	SetTrash(t logdirs.Trash)
-	HasStray(topicID [16]byte, partition int32) bool
-	PrepareReplacing(names ...ident.TopicPartition)
-	SetAside(name ident.TopicPartition, reason string) error
-	ReviewSetAside(rules logdirs.AsideRules)
-	Select(p logdirs.Placement) error
-	Restore(name ident.TopicPartition, topicID [16]byte) error
-	Missing(name ident.TopicPartition, topicID [16]byte) bool
-	DirMayBeMissing() bool
-	RememberMissingDir()
-	ForgetMissingDir()
-	HasDir(id [16]byte) bool
-	NotOpen() []ident.TopicPartition
-	All() iter.Seq[*log.Log]
-	DirOf(l *log.Log) [16]byte
-	Full() [][16]byte
-	Exhausted() [][16]byte
-	Offline() [][16]byte
-	Future(topic string, partition int32) *log.Log
-	CreateFuture(topic string, partition int32, dir [16]byte) (*log.Log, error)
-	DeleteFuture(topic string, partition int32) error
-	Promote(topic string, partition int32) (*log.Log, error)
-	Damaged() []*log.Log
-	Broken(topic string, partition int32) error
-	RepairClosed(topic string, partition int32, damage log.Damage, records []byte) (more bool, err error)
-	Reopen(topic string, partition int32) (*log.Log, error)
-}
-
 // Options are the options of NewManager. Logger, OnLeader and OnResign may be nil.
 type Options struct {
 	NodeID int32
-	Dirs   Logs
+	Dirs   *logdirs.Dirs
 	// TopicConfig returns a topic's configuration for its overrides. An error is logged, and nothing is deleted from
 	// the topic's logs until there is a valid configuration.
 	TopicConfig func(topic string, overrides map[string]string) (TopicConfig, error)

@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log"
 )
 
 // A replica moves to another log directory of its broker (KIP-113) by way of a copy, the future
@@ -103,6 +107,8 @@ func (p *preferredDirs) take(name ident.TopicPartition) metadata.UUID {
 // exits when no move is left.
 type moves struct {
 	manager *Manager
+	// promote is Dirs.Promote. A test wraps it to act between the last comparison and the switch.
+	promote func(topic string, partition int32) (*log.Log, error)
 
 	mu         sync.Mutex
 	inProgress map[ident.TopicIDPartition]*move
@@ -160,19 +166,11 @@ func (m *Manager) resumeMove(p *Partition) {
 }
 
 func (ms *moves) run() {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for {
-		select {
-		case <-ms.manager.ticker.ctx.Done():
-			return
-		case <-timer.C:
-		}
 		wait, more := ms.step()
-		if !more {
+		if !more || !clock.Sleep(ms.manager.ticker.ctx, wait) {
 			return
 		}
-		timer.Reset(wait)
 	}
 }
 
@@ -185,10 +183,7 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 	ms.stepping.Lock()
 	defer ms.stepping.Unlock()
 	ms.mu.Lock()
-	list := make([]*move, 0, len(ms.inProgress))
-	for _, mv := range ms.inProgress {
-		list = append(list, mv)
-	}
+	list := slices.Collect(maps.Values(ms.inProgress))
 	ms.mu.Unlock()
 	wait = time.Second
 	for _, mv := range list {

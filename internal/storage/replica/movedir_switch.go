@@ -97,7 +97,7 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	if err := follow(l, f); err != nil || f.EndOffset() != l.EndOffset() {
 		return nil, err
 	}
-	moved, err := m.o.Dirs.Promote(p.topic, p.index)
+	moved, err := m.moves.promote(p.topic, p.index)
 	if err != nil && m.o.Dirs.Get(p.topic, p.index) != l {
 		return nil, fmt.Errorf("%w: %w", errLogLostInSwitch, err)
 	}
@@ -131,8 +131,8 @@ func (m *Manager) followAgain(p *Partition, old *role) {
 func (ld *leader) switchTo(moved *log.Log) {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
-	moved.SetHighWatermark(ld.log.HighWatermark())
-	ld.log.store(moved)
+	moved.SetHighWatermark(ld.log.Load().HighWatermark())
+	ld.log.Store(moved)
 }
 
 // awaitSwitch reports whether a request has failed because the log was closed, and should be repeated once. If a move has closed it,

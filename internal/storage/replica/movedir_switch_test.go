@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/log/logdirs"
 	"gregor/test/kit"
 )
 
@@ -199,17 +198,6 @@ func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 	return held
 }
 
-// beforePromote calls a function between the comparison of the two logs and their exchange.
-type beforePromote struct {
-	*logdirs.Dirs
-	do func()
-}
-
-func (b beforePromote) Promote(topic string, partition int32) (*log.Log, error) {
-	b.do()
-	return b.Dirs.Promote(topic, partition)
-}
-
 // A request for a third directory replaces the complete copy with an empty one. That one must not take the place of the log.
 func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
@@ -221,10 +209,14 @@ func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
 				d.t.Error(err)
 			}
 		}
-		d.manager.o.Dirs = beforePromote{d.dirs, sync.OnceFunc(func() {
+		redirect := sync.OnceFunc(func() {
 			go move("/c")
 			letOthersRun()
-		})}
+		})
+		d.manager.moves.promote = func(topic string, partition int32) (*log.Log, error) {
+			redirect()
+			return d.dirs.Promote(topic, partition)
+		}
 		move("/b")
 		synctest.Wait()
 		d.wantValues(p, 20)

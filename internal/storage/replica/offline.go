@@ -39,7 +39,7 @@ func (m *Manager) logFailed(p *Partition, l *log.Log) {
 	p.noteOffline(l.Err())
 	m.offline(p)
 	if m.o.Dirs.Broken(p.topic, p.index) != nil {
-		m.openLater(p)
+		m.repairs.closed.add(p)
 	}
 }
 

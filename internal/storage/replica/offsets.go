@@ -54,7 +54,7 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 	if err := ld.checkReadable(isolation == ReadAll); err != nil {
 		return noOffset, err
 	}
-	l := ld.log.load()
+	l := ld.log.Load()
 	if (timestamp == EarliestTimestamp || timestamp >= 0) && l.StartInDoubt() {
 		return noOffset, p.startInDoubt()
 	}
@@ -108,10 +108,10 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 
 // epochOf returns the leader epoch of the record at offset, or the current one at the end of the log.
 func (ld *leader) epochOf(offset int64) int32 {
-	if e := ld.log.EpochForOffset(offset); e >= 0 {
+	if e := ld.log.Load().EpochForOffset(offset); e >= 0 {
 		return e
 	}
-	if offset >= ld.log.EndOffset() {
+	if offset >= ld.log.Load().EndOffset() {
 		return ld.epoch
 	}
 	return -1
@@ -125,9 +125,9 @@ func (p *Partition) EndOffsetForEpoch(asked, current int32) (EpochEnd, error) {
 		return EpochEnd{-1, -1}, err
 	}
 	if asked == ld.epoch {
-		return EpochEnd{asked, ld.log.EndOffset()}, nil
+		return EpochEnd{asked, ld.log.Load().EndOffset()}, nil
 	}
-	epoch, end := ld.log.EndOffsetForEpoch(asked)
+	epoch, end := ld.log.Load().EndOffsetForEpoch(asked)
 	return EpochEnd{epoch, end}, nil
 }
 
@@ -149,7 +149,7 @@ func (p *Partition) LeaderEnd() (OffsetInfo, error) {
 	if err != nil {
 		return noOffset, err
 	}
-	return OffsetInfo{Offset: ld.log.load().EndOffset(), Timestamp: -1, LeaderEpoch: ld.epoch}, nil
+	return OffsetInfo{Offset: ld.log.Load().EndOffset(), Timestamp: -1, LeaderEpoch: ld.epoch}, nil
 }
 
 // CleanSince returns the leader epoch since which all elections are known to be clean; 0 for a replica that was removed.

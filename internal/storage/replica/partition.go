@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -191,7 +190,4 @@ func (p *Partition) name() ident.TopicPartition {
 	return ident.TopicPartition{Topic: p.topic, Partition: p.index}
 }
 
-// compare orders partitions by name and number.
-func (p *Partition) compare(o *Partition) int {
-	return cmp.Or(cmp.Compare(p.topic, o.topic), cmp.Compare(p.index, o.index))
-}
+func (p *Partition) compare(o *Partition) int { return p.name().Compare(o.name()) }

@@ -2,12 +2,10 @@ package replica
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"gregor/internal/base/health"
@@ -22,15 +20,8 @@ import (
 // in flight at a time, and later changes wait for the next request. There is no goroutine: new
 // proposals, responses and Manager.Tick trigger the sending.
 type proposals struct {
-	manager *Manager
-	ctx     context.Context
-
-	mu      sync.Mutex
+	batcher
 	waiting []*proposal
-	asked   map[ident.TopicIDPartition]*proposal // nil: no request is under way
-	pause   time.Duration
-	until   time.Time // no request before that
-	held    int       // hold
 }
 
 func (p *Partition) key() ident.TopicIDPartition {
@@ -51,30 +42,16 @@ func (ps *proposals) submit(pr *proposal) {
 	ps.send()
 }
 
-// hold delays proposals until release, so that many partitions share one request.
-func (ps *proposals) hold() {
-	ps.mu.Lock()
-	ps.held++
-	ps.mu.Unlock()
-}
-
-func (ps *proposals) release() {
-	ps.mu.Lock()
-	ps.held--
-	ps.mu.Unlock()
-	ps.send()
-}
-
 // send sends the queued proposals, unless a request is in flight, requests are held, or a backoff
 // is running.
 func (ps *proposals) send() {
 	ps.mu.Lock()
-	if ps.asked != nil || ps.held > 0 || len(ps.waiting) == 0 || ps.manager.now().Before(ps.until) {
+	if len(ps.waiting) == 0 || !ps.begin() {
 		ps.mu.Unlock()
 		return
 	}
 	waiting := ps.waiting
-	ps.waiting, ps.asked = nil, make(map[ident.TopicIDPartition]*proposal, len(waiting))
+	ps.waiting = nil
 	ps.mu.Unlock()
 
 	asked := make(map[ident.TopicIDPartition]*proposal, len(waiting))
@@ -106,15 +83,13 @@ func (ps *proposals) send() {
 		}
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, rp)
 	}
-	ps.mu.Lock()
 	if len(asked) == 0 {
-		ps.asked = nil
+		ps.mu.Lock()
+		ps.inFlight = false
 		ps.mu.Unlock()
 		return
 	}
-	ps.asked = asked
-	ps.mu.Unlock()
-	ps.manager.o.Alter(ps.ctx, req, ps.answered)
+	ps.manager.o.Alter(ps.manager.ticker.ctx, req, func(resp *kmsg.AlterPartitionResponse, err error) { ps.answered(asked, resp, err) })
 }
 
 // isrSubject is the subject of the health problem that is reported when AlterPartition requests
@@ -125,10 +100,7 @@ var errPartitionsRejected = errors.New("the answer has an error for them, or lea
 
 // answered handles the controller's response. A proposal without a definite result is sent again
 // and never dropped, because the controller may have applied it.
-func (ps *proposals) answered(resp *kmsg.AlterPartitionResponse, err error) {
-	ps.mu.Lock()
-	asked := ps.asked
-	ps.mu.Unlock()
+func (ps *proposals) answered(asked map[ident.TopicIDPartition]*proposal, resp *kmsg.AlterPartitionResponse, err error) {
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -145,22 +117,15 @@ func (ps *proposals) answered(resp *kmsg.AlterPartitionResponse, err error) {
 		}
 	}
 	ps.mu.Lock()
-	ps.asked = nil
 	ps.waiting = append(ps.waiting, inOrder(again)...)
-	if len(again) == 0 {
-		ps.pause, ps.until = 0, time.Time{}
-	} else {
-		ps.pause = min(max(2*ps.pause, minAlterPause), maxAlterPause)
-		ps.until = ps.manager.now().Add(ps.pause)
-	}
-	pause := ps.pause
+	pause := ps.end(len(again) == 0)
 	ps.mu.Unlock()
 	if len(again) == 0 {
 		ps.manager.failures.Clear(health.ControllerRefuses, isrSubject)
 	} else {
 		ps.manager.failures.Note(health.ControllerRefuses, isrSubject, fmt.Sprintf("partitions: %d; %v", len(again), cmp.Or(err, errPartitionsRejected)))
 	}
-	if err != nil && ps.ctx.Err() == nil {
+	if err != nil && ps.manager.ticker.ctx.Err() == nil {
 		ps.manager.logger.Warn("the controller rejects changes of ISRs; trying again", "partitions", len(again), "error", err.Error(), "retry_in", pause)
 	}
 	ps.manager.wake()
@@ -197,8 +162,8 @@ func (ps *proposals) conclude(pr *proposal, answer *kmsg.AlterPartitionResponseT
 func (ps *proposals) due() time.Time {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if ps.asked == nil && len(ps.waiting) > 0 {
-		return ps.until
+	if !ps.inFlight && len(ps.waiting) > 0 {
+		return ps.retryAt
 	}
 	return time.Time{}
 }

@@ -27,10 +27,9 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 		// NewManager may have read the rates before the broker had caught up with the metadata.
 		m.setRates()
 	}
-	m.proposals.hold() // Batch the ISR changes of all partitions into one request.
-	defer m.proposals.release()
-	m.placements.hold()
-	defer m.placements.release()
+	// Batch the changes of all partitions into one request of each kind.
+	defer m.proposals.hold(m.proposals.send)()
+	defer m.placements.hold(m.placements.send)()
 	steps, removed := m.prepare(delta)
 	if first {
 		m.noteStart(steps)

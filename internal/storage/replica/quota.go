@@ -1,6 +1,9 @@
 package replica
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // quota measures a rate over the samples of a sliding window, as Kafka's quotas do, and compares it with a limit. The caller
 // passes the time. The zero quota has no limit.
@@ -27,7 +30,7 @@ func (q *quota) setLimit(bytesPerSecond int64) {
 	q.limit, q.set = float64(bytesPerSecond), bytesPerSecond != unlimited
 }
 
-const unlimited = int64(^uint64(0) >> 1)
+const unlimited = int64(math.MaxInt64)
 
 // record adds transferred bytes.
 func (q *quota) record(bytes int, now time.Time) {

@@ -108,8 +108,8 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	}
 	// Load the flag before the start offset. The log corrects the offset first and clears the flag
 	// afterwards, so a cleared flag guarantees a correct offset.
-	startInDoubt := ld.log.load().StartInDoubt()
-	res := ReadResult{LogStartOffset: ld.log.StartOffset(), LastStableOffset: ld.log.LastStableOffset(), HighWatermark: ld.log.HighWatermark()}
+	startInDoubt := ld.log.Load().StartInDoubt()
+	res := ReadResult{LogStartOffset: ld.log.Load().StartOffset(), LastStableOffset: ld.log.Load().LastStableOffset(), HighWatermark: ld.log.Load().HighWatermark()}
 	res.LastStableOffset = min(res.LastStableOffset, res.HighWatermark)
 	if startInDoubt {
 		if o.Offset < res.LogStartOffset {
@@ -121,18 +121,18 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	// records below its fetch offset, and counting that offset would commit records that the
 	// follower lacks.
 	if o.LastFetchedEpoch != NoEpoch {
-		if d, err := ld.diverging(o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
+		if d, err := p.diverging(ld.log.Load(), ld.epoch, o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
 			res.Diverging = d
 			return res, err
 		}
 	}
-	end := ld.log.EndOffset()
+	end := ld.log.Load().EndOffset()
 	// If DeleteRecords has just raised the start, the offset passes this check, and the read of the
 	// log returns the error.
 	if o.Offset < res.LogStartOffset || o.Offset > end {
 		return res, p.outOfRange(o.Offset, res.LogStartOffset, end)
 	}
-	if o.Replica != nil && isRemote(ld.log.load(), o.Offset) {
+	if o.Replica != nil && isRemote(ld.log.Load(), o.Offset) {
 		return res, p.errorf(ErrMovedToTier)
 	}
 	if o.Client != nil {
@@ -149,7 +149,7 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 			if err != nil {
 				return res, err
 			}
-			res.HighWatermark = ld.log.HighWatermark() // This fetch may have raised the high watermark.
+			res.HighWatermark = ld.log.Load().HighWatermark() // This fetch may have raised the high watermark.
 		}
 		limit = end
 	case o.Committed:
@@ -161,7 +161,7 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	if o.Replica != nil && ld.throttlesRead(o.Replica.ID) {
 		return res, nil
 	}
-	err = p.readRecords(ld.log.load(), o, limit, &res)
+	err = p.readRecords(ld.log.Load(), o, limit, &res)
 	if err == nil && o.Replica != nil {
 		ld.countSent(res.Slice.Len())
 	}
@@ -236,7 +236,7 @@ func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
 		if err != nil {
 			return nil, -1
 		}
-		l = ld.log.load()
+		l = ld.log.Load()
 	}
 	switch {
 	case o.Replica != nil:
@@ -247,11 +247,7 @@ func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
 	return l, l.HighWatermark()
 }
 
-// diverging compares a reader's last epoch with this log (KIP-595). It returns nil if the reader's log is a prefix.
-func (ld *leader) diverging(offset int64, epoch int32) (*EpochEnd, error) {
-	return ld.p.diverging(ld.log.load(), ld.epoch, offset, epoch)
-}
-
+// diverging compares the last epoch of a reader's log with l (KIP-595). It returns nil if the reader's log is a prefix of l.
 func (p *Partition) diverging(l *log.Log, current int32, offset int64, epoch int32) (*EpochEnd, error) {
 	found, end := l.EndOffsetForEpoch(epoch)
 	if epoch == current && found < 0 { // nothing was written in the current epoch yet

@@ -143,7 +143,7 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 	}
 	r.connection = max(r.connection, f.Connection)
 	movedBack = offset < r.endOffset
-	wasBehind := r.endOffset < ld.log.HighWatermark()
+	wasBehind := r.endOffset < ld.log.Load().HighWatermark()
 	r.fetched(offset, end, now)
 	r.startOffset = max(r.startOffset, f.LogStartOffset)
 	r.brokerEpoch, r.dir = f.BrokerEpoch, f.Dir

@@ -8,9 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica/fetcher"
 
@@ -34,9 +36,23 @@ type repairs struct {
 	running    bool
 	inProgress map[ident.TopicIDPartition]*repairState
 	// broken contains the replicas whose logs could not be opened because they are damaged.
-	broken map[*Partition]struct{}
+	broken partitionSet
 	// closed contains the replicas whose logs could not be opened because of a temporary error.
-	closed map[*Partition]struct{}
+	closed partitionSet
+}
+
+// partitionSet is a set of replicas that is safe for concurrent use.
+type partitionSet struct{ members sync.Map }
+
+func (s *partitionSet) add(p *Partition)    { s.members.Store(p, nil) }
+func (s *partitionSet) remove(p *Partition) { s.members.Delete(p) }
+
+func (s *partitionSet) sorted() (list []*Partition) {
+	for p := range s.members.Range {
+		list = append(list, p.(*Partition))
+	}
+	slices.SortFunc(list, (*Partition).compare)
+	return list
 }
 
 type repairState struct {
@@ -71,17 +87,15 @@ func (m *Manager) startRepairs() {
 	damaged := m.o.Connect != nil && len(m.o.Dirs.Damaged()) > 0
 	m.repairs.mu.Lock()
 	defer m.repairs.mu.Unlock()
-	if !m.repairs.running && (damaged || len(m.repairs.broken) > 0 || len(m.repairs.closed) > 0) {
+	if !m.repairs.running && (damaged || len(m.repairs.broken.sorted())+len(m.repairs.closed.sorted()) > 0) {
 		m.repairs.running = m.ticker.run(m.repair)
 	}
 }
 
 func (m *Manager) repair() {
 	for m.repairStep(m.ticker.ctx) {
-		select {
-		case <-m.ticker.ctx.Done():
+		if !clock.Sleep(m.ticker.ctx, repairPause/4) {
 			return
-		case <-time.After(repairPause / 4):
 		}
 	}
 	m.repairs.mu.Lock()
@@ -92,7 +106,7 @@ func (m *Manager) repair() {
 // repairStep makes one attempt for each log that is damaged or must be reopened, and reports
 // whether there was any such log.
 func (m *Manager) repairStep(ctx context.Context) (more bool) {
-	closed := m.toOpen()
+	closed := m.repairs.closed.sorted()
 	for _, p := range closed {
 		unlessHung(&p.repairing, func() { m.openAgain(ctx, p) }, p.watchdog())
 	}
@@ -105,7 +119,7 @@ func (m *Manager) repairStep(ctx context.Context) (more bool) {
 			unlessHung(&p.repairing, func() { m.repairPartition(ctx, p, l) }, p.watchdog())
 		}
 	}
-	broken := m.brokenPartitions()
+	broken := m.repairs.broken.sorted()
 	for _, p := range broken {
 		unlessHung(&p.repairing, func() { m.repairClosed(ctx, p) }, p.watchdog())
 	}
@@ -208,12 +222,12 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 	defer remote.Close()
 	var records []byte
 	for next, bytes := d.Offset, int32(repairBytes); len(records) <= maxRepair; {
-		got, highWatermark, err := askRange(ctx, remote, p, next, bytes)
+		got, err := fetchRange(ctx, remote, p, next, bytes)
 		if err != nil {
 			return err
 		}
-		whole := wholeBatches(got)
-		if len(whole) == 0 && next < highWatermark && bytes < maxRepair { // The next batch is larger than the fetch size.
+		whole := wholeBatches(got.records)
+		if len(whole) == 0 && next < got.highWatermark && bytes < maxRepair { // The next batch is larger than the fetch size.
 			bytes *= 2
 			continue
 		}
@@ -225,7 +239,7 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 		// A response ends at a segment boundary of the other replica, so a short response does not
 		// mean that no records follow.
 		next = endOf(whole, next)
-		if len(whole) == 0 || next >= highWatermark {
+		if len(whole) == 0 || next >= got.highWatermark {
 			return fmt.Errorf("%w: only %d bytes from offset %d on", errShort, len(records), d.Offset)
 		}
 	}
@@ -248,56 +262,36 @@ func endOf(batches []byte, offset int64) int64 {
 	return offset
 }
 
-// askRange fetches records from another broker as a consumer would, and also returns that broker's
-// high watermark.
-func askRange(ctx context.Context, remote fetcher.Conn, p *Partition, offset int64, bytes int32) (records []byte, highWatermark int64, err error) {
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.ReplicaState.ID = -1, -1
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionEpoch = 0, 0, bytes, -1
-	if p.isTiered() { // the other broker may have to download the records
+// fetchRange fetches records from another broker as a consumer would. The result owns its records.
+func fetchRange(ctx context.Context, conn fetcher.Conn, p *Partition, offset int64, bytes int32) (*fetchedRange, error) {
+	req := request.NewFetch(request.Topic{Name: p.topic, ID: p.id}, bytes, request.FetchFrom(p.index, NoEpoch, offset, bytes))
+	if p.isTiered() { // The other broker may have to download the records.
 		req.MaxWaitMillis = remoteRepairWaitMs
 		req.MinBytes = 1
 	}
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID = p.topic, p.id
-	part := kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.index, offset, bytes
-	part.CurrentLeaderEpoch, part.LastFetchedEpoch, part.LogStartOffset = NoEpoch, NoEpoch, -1
-	t.Partitions = append(t.Partitions, part)
-	req.Topics = append(req.Topics, t)
-	type answer struct {
-		records       []byte
-		highWatermark int64
-		err           error
-	}
-	answers := make(chan answer, 1)
-	remote.SendFetch(req, func(resp *kmsg.FetchResponse, release func(), err error) {
-		if release != nil {
-			defer release()
-		}
-		var a answer
-		switch {
-		case err != nil:
-			a.err = err
-		case resp.ErrorCode != 0:
-			a.err = kerr.ErrorForCode(resp.ErrorCode)
-		case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
-			a.err = errProtocol
-		default:
-			got := &resp.Topics[0].Partitions[0]
-			a.err = kerr.ErrorForCode(got.ErrorCode)
-			if a.err == nil {
-				a.records, a.highWatermark = slices.Clone(got.RecordBatches), got.HighWatermark
+	return request.Await(ctx, func(done func(*fetchedRange, error)) {
+		conn.SendFetch(req, func(resp *kmsg.FetchResponse, release func(), err error) {
+			if release != nil {
+				defer release()
 			}
-		}
-		answers <- a
+			switch {
+			case err != nil:
+				done(nil, err)
+			case resp.ErrorCode != 0:
+				done(nil, kerr.ErrorForCode(resp.ErrorCode))
+			case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
+				done(nil, errProtocol)
+			default:
+				got := &resp.Topics[0].Partitions[0]
+				done(&fetchedRange{slices.Clone(got.RecordBatches), got.HighWatermark}, kerr.ErrorForCode(got.ErrorCode))
+			}
+		})
 	})
-	select {
-	case <-ctx.Done():
-		return nil, 0, ctx.Err()
-	case a := <-answers:
-		return a.records, a.highWatermark, a.err
-	}
+}
+
+type fetchedRange struct {
+	records       []byte
+	highWatermark int64
 }
 
 // hasOtherCompleteReplica reports whether another replica has all acknowledged records: one in sync, or an eligible leader replica.
@@ -313,7 +307,7 @@ func (m *Manager) isLeaderOrElectable(mp *metadata.Partition) bool {
 // giveUp removes the replica from the ISR and the leadership, if another replica has all records.
 func (m *Manager) giveUp(p *Partition, r *repairState) {
 	ids, mp := m.sources(p)
-	if m.o.AssignDirs == nil || !m.current.Load().HasDirectories() || !m.hasOtherCompleteReplica(ids, mp) {
+	if !m.reportsDirs() || !m.hasOtherCompleteReplica(ids, mp) {
 		return
 	}
 	m.logger.Error("copying a damaged replica again from another one", "topic", p.topic, "partition", p.index)
@@ -372,14 +366,14 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	if err != nil {
 		p.noteOffline(err)
 		m.logger.Error("cannot delete a damaged log; the replica is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
-		m.openLater(p)
+		m.repairs.closed.add(p)
 		return
 	}
 	fresh, err := m.o.Dirs.Create(p.topic, p.id, p.index, metadata.DirUnassigned, p.config.Load().Log)
 	if err != nil {
 		p.noteOffline(err)
 		m.logger.Error("cannot create a damaged replica again; it is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
-		m.openLater(p)
+		m.repairs.closed.add(p)
 		return
 	}
 	p.use(fresh)

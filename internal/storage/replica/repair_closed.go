@@ -3,8 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
@@ -21,31 +19,6 @@ import (
 // another recovery of the log.
 const maxRepairedRanges = 32
 
-// noteBroken schedules the repair of a log that could not be opened because it is damaged.
-func (m *Manager) noteBroken(p *Partition, cause error) {
-	if !errors.Is(cause, log.ErrCorrupt) {
-		return
-	}
-	m.repairs.mu.Lock()
-	defer m.repairs.mu.Unlock()
-	if m.repairs.broken == nil {
-		m.repairs.broken = make(map[*Partition]struct{})
-	}
-	m.repairs.broken[p] = struct{}{}
-}
-
-func (m *Manager) brokenPartitions() []*Partition {
-	m.repairs.mu.Lock()
-	defer m.repairs.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(m.repairs.broken), (*Partition).compare)
-}
-
-func (m *Manager) forgetBroken(p *Partition) {
-	m.repairs.mu.Lock()
-	defer m.repairs.mu.Unlock()
-	delete(m.repairs.broken, p)
-}
-
 // repairClosed does the next step for a replica whose log could not be opened.
 func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 	r, now := m.repairOf(p)
@@ -54,7 +27,7 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 	}
 	cause := m.o.Dirs.Broken(p.topic, p.index)
 	if cause == nil || p.log.Load() != nil || p.role.Load().gone {
-		m.forgetBroken(p)
+		m.repairs.broken.remove(p)
 		return
 	}
 	ids, mp := m.sources(p)
@@ -95,7 +68,7 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 
 // reportLost tells the controller that the replica is lost.
 func (m *Manager) reportLost(p *Partition, r *repairState) {
-	if r.leaving || m.o.AssignDirs == nil || !m.current.Load().HasDirectories() {
+	if r.leaving || !m.reportsDirs() {
 		return
 	}
 	m.logger.Error("replica damaged; it is offline until it is repaired from another one", "topic", p.topic, "partition", p.index)
@@ -116,7 +89,7 @@ func (m *Manager) repairRange(ctx context.Context, p *Partition, d log.Damage) e
 // useRepaired gives a replica its role after its log was opened.
 func (m *Manager) useRepaired(p *Partition) {
 	defer m.lockReplica(p)()
-	_, mp := m.sources(p)
+	mp := m.metadataOf(p)
 	if mp == nil || p.role.Load().gone {
 		return
 	}

@@ -177,7 +177,7 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 			if aside := b.setAside(); (len(aside) == 1) != c.anew {
 				t.Errorf("set aside: %+v, want the damaged log if it was not repaired in place", aside)
 			}
-			if len(b.manager.brokenPartitions()) > 0 && b.manager.repairStep(t.Context()) && len(b.manager.brokenPartitions()) > 0 {
+			if len(b.manager.repairs.broken.sorted()) > 0 && b.manager.repairStep(t.Context()) && len(b.manager.repairs.broken.sorted()) > 0 {
 				t.Error("the replica is still held for broken")
 			}
 		})

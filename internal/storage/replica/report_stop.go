@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,9 +28,7 @@ func (m *Manager) AwaitLastReports(ctx context.Context) {
 	defer cancel()
 	m.All(func(p *Partition) {
 		for m.owesLastReport(p) {
-			select {
-			case <-time.After(lastReportsPoll):
-			case <-ctx.Done():
+			if !clock.Sleep(ctx, lastReportsPoll) {
 				return
 			}
 		}

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"gregor/internal/storage/log"
@@ -14,28 +13,6 @@ import (
 // second. If the first retry fails and another replica is in sync, the leadership moves to that
 // replica.
 
-// openLater schedules another try to open a replica's log.
-func (m *Manager) openLater(p *Partition) {
-	m.repairs.mu.Lock()
-	defer m.repairs.mu.Unlock()
-	if m.repairs.closed == nil {
-		m.repairs.closed = make(map[*Partition]struct{})
-	}
-	m.repairs.closed[p] = struct{}{}
-}
-
-func (m *Manager) toOpen() []*Partition {
-	m.repairs.mu.Lock()
-	defer m.repairs.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(m.repairs.closed), (*Partition).compare)
-}
-
-func (m *Manager) forgetClosed(p *Partition) {
-	m.repairs.mu.Lock()
-	defer m.repairs.mu.Unlock()
-	delete(m.repairs.closed, p)
-}
-
 // openAgain tries to open a replica's log.
 func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	r, now := m.repairOf(p)
@@ -44,25 +21,20 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	}
 	// A log with this name may now belong to a newer topic.
 	if p.role.Load().gone {
-		m.forgetClosed(p)
+		m.repairs.closed.remove(p)
 		return
 	}
+	var err error
 	// If the log is not broken, it has not been created yet, and there is nothing to reopen.
 	if m.o.Dirs.Broken(p.topic, p.index) != nil {
-		if _, err := m.o.Dirs.Reopen(p.topic, p.index); err != nil {
-			if errors.Is(err, log.ErrCorrupt) {
-				m.forgetClosed(p)
-				m.noteBroken(p, err)
-				return
-			}
-			m.stillOffline(p, r, err)
-			return
-		}
+		_, err = m.o.Dirs.Reopen(p.topic, p.index)
 	}
-	err := m.takeBack(p)
+	if err == nil {
+		err = m.takeBack(p)
+	}
 	if errors.Is(err, log.ErrCorrupt) {
-		m.forgetClosed(p)
-		m.noteBroken(p, err)
+		m.repairs.closed.remove(p)
+		m.repairs.broken.add(p)
 	} else if err != nil {
 		m.stillOffline(p, r, err)
 	}
@@ -71,9 +43,9 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 // takeBack tries to give an offline replica its log and its role again.
 func (m *Manager) takeBack(p *Partition) error {
 	defer m.lockReplica(p)()
-	_, mp := m.sources(p)
+	mp := m.metadataOf(p)
 	if mp == nil || p.log.Load() != nil || p.role.Load().gone || !slices.Contains(mp.Replicas, m.o.NodeID) {
-		m.forgetClosed(p)
+		m.repairs.closed.remove(p)
 		return nil
 	}
 	defer m.reviewLosses()
@@ -81,7 +53,7 @@ func (m *Manager) takeBack(p *Partition) error {
 	// Retrying cannot find a lost log. Report the loss to the controller, and wait for a change of
 	// the partition.
 	if errors.Is(err, ErrLogLost) {
-		m.forgetClosed(p)
+		m.repairs.closed.remove(p)
 		p.become(m, mp)
 		return nil
 	}
@@ -92,7 +64,7 @@ func (m *Manager) takeBack(p *Partition) error {
 		return err
 	}
 	p.use(l)
-	m.forgetClosed(p)
+	m.repairs.closed.remove(p)
 	m.logger.Info("partition online again", "topic", p.topic, "partition", p.index, "log_end", l.EndOffset())
 	m.backInService(p, mp)
 	return nil
@@ -107,7 +79,7 @@ func (m *Manager) stillOffline(p *Partition, r *repairState, cause error) {
 		m.logger.Warn("partition still offline; trying again every second", "topic", p.topic, "partition", p.index, "error", text)
 	}
 	ids, mp := m.sources(p)
-	if !r.leaving && m.o.AssignDirs != nil && m.current.Load().HasDirectories() && m.hasOtherCompleteReplica(ids, mp) && m.isLeaderOrElectable(mp) {
+	if !r.leaving && m.reportsDirs() && m.hasOtherCompleteReplica(ids, mp) && m.isLeaderOrElectable(mp) {
 		m.leave(p, r)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 )
@@ -31,10 +32,10 @@ func (m *Manager) start() {
 	t := &m.ticker
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.woken = make(chan struct{}, 1)
-	m.proposals.manager, m.proposals.ctx = m, t.ctx
-	m.placements.manager, m.placements.ctx = m, t.ctx
+	m.proposals.batcher = batcher{manager: m, pauses: backoff.Backoff{First: minAlterPause, Max: maxAlterPause}}
+	m.placements.batcher = batcher{manager: m, pauses: backoff.Backoff{First: minPlacePause, Max: maxPlacePause}}
 	m.fetchers = m.newFetchers()
-	m.moves.manager = m
+	m.moves.manager, m.moves.promote = m, m.o.Dirs.Promote
 	m.trash.manager, m.trash.purged = m, map[metadata.UUID]bool{}
 	m.startThrottles()
 	m.watched.leaders = make(map[*leader]struct{})
@@ -93,7 +94,7 @@ func (m *Manager) Tick() time.Duration {
 		t.shrunk = now
 	}
 	t.mu.Unlock()
-	m.proposals.hold()
+	sendProposals := m.proposals.hold(m.proposals.send)
 	if shrink {
 		m.All(func(p *Partition) {
 			if ld := p.role.Load().leader; ld != nil {
@@ -103,7 +104,7 @@ func (m *Manager) Tick() time.Duration {
 	}
 	m.reviewWatched()
 	m.sampleCopies(now)
-	m.proposals.release()
+	sendProposals()
 	m.placements.send()
 	m.fetchers.CheckBrokerEpoch()
 	m.sendReports()

@@ -37,7 +37,7 @@ func (ld *leader) followersContinued() bool {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
 	for id, r := range ld.remote {
-		if ld.inMaximal(id) && max(r.endOffset, 0) < ld.log.load().LocalStartOffset() {
+		if ld.inMaximal(id) && max(r.endOffset, 0) < ld.log.Load().LocalStartOffset() {
 			return false
 		}
 	}

@@ -109,7 +109,7 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 		return nil, nil
 	}
 	ld := p.role.Load().leader
-	l := ld.log.load()
+	l := ld.log.Load()
 	if how.After != nil {
 		if err := ld.replaceLog(l, *how.After, how.KeepFrom); err != nil {
 			return nil, err

@@ -146,7 +146,7 @@ func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
 	}
 	key := heldKey{o.ProducerID, o.ProducerEpoch}
 	p.held.mu.Lock()
-	guard, err := ld.log.StartVerification(o.ProducerID, o.ProducerEpoch, o.Sequence, add)
+	guard, err := ld.log.Load().StartVerification(o.ProducerID, o.ProducerEpoch, o.Sequence, add)
 	if err != nil {
 		p.held.mu.Unlock()
 		return nil, err
