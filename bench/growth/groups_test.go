@@ -1,7 +1,7 @@
 package growth
 
 import (
-	"gregor/internal/storage/replica"
+	requests "gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -150,7 +150,7 @@ func (b *broker) openShareSession() *kmsg.ShareFetchRequest {
 		state.Partitions = append(state.Partitions, kmsg.InitializeShareGroupStateRequestTopicPartition{Partition: i})
 		all.Partitions = append(all.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: i})
 	}
-	state.Partitions[0].StartOffset = b.offsetAt(wide, replica.LatestTimestamp)
+	state.Partitions[0].StartOffset = b.offsetAt(wide, requests.Latest)
 	b.ask(&kmsg.InitializeShareGroupStateRequest{GroupID: group, Topics: []kmsg.InitializeShareGroupStateRequestTopic{state}})
 
 	req := &kmsg.ShareFetchRequest{GroupID: &group, MemberID: &group, MaxBytes: 1 << 20, MaxRecords: 500, Topics: []kmsg.ShareFetchRequestTopic{all}}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/record"
-	"gregor/internal/storage/replica"
+	requests "gregor/internal/protocol/request"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,7 +59,7 @@ func addTopics(b *broker, names []string) {
 
 // addSegments writes records that are so far apart in time that each begins a segment.
 func (b *broker) addSegments(topic string, n int) {
-	end := b.offsetAt(topic, replica.LatestTimestamp)
+	end := b.offsetAt(topic, requests.Latest)
 	for i := range int64(n) {
 		b.ask(b.produce(topic, batch(record.BuilderOptions{}, timeOf(end+i), "value")))
 	}
@@ -69,8 +69,8 @@ func (b *broker) addSegments(topic string, n int) {
 func timeOf(offset int64) int64 { return 1_700_000_000_000 + 1000*offset }
 
 func (b *broker) awaitRemote() {
-	last := b.offsetAt(remote, replica.LatestTimestamp) - 1
-	kit.Until(b.t, "the sealed segments are only remote", func() bool { return b.offsetAt(remote, replica.EarliestLocalTimestamp) >= last })
+	last := b.offsetAt(remote, requests.Latest) - 1
+	kit.Until(b.t, "the sealed segments are only remote", func() bool { return b.offsetAt(remote, requests.EarliestLocal) >= last })
 }
 
 // addProducer adds a transactional id, and a producer that has written to a partition.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gregor/internal/protocol/record"
+	requests "gregor/internal/protocol/request"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,7 +20,7 @@ func recordRequests() map[string]request {
 		"Fetch, read_committed":                  fetchOldest(long, 1),
 		"Fetch, remote":                          fetchOldest(remote, 0),
 		"Fetch, remote, read_committed":          fetchOldest(remote, 1),
-		"ListOffsets, latest":                    always(listOffset(wide, replica.LatestTimestamp)),
+		"ListOffsets, latest":                    always(listOffset(wide, requests.Latest)),
 		"ListOffsets, highest timestamp":         always(listOffset(long, replica.MaxTimestamp)),
 		"ListOffsets by time":                    searchRecent(long),
 		"ListOffsets by time, remote":            searchRecent(remote),
@@ -121,7 +122,7 @@ func (b *broker) offsetAt(topic string, timestamp int64) int64 {
 
 func searchRecent(topic string) request {
 	return func(b *broker) func() {
-		return b.repeat(listOffset(topic, timeOf(b.offsetAt(topic, replica.LatestTimestamp)-2)))
+		return b.repeat(listOffset(topic, timeOf(b.offsetAt(topic, requests.Latest)-2)))
 	}
 }
 

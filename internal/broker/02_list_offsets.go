@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/broker/protocol"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 
@@ -115,9 +116,9 @@ func (b *Broker) listOffset(
 	var found replica.OffsetInfo
 	switch {
 	case err != nil:
-	case req.ReplicaID == debuggingReplica && p.Timestamp == replica.LatestTimestamp && isLeaderless(part):
+	case req.ReplicaID == debuggingReplica && p.Timestamp == request.Latest && isLeaderless(part):
 		found, err = part.LocalEnd()
-	case req.ReplicaID == debuggingReplica && p.Timestamp == replica.LatestTieredTimestamp && isLeaderless(part):
+	case req.ReplicaID == debuggingReplica && p.Timestamp == request.LatestTiered && isLeaderless(part):
 		found, err = part.NewestCopy()
 	default:
 		found, err = part.ListOffset(p.Timestamp, isolation, p.CurrentLeaderEpoch)
@@ -167,15 +168,15 @@ func (b *Broker) remoteSearchTimeout(req *kmsg.ListOffsetsRequest) time.Duration
 // meanings.
 func timestampKnown(timestamp int64, version int16) bool {
 	switch timestamp {
-	case replica.LatestTimestamp, replica.EarliestTimestamp:
+	case request.Latest, request.Earliest:
 		return true
 	case replica.MaxTimestamp:
 		return version >= 7
-	case replica.EarliestLocalTimestamp:
+	case request.EarliestLocal:
 		return version >= 8
-	case replica.LatestTieredTimestamp:
+	case request.LatestTiered:
 		return version >= 9
-	case replica.EarliestPendingUpload:
+	case request.EarliestPendingUpload:
 		return version >= 11
 	}
 	return timestamp >= 0

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/coordinator/group"
-	"gregor/internal/storage/replica"
+	"gregor/internal/protocol/request"
 )
 
 // measureChangelogs tells a streams group how large its changelogs are. It blocks.
@@ -12,8 +12,8 @@ func (b *Broker) measureChangelogs(w group.Work) {
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
 	defer cancel()
 	changelogs := w.Measure.Topics()
-	starts := b.shares.ListOffsets(ctx, changelogs, replica.EarliestTimestamp)
-	ends := b.shares.ListOffsets(ctx, changelogs, replica.LatestTimestamp)
+	starts := b.shares.ListOffsets(ctx, changelogs, request.Earliest)
+	ends := b.shares.ListOffsets(ctx, changelogs, request.Latest)
 	w.Measure.Sum(starts, ends)
 	b.finish(w)
 }

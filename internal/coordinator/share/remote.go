@@ -152,6 +152,6 @@ func (m *Manager) EndOffset(ctx context.Context, topic string, partition int32) 
 	if err != nil {
 		return -1, err
 	}
-	found, err := p.ListOffset(replica.LatestTimestamp, replica.ReadUncommitted, replica.NoEpoch)
+	found, err := p.ListOffset(request.Latest, replica.ReadUncommitted, replica.NoEpoch)
 	return found.Offset, err
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -139,7 +140,7 @@ func TestEndOffset(t *testing.T) {
 		f.elect("t", elsewhere)
 		answer := kmsg.ListOffsetsResponseTopicPartition{Offset: 9}
 		f.send = func(req kmsg.Request) (kmsg.Response, error) {
-			if asked := req.(*kmsg.ListOffsetsRequest).Topics[0]; asked.Topic != "t" || asked.Partitions[0].Timestamp != replica.LatestTimestamp {
+			if asked := req.(*kmsg.ListOffsetsRequest).Topics[0]; asked.Topic != "t" || asked.Partitions[0].Timestamp != request.Latest {
 				f.t.Errorf("got a request for %+v, want the latest offset of t", asked)
 			}
 			return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{answer}}}}, nil

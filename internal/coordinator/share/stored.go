@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/replica"
 )
 
@@ -76,12 +77,12 @@ func (p *partition) load() error {
 func (p *partition) firstOffset() (int64, error) {
 	s := p.settings()
 	isolation := replica.ReadUncommitted
-	timestamp := replica.LatestTimestamp
+	timestamp := int64(request.Latest)
 	if s.ReadCommitted {
 		isolation = replica.ReadCommitted
 	}
 	if s.Earliest {
-		timestamp = replica.EarliestTimestamp
+		timestamp = request.Earliest
 	} else if s.Back > 0 {
 		timestamp = max(time.Now().Add(-s.Back).UnixMilli(), 0)
 	}
@@ -92,7 +93,7 @@ func (p *partition) firstOffset() (int64, error) {
 		return 0, errStale
 	}
 	if err == nil && found.Offset < 0 {
-		found, err = p.replica.ListOffset(replica.LatestTimestamp, isolation, replica.NoEpoch)
+		found, err = p.replica.ListOffset(request.Latest, isolation, replica.NoEpoch)
 	}
 	if errors.Is(err, replica.ErrOffsetNotAvailable) { // a new leader; share consumers retry after this error, but not after that one
 		err = replica.ErrNotLeader

@@ -31,7 +31,7 @@ type Position struct {
 
 // Broker is this broker or another.
 type Broker interface {
-	// ListOffset takes replica.EarliestTimestamp or replica.LatestTimestamp. A new leader answers the latter with
+	// ListOffset takes request.Earliest or request.Latest. A new leader answers the latter with
 	// kerr.OffsetNotAvailable until it knows all that was committed before it (KIP-207).
 	ListOffset(ctx context.Context, of Leadership, timestamp int64) (int64, error)
 	// Read returns committed batches, of which the last may be cut. It does not wait for new ones. Its errors include request.ErrDiverged

@@ -158,10 +158,10 @@ func (c *cluster) answer(of Leadership, serve func() error) error {
 
 func (c *cluster) ListOffset(_ context.Context, of Leadership, timestamp int64) (offset int64, err error) {
 	err = c.answer(of, func() error {
-		if timestamp == replica.LatestTimestamp && c.lagging {
+		if timestamp == request.Latest && c.lagging {
 			return kerr.OffsetNotAvailable
 		}
-		if timestamp == replica.LatestTimestamp {
+		if timestamp == request.Latest {
 			offset = c.end
 		}
 		return nil

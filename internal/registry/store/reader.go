@@ -64,7 +64,7 @@ func (r *reader) noTopic() {
 
 // catchUp makes the state have all that the leader has committed.
 func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error {
-	end, err := leader.ListOffset(ctx, l, replica.LatestTimestamp)
+	end, err := leader.ListOffset(ctx, l, request.Latest)
 	if errors.Is(err, kerr.OffsetNotAvailable) && r.state == nil {
 		// This lasts as long as too few replicas are in sync. What the leader does serve is good for known ids meanwhile.
 		return errors.Join(err, r.load(ctx, leader, l, unknownEnd))
@@ -106,7 +106,7 @@ func (r *reader) readOn(ctx context.Context, leader Broker, l Leadership, end in
 // a tombstone has expired during a long interruption.
 func (r *reader) load(ctx context.Context, leader Broker, l Leadership, end int64) error {
 	began := time.Now()
-	start, err := leader.ListOffset(ctx, l, replica.EarliestTimestamp)
+	start, err := leader.ListOffset(ctx, l, request.Earliest)
 	if err == nil {
 		r.restartAt(start)
 		err = r.readTo(ctx, leader, l, end)

@@ -137,7 +137,7 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	// become a follower in between, compare its log with the new leader, and then receive this
 	// batch at an offset where the leader has another record.
 	p.roleMu.RLock()
-	ld, err := p.lead(epoch)
+	ld, err := p.leaderIn(epoch)
 	if err == nil {
 		err = a.checkRestored(ld)
 	}
@@ -161,7 +161,7 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 // called before AwaitCommit returns, cancel is nil. Otherwise cancel stops the wait, and reports whether it did so before done
 // was called.
 func (p *Partition) AwaitCommit(lastOffset int64, epoch int32, done func(error)) (cancel func() bool) {
-	ld, err := p.lead(NoEpoch)
+	ld, err := p.leaderIn(NoEpoch)
 	if err == nil && epoch != NoEpoch && ld.epoch != epoch {
 		err = p.errorf(ErrNotLeader)
 	}
@@ -175,7 +175,7 @@ func (p *Partition) AwaitCommit(lastOffset int64, epoch int32, done func(error))
 // AwaitFlush is like AwaitCommit, but calls done as soon as the records are synced to this broker's
 // disk. It serves acks=1 when the result of the append has Pending set.
 func (p *Partition) AwaitFlush(lastOffset int64, epoch int32, done func(error)) (cancel func() bool) {
-	ld, err := p.lead(epoch)
+	ld, err := p.leaderIn(epoch)
 	if err != nil {
 		done(err)
 		return nil

@@ -46,29 +46,29 @@ func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 	if target := p.switchingTo.Load(); target != nil && target.id == mp.Dir(m.o.NodeID) {
 		// reportStuckSwitch has reported the target directory on purpose, so do not correct the
 		// metadata.
-		m.placements.known(p.key(), target.id)
+		m.placements.confirm(p.key(), target.id)
 		return
 	}
 	if m.awaitsLeader(p, l, mp) {
 		// The log is an empty replacement for a lost log. The metadata must keep showing the loss
 		// until a leader has answered.
-		m.placements.known(p.key(), mp.Dir(m.o.NodeID))
+		m.placements.confirm(p.key(), mp.Dir(m.o.NodeID))
 		return
 	}
 	if dir := metadata.UUID(m.o.Dirs.DirOf(l)); dir != mp.Dir(m.o.NodeID) && !dir.IsZero() {
-		m.placements.tell(p.key(), dir)
+		m.placements.report(p.key(), dir)
 	} else {
-		m.placements.known(p.key(), dir)
+		m.placements.confirm(p.key(), dir)
 	}
 }
 
-func (ps *placements) tell(key ident.TopicIDPartition, dir metadata.UUID) {
-	ps.tellLater(key, dir)
+func (ps *placements) report(key ident.TopicIDPartition, dir metadata.UUID) {
+	ps.queue(key, dir)
 	ps.send()
 }
 
-// tellLater queues a placement for the next request, but does not trigger that request.
-func (ps *placements) tellLater(key ident.TopicIDPartition, dir metadata.UUID) {
+// queue queues a placement for the next request, but does not trigger that request.
+func (ps *placements) queue(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if ps.want == nil {
@@ -77,8 +77,8 @@ func (ps *placements) tellLater(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.want[key] = dir
 }
 
-// known drops a queued placement if it names dir, which the metadata already shows.
-func (ps *placements) known(key ident.TopicIDPartition, dir metadata.UUID) {
+// confirm drops a queued placement if it names dir, which the metadata already shows.
+func (ps *placements) confirm(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if ps.want[key] == dir {

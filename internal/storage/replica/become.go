@@ -10,7 +10,7 @@ import (
 // the controller needs one.
 func (p *Partition) become(m *Manager, mp *metadata.Partition) {
 	p.inISR.Store(mp.InISR(m.o.NodeID))
-	p.oldOneStays.Store(keepsOldReplica(mp))
+	p.oldReplicaStays.Store(keepsOldReplica(mp))
 	p.adding.Store(slices.Contains(mp.Adding, m.o.NodeID) && !mp.InISR(m.o.NodeID))
 	p.takeRole(m, mp)
 	// Report only after the old role has ended. An append of that role could otherwise extend the
@@ -63,32 +63,32 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	// may still append, and the new epoch would start at a wrong offset. Followers truncate by that
 	// offset. The intermediate role accepts no appends.
 	previous := p.endRole(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
-	goesOn := previous != nil && !p.isDeposed(previous) && previous.log.Load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
-	if !goesOn {
+	sameLeadership := previous != nil && !p.isDeposed(previous) && previous.log.Load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
+	if !sameLeadership {
 		p.announceEnd(m, previous)
 	}
 	doubts, err := p.beginEpoch(l, mp)
 	if err != nil {
 		m.logger.Error("cannot begin a leader epoch; the partition is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 		p.noteOffline(err)
-		p.swap(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
-		if goesOn {
+		p.swapRole(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
+		if sameLeadership {
 			p.announceEnd(m, previous)
 		}
 		return
 	}
 	p.acceptHole(m, l)
 	ld := newLeader(p, l, mp)
-	ld.raise(doubts)
-	if goesOn {
+	ld.raiseDoubts(doubts)
+	if sameLeadership {
 		ld.leadership = previous.leadership
 		ld.leadership.newest.Store(ld)
 	}
 	// Publish the role last. Clients can append from this moment, so the start of the epoch, the
 	// missed markers and the doubts about open transactions must already be in place.
-	p.swap(&role{leader: ld, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
+	p.swapRole(&role{leader: ld, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
 	ld.advance()
-	if !goesOn && m.o.OnLeader != nil {
+	if !sameLeadership && m.o.OnLeader != nil {
 		m.o.OnLeader(p.topic, p.index, ld.epoch, p)
 	}
 }
@@ -99,7 +99,7 @@ func (p *Partition) resign(m *Manager, next *role) { p.announceEnd(m, p.endRole(
 // endRole is like resign, but does not call OnResign. It returns the leader of the old role, or
 // nil.
 func (p *Partition) endRole(m *Manager, next *role) *leader {
-	old := p.swap(next)
+	old := p.swapRole(next)
 	if old.follower != nil {
 		m.fetchers.Remove(old.follower)
 	}
@@ -116,10 +116,10 @@ func (p *Partition) announceEnd(m *Manager, resigned *leader) {
 	}
 }
 
-// swap installs the next role, and returns the old role. Every append and truncation holds roleMu
+// swapRole installs the next role, and returns the old role. Every append and truncation holds roleMu
 // for reading, and checks the role under that lock. So a change of the log either finishes before
 // the swap, or sees the new role and is refused.
-func (p *Partition) swap(next *role) *role {
+func (p *Partition) swapRole(next *role) *role {
 	p.lockRole()
 	defer p.roleMu.Unlock()
 	next.otherLeaders = p.role.Load().otherLeaders
@@ -150,7 +150,7 @@ func (p *Partition) flushed() {
 
 // ISR returns the in-sync replicas as the leader knows them; nil if this broker does not lead.
 func (p *Partition) ISR() []int32 {
-	ld, err := p.lead(NoEpoch)
+	ld, err := p.leaderIn(NoEpoch)
 	if err != nil {
 		return nil
 	}

@@ -16,7 +16,7 @@ func withLeaderBehind(t *testing.T, test func(f *fixture, p *Partition, catchUp 
 	kit.Bubble(t, func(t *testing.T) {
 		f := openFixtureOn(t, vfstest.NewMem(nil), "/a", "c")
 		defer f.manager.Close()
-		f.manager.o.Patience = time.Second
+		f.manager.o.DiskTimeout = time.Second
 		f.manager.o.SpansEpochs = func(string) bool { return true }
 		f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
 		p := f.partition("t", 0)

@@ -32,7 +32,7 @@ func (m *Manager) Reconfigure() {
 	for _, t := range m.topics {
 		m.setConfig(jobs, t, m.current.Load())
 	}
-	m.workers.run(jobs, m.o.Patience)
+	m.workers.run(jobs, m.o.DiskTimeout)
 }
 
 // readConfig computes a topic's configuration. It must not run in a disk worker: the broker's
@@ -137,9 +137,9 @@ func (p *Partition) storeConfig(c *TopicConfig) {
 	}
 }
 
-// use makes l the replica's log. It applies the current configuration, which may have changed while
+// useLog makes l the replica's log. It applies the current configuration, which may have changed while
 // the log was being moved or created.
-func (p *Partition) use(l *log.Log) {
+func (p *Partition) useLog(l *log.Log) {
 	if !p.manager.o.Inline {
 		l.OnFlushed(p.flushed)
 	}

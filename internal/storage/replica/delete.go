@@ -12,7 +12,7 @@ import (
 // call comes when the low watermark has reached before, or with context.DeadlineExceeded after the
 // timeout.
 func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func(lowWatermark int64, err error)) {
-	ld, err := p.lead(NoEpoch)
+	ld, err := p.leaderIn(NoEpoch)
 	if err == nil {
 		err = p.checkWritable()
 	}
@@ -55,7 +55,7 @@ func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
 	// copy that still contains the deleted records. Or the replica could become a follower in
 	// between, and get a log start that its new leader does not have.
 	p.roleMu.RLock()
-	ld, err := p.lead(epoch)
+	ld, err := p.leaderIn(epoch)
 	if err == nil {
 		_, err = ld.log.Load().DeleteRecordsBefore(offset)
 	}

@@ -190,7 +190,7 @@ func (d *manyDirs) wantTold(name string, index int32) {
 
 // The directories of many replicas are reported in one request, which is retried after a failure. A
 // directory that the metadata already shows is not reported.
-func TestControllerHearsOfDirectories(t *testing.T) {
+func TestDirectoriesAreReportedToTheController(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.refuse = kerr.NotController
 		d.topic("t", 9)
@@ -222,7 +222,7 @@ func TestControllerHearsOfDirectories(t *testing.T) {
 // When a log directory fails, the waiting requests of its replicas end, appends are refused, and
 // the replicas stay offline in any role. Other replicas keep working, and new replicas are created
 // in the other directories.
-func TestFailedDirectory(t *testing.T) {
+func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 9)
 		bad := d.pathOf(d.partition("t", 0))
@@ -269,7 +269,7 @@ func TestFailedDirectory(t *testing.T) {
 }
 
 // A directory whose files vanish is noticed without an error of a write: what is written to open files of it goes nowhere.
-func TestVanishedDirectory(t *testing.T) {
+func TestVanishedDirectoryIsNoticedWithoutAWriteError(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 3)
 		p := d.partition("t", 0)
@@ -352,7 +352,7 @@ func (d *manyDirs) wantValues(p *Partition, n int) {
 
 // A replica moves while producers write to it. Afterwards it contains all records, waiting requests
 // are answered, and the controller knows the new directory.
-func TestMoveReplica(t *testing.T) {
+func TestReplicaMovesWhileItIsWrittenTo(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 2)
 		p := d.partition("t", 0)
@@ -449,7 +449,7 @@ func TestMoveFollowsTheLog(t *testing.T) {
 		same := func(what string) {
 			t.Helper()
 			for range 100 {
-				if err := follow(l, f); err != nil {
+				if err := alignFuture(l, f); err != nil {
 					t.Fatal(what, err)
 				}
 				if f.EndOffset() == l.EndOffset() {
@@ -510,7 +510,7 @@ func TestMoveFollowsTheLog(t *testing.T) {
 }
 
 // A move goes on after a restart; the copy of a replica that is here no more goes with it.
-func TestMoveAfterRestart(t *testing.T) {
+func TestMoveResumesAfterARestart(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
 		p := d.partition("t", 0)
@@ -542,7 +542,7 @@ func TestMoveAfterRestart(t *testing.T) {
 	})
 }
 
-func TestPreferredDirectory(t *testing.T) {
+func TestReplicaIsCreatedInTheDirectoryRequestedBefore(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		for i, path := range []string{"/c", "/c", "/b"} {
 			wantErr(t, "not here yet", d.manager.MoveReplica("t", int32(i), d.dirID(path)), ErrReplicaNotHere)

@@ -95,7 +95,7 @@ func (d *Doubt) isOver() bool {
 // may belong to a later transaction. Such a marker would also commit the old records, which may
 // have been aborted.
 func (p *Partition) CheckMarker(m log.Marker) error {
-	ld, err := p.lead(NoEpoch)
+	ld, err := p.leaderIn(NoEpoch)
 	if err != nil {
 		return err
 	}
@@ -107,9 +107,9 @@ func (p *Partition) CheckMarker(m log.Marker) error {
 	return p.errorf(ErrNotEnoughReplicas)
 }
 
-// leadFor is like lead, but returns errInDoubt while the producer has a transaction in doubt.
+// leadFor is like leaderIn, but returns errInDoubt while the producer has a transaction in doubt.
 func (p *Partition) leadFor(producerID int64) (*leader, error) {
-	ld, err := p.lead(NoEpoch)
+	ld, err := p.leaderIn(NoEpoch)
 	if err == nil && ld.doubtAbout(producerID) != nil {
 		return nil, errInDoubt
 	}
@@ -123,9 +123,9 @@ func (ld *leader) doubtAbout(producerID int64) *Doubt {
 	return nil
 }
 
-// raise records the doubts of a new leader, and queues them for the coordinators. It must be called
+// raiseDoubts records the doubts of a new leader, and queues them for the coordinators. It must be called
 // before the leader serves requests, because ld.doubts is read without a lock.
-func (ld *leader) raise(doubts []*Doubt) {
+func (ld *leader) raiseDoubts(doubts []*Doubt) {
 	if len(doubts) == 0 {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // follower is the role of a replica during one leader epoch of another broker. It implements
-// [fetcher.Follower]. Every method that changes the log calls hold first, so nothing is written
+// [fetcher.Follower]. Every method that changes the log calls lockLog first, so nothing is written
 // after the next role has begun.
 type follower struct {
 	p      *Partition
@@ -43,9 +43,9 @@ type follower struct {
 // errRoleEnded is returned by the methods of a follower once the replica has another role.
 var errRoleEnded = errors.New("the replica no longer follows this leader")
 
-// hold returns the log, and prevents role changes until release is called. release wakes the
+// lockLog returns the log, and prevents role changes until release is called. release wakes the
 // waiting clients if records were removed at either end of the log.
-func (f *follower) hold() (l *log.Log, release func(), err error) {
+func (f *follower) lockLog() (l *log.Log, release func(), err error) {
 	if f.p.diskHangs() {
 		return nil, nil, errDiskHung
 	}
@@ -78,7 +78,7 @@ func (f *follower) hold() (l *log.Log, release func(), err error) {
 // and cannot be compared with the leader's log, so Position first truncates it to the
 // high watermark.
 func (f *follower) Position() (fetcher.Position, error) {
-	l, release, err := f.hold()
+	l, release, err := f.lockLog()
 	if err != nil {
 		return fetcher.Position{}, err
 	}
@@ -112,7 +112,7 @@ func (f *follower) AppendFetched(records []byte, highWatermark, leaderStart int6
 }
 
 func (f *follower) append(records []byte, highWatermark, leaderStart int64) error {
-	l, release, err := f.hold()
+	l, release, err := f.lockLog()
 	if err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func wholeBatches(records []byte) []byte {
 // leaderEpoch is the leader's largest epoch that is not above this log's last epoch, and leaderEnd
 // is where that epoch ends on the leader.
 func (f *follower) TruncateDiverged(leaderEpoch int32, leaderEnd int64) error {
-	l, release, err := f.hold()
+	l, release, err := f.lockLog()
 	if err != nil {
 		return err
 	}
@@ -270,7 +270,7 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 // TruncateToLeaderEnd truncates the log to leaderEnd if the leader's log ends below the fetch
 // position, and reports whether it did.
 func (f *follower) TruncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
-	l, release, err := f.hold()
+	l, release, err := f.lockLog()
 	if err != nil {
 		return false, err
 	}
@@ -289,7 +289,7 @@ func (f *follower) TruncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
 // offset. Nothing is set aside, because retention or DeleteRecords on the leader has deleted
 // everything below leaderStart on purpose.
 func (f *follower) RestartAtLeaderStart(leaderStart int64) error {
-	l, release, err := f.hold()
+	l, release, err := f.lockLog()
 	if err != nil {
 		return err
 	}

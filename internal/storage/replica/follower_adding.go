@@ -56,7 +56,7 @@ func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
 		s.upTo.Store(offset)
 	}
 	answered := leaderHW != fetcher.UnknownHighWatermark
-	if answered && offset < leaderHW || s.hasSynced && f.p.oldOneStays.Load() || s.slowSyncs.Load() >= maxSlowSyncs {
+	if answered && offset < leaderHW || s.hasSynced && f.p.oldReplicaStays.Load() || s.slowSyncs.Load() >= maxSlowSyncs {
 		return false
 	}
 	if s.upTo.Load() < offset && !s.running.Swap(true) {

@@ -39,7 +39,7 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 // It tries to keep the records after the hole, and returns false if the whole log must be replaced
 // instead.
 func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) (done bool, err error) {
-	l, release, err := f.hold()
+	l, release, err := f.lockLog()
 	if err != nil {
 		return false, err
 	}

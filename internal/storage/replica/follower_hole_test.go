@@ -54,7 +54,7 @@ func TestFollowerWithAHoleFetchesOnlyWhatIsMissing(t *testing.T) {
 }
 
 // Only what the leader still has is copied.
-func TestHoleThatTheLeaderHasDeleted(t *testing.T) {
+func TestHoleIsFilledOnlyWithRecordsThatTheLeaderStillHas(t *testing.T) {
 	for _, leaderStart := range []int64{4, 6} {
 		w, all := worldWithHole(t, []int32{1, 2}, 2, 4)
 		w.publish(elect("t", 2, 2))

@@ -117,7 +117,7 @@ func (f *follower) remoteState(ctx context.Context, at fetcher.TierStart) (log.R
 		err = fmt.Errorf("the segment for offset %d ends at %d", at.Offset-1, state.End)
 	}
 	if err == nil {
-		err = lookAtCopies(ctx, tier, l, at, &state)
+		err = verifyRemoteCopies(ctx, tier, l, at, &state)
 	}
 	if errors.Is(err, ErrCopyLost) && at.Skipped > 0 {
 		f.skipsNothing.Store(true)
@@ -133,12 +133,12 @@ func (f *follower) remoteState(ctx context.Context, at fetcher.TierStart) (log.R
 // follower then fetches all records that the leader still has on disk.
 var ErrCopyLost = errors.New("the store has lost records")
 
-// lookAtCopies checks that the object store contains the records that this follower will not keep.
+// verifyRemoteCopies checks that the object store contains the records that this follower will not keep.
 // If the store lacks records that the follower would skip on the leader's disk, it returns
 // ErrCopyLost, because a reassignment may remove the other replicas as soon as this replica is in
 // sync. If the store lacks records of the follower's own log, it raises state.LacksBelow, so that
 // replaceLog sets them aside.
-func lookAtCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.TierStart, state *log.RemoteState) error {
+func verifyRemoteCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.TierStart, state *log.RemoteState) error {
 	lost, err := tier.LostEnd(ctx, l, state.Epochs, at.Offset-at.Skipped, at.Offset)
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ var errTierGivenUp = errors.New("the leader has remote records, but the topic's 
 // The remote segment may end with records that an unclean election has lost. The next fetch carries
 // their epoch, so the leader reports a divergence, which shortenRemotePart handles.
 func (f *follower) replaceLog(state log.RemoteState) error {
-	l, release, err := f.hold()
+	l, release, err := f.lockLog()
 	if err != nil {
 		return err
 	}
@@ -219,21 +219,21 @@ func (m *Manager) mayHaveLastCopies(l *log.Log) bool {
 	return m.o.Tier != nil && l.Config().Tiering.Enabled && l.EndOffset() > l.LocalStartOffset()
 }
 
-// deleteAfterLook removes a log, but keeps its files until their copies have been verified in the
+// deleteOnceCopied removes a log, but keeps its files until their copies have been verified in the
 // object store.
-func (m *Manager) deleteAfterLook(name ident.TopicPartition) error {
+func (m *Manager) deleteOnceCopied(name ident.TopicPartition) error {
 	defer m.reviewSetAside()
 	return m.o.Dirs.SetAside(name, logdirs.ReasonAwaitsCopies)
 }
 
-// setLastCopiesAside calls deleteAfterLook for the tiered logs of replicas that were reassigned to
+// setLastCopiesAside calls deleteOnceCopied for the tiered logs of replicas that were reassigned to
 // other brokers. It returns the names of the remaining logs, which can be deleted at once.
 func (m *Manager) setLastCopiesAside(removed []ident.TopicPartition) (others []ident.TopicPartition) {
 	for _, name := range removed {
 		l := m.o.Dirs.Get(name.Topic, name.Partition)
 		if l == nil || !m.mayHaveLastCopies(l) || m.current.Load().TopicByID(l.TopicID()) == nil {
 			others = append(others, name)
-		} else if err := m.deleteAfterLook(name); err != nil {
+		} else if err := m.deleteOnceCopied(name); err != nil {
 			m.logger.Error("cannot delete logs", "error", err.Error())
 		}
 	}

@@ -315,7 +315,7 @@ func TestLateAnswerOfTheTierDoesNotReplaceALogThatWasMoved(t *testing.T) {
 	w.addBroker(2, "/d")
 	w.settle()
 	f := w.partition(2, "t").role.Load().follower
-	w.brokers[2].manager.followAgain(f.p, f.p.role.Load())
+	w.brokers[2].manager.restartFollower(f.p, f.p.role.Load())
 	w.fillTo(1, 3)
 	w.settle()
 	wantErr(t, "the late answer", f.replaceLog(log.RemoteState{}), errRoleEnded)

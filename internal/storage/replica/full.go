@@ -53,7 +53,7 @@ func (m *Manager) reviewFullDisks() {
 			p.lockRole()
 			defer p.roleMu.Unlock()
 			if now := p.role.Load(); now.follower == f {
-				m.followAgain(p, now)
+				m.restartFollower(p, now)
 			}
 		}, p.name())
 	})

@@ -18,9 +18,9 @@ import (
 // responds again.
 var errDiskHung = fmt.Errorf("%w: its disk does not answer", ErrStorage)
 
-// progress tracks the disk operations of a replica that are queued or running. All fields are
+// diskWork tracks the disk operations of a replica that are queued or running. All fields are
 // atomic, so they can be read while a hung operation holds the replica's locks.
-type progress struct {
+type diskWork struct {
 	// disk is the log directory that holds the log, or in which the log is about to be created.
 	disk atomic.Pointer[disk]
 	// switchingTo is the target directory during the last step of a move, which depends on both
@@ -110,10 +110,10 @@ func (m *Manager) DiskHangs() {
 	})
 }
 
-// coverFor applies the urgent parts of metadata changes whose disk jobs have not finished in time.
+// applyWithoutDisk applies the urgent parts of metadata changes whose disk jobs have not finished in time.
 // It fences replaced leaders and reports the directories of new replicas, neither of which needs
 // the disk.
-func (m *Manager) coverFor(steps []*step) {
+func (m *Manager) applyWithoutDisk(steps []*step) {
 	for _, s := range steps {
 		if s.to == nil {
 			m.depose(s.p, math.MaxInt32)
@@ -147,6 +147,6 @@ func (m *Manager) depose(p *Partition, epoch int32) {
 func (m *Manager) placeEarly(p *Partition, mp *metadata.Partition) {
 	isUnplaced := mp.Dir(m.o.NodeID) == metadata.DirUnassigned && !p.begun.Load()
 	if isUnplaced && !p.dir().IsZero() && m.reportsDirs() {
-		m.placements.tell(p.key(), p.dir())
+		m.placements.report(p.key(), p.dir())
 	}
 }

@@ -20,7 +20,7 @@ func (d *manyDirs) freeze(path string) *vfs.Freezer {
 	freezer := &vfs.Freezer{}
 	freezer.Freeze(path)
 	d.short.Store(new(freezer.Hook))
-	d.manager.o.Patience = time.Second
+	d.manager.o.DiskTimeout = time.Second
 	return freezer
 }
 
@@ -125,7 +125,7 @@ func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
 	defer freezer.Thaw()
 	f := openFixtureOn(t, &vfs.Fault{FS: vfstest.NewMem(nil), Hook: freezer.Hook}, "/a", "c")
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
-	f.manager.o.Patience = time.Millisecond
+	f.manager.o.DiskTimeout = time.Millisecond
 	p := f.partition("t", 0)
 	_, err := p.Append(batch("first"), AcksLeader, NoEpoch, log.Client)
 	wantErr(t, "an append before the hang", err, nil)

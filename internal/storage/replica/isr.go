@@ -117,7 +117,7 @@ func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoc
 		ld.expand(now, &todo)
 	}
 	ld.mu.Unlock()
-	ld.do(&todo)
+	ld.runEffects(&todo)
 }
 
 // refusedPause is how long the leader waits before it proposes a follower again that the controller
@@ -143,7 +143,7 @@ func (ld *leader) refused(pr *proposal) {
 		ld.settle(now, &todo)
 	}
 	ld.mu.Unlock()
-	ld.do(&todo)
+	ld.runEffects(&todo)
 }
 
 // isStillWanted reports whether the leader still wants a proposal.
@@ -168,7 +168,7 @@ func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	}
 	ld.expand(now, &todo)
 	ld.mu.Unlock()
-	ld.do(&todo)
+	ld.runEffects(&todo)
 	return missing
 }
 

@@ -108,9 +108,9 @@ func (ld *leader) owesProgress() bool {
 	return ld.recovering || ld.departures.lacksEnd || ld.departures.unmarked && len(ld.isr) >= ld.minISR()
 }
 
-// tellProgress proposes the unchanged ISR, if the controller needs a progress report and no other
+// reportProgress proposes the unchanged ISR, if the controller needs a progress report and no other
 // proposal is outstanding. ld.mu is held.
-func (ld *leader) tellProgress(now time.Time, todo *effects) {
+func (ld *leader) reportProgress(now time.Time, todo *effects) {
 	if ld.owesProgress() && ld.proposed == nil && !now.Before(ld.departures.askAt) {
 		todo.proposal = ld.propose(ld.isr, false)
 	}

@@ -51,10 +51,10 @@ type leader struct {
 	recovering bool
 	resigned   bool
 	last       int64 // last is the high watermark at the time of the resignation.
-	seenEnd    int64 // seenEnd is the log end offset at the last call of lagFrom.
+	seenEnd    int64 // seenEnd is the log end offset at the last call of startLagTimers.
 }
 
-// effects collects the callbacks and requests that result from a change under leader.mu. leader.do
+// effects collects the callbacks and requests that result from a change under leader.mu. leader.runEffects
 // runs them after the mutex is released, because they may call back into the leader.
 type effects struct {
 	due      []ack // due holds the acks=all requests whose records are committed.
@@ -65,7 +65,7 @@ type effects struct {
 	proposal *proposal
 }
 
-func (ld *leader) do(c *effects) {
+func (ld *leader) runEffects(c *effects) {
 	for i := range c.due {
 		c.due[i].done(c.err)
 	}
@@ -144,7 +144,7 @@ func (ld *leader) advance() {
 	ld.mu.Lock()
 	ld.settle(ld.now(), &todo)
 	ld.mu.Unlock()
-	ld.do(&todo)
+	ld.runEffects(&todo)
 }
 
 // appended updates the high watermark and wakes the followers after an append. It reports whether
@@ -156,11 +156,11 @@ func (ld *leader) appended(offset int64) (committed bool) {
 	committed = !ld.resigned && ld.log.Load().HighWatermark() >= offset && ld.maximalISRSize() >= ld.minISR()
 	followers := len(ld.remote) > 0
 	ld.mu.Unlock()
-	// If the high watermark has moved, ld.do wakes the followers.
+	// If the high watermark has moved, ld.runEffects wakes the followers.
 	if followers && !todo.moved {
 		ld.p.appended()
 	}
-	ld.do(&todo)
+	ld.runEffects(&todo)
 	return committed
 }
 
@@ -173,10 +173,10 @@ func (ld *leader) now() time.Time {
 	return ld.p.manager.now()
 }
 
-// lagFrom starts the lag timer of the followers that were fully caught up until the log grew. The
+// startLagTimers starts the lag timer of the followers that were fully caught up until the log grew. The
 // time of their last fetch cannot be used, because incremental fetches omit idle partitions. ld.mu
 // is held.
-func (ld *leader) lagFrom(now time.Time) {
+func (ld *leader) startLagTimers(now time.Time) {
 	end := ld.log.Load().EndOffset()
 	if end <= ld.seenEnd {
 		return
@@ -197,8 +197,8 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 	if ld.resigned {
 		return
 	}
-	ld.lagFrom(now)
-	ld.tellProgress(now, todo)
+	ld.startLagTimers(now)
+	ld.reportProgress(now, todo)
 	if hw := ld.nextHighWatermark(now); hw >= 0 && ld.log.Load().SetHighWatermark(hw) {
 		todo.moved = true
 	}

@@ -20,7 +20,7 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	l, err := m.findLog(p, mp)
 	if err == nil {
 		if err = l.FlushRecovered(); err == nil {
-			p.use(l)
+			p.useLog(l)
 			return
 		}
 	}
@@ -41,7 +41,7 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 }
 
 // findLog returns the log of a replica, and creates it if that is safe. The log's configuration is
-// provisional until the caller passes the log to Partition.use. The caller holds lockReplica.
+// provisional until the caller passes the log to Partition.useLog. The caller holds lockReplica.
 func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
 	l, err := m.existingLog(p, mp)
 	if err != nil {

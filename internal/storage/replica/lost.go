@@ -148,7 +148,7 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 	// Report the loss, so that the controller takes the leadership and the ISR membership away from
 	// this replica. The resulting metadata change calls replaceLost again.
 	if (!shownNow || mp.Leader != metadata.NoLeader) && !metadata.IsLostDir(dir) && m.reportsDirs() {
-		m.placements.tell(p.key(), m.current.Load().LostDir())
+		m.placements.report(p.key(), m.current.Load().LostDir())
 	}
 	if mp.Leader == m.o.NodeID || mp.Leader == metadata.NoLeader {
 		m.losses.report(p)

@@ -50,8 +50,8 @@ type Options struct {
 	SharedCleanup func(image *metadata.Image, topic string, brokers []int32) map[string]string
 	Logger        *slog.Logger
 
-	// Patience is how long Publish waits for the jobs of a disk. Zero means no limit.
-	Patience time.Duration
+	// DiskTimeout is how long Publish waits for the jobs of a disk. Zero means no limit.
+	DiskTimeout time.Duration
 	// SeveralDisks says that the broker has more than one log directory. See [OnDisk].
 	SeveralDisks bool
 
@@ -124,7 +124,7 @@ type Manager struct {
 	logger *slog.Logger
 
 	// publishing serializes Publish and Reconfigure. Only they change the fields under mu, so they may read them without mu.
-	// After the first Publish, no holder waits for a disk for longer than Options.Patience.
+	// After the first Publish, no holder waits for a disk for longer than Options.DiskTimeout.
 	publishing sync.Mutex
 	workers    workers
 

@@ -465,10 +465,10 @@ func (m *model) heal() {
 	}
 }
 
-// TestRandomHistories plays brokers that fail, lose power, are cut off, fenced and elected. Requests get lost, come late, or
+// TestRandomHistoriesLoseNoCommittedRecord plays brokers that fail, lose power, are cut off, fenced and elected. Requests get lost, come late, or
 // come from processes that have ended. After each step: nothing below a high watermark changes, no high watermark goes back,
 // and each member of the ISR has all committed records. In the end all logs are the same.
-func TestRandomHistories(t *testing.T) {
+func TestRandomHistoriesLoseNoCommittedRecord(t *testing.T) {
 	var acked, total, anew, cut int
 	seeds := slices.Collect(kit.Seeds(kit.Size(8, 150)))
 	if !slices.Contains(seeds, 33) {

@@ -282,12 +282,12 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 	// while the copy's disk is absent, so the log may have dropped a tombstone whose key still has
 	// a value in the copy. Continuing that copy would bring the deleted key back.
 	if !mv.begun && l.Config().CleanupCompact && f.EndOffset() > l.StartOffset() {
-		if err := beginAgain(l, f); err != nil {
+		if err := resetFuture(l, f); err != nil {
 			return false, false, err
 		}
 	}
 	mv.begun = true
-	if err := follow(l, f); err != nil {
+	if err := alignFuture(l, f); err != nil {
 		return false, false, err
 	}
 	if f.EndOffset() < l.EndOffset() {

@@ -7,12 +7,12 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// follow makes the future log f a prefix of the replica's log l again, after l was truncated or its
+// alignFuture makes the future log f a prefix of the replica's log l again, after l was truncated or its
 // start offset has moved. It compares leader epochs, as a follower does with its leader.
-func follow(l, f *log.Log) error {
+func alignFuture(l, f *log.Log) error {
 	localStart := l.LocalStartOffset()
 	if localStart > f.EndOffset() || localStart < f.LocalStartOffset() || l.StartOffset() < f.StartOffset() {
-		if err := beginAgain(l, f); err != nil {
+		if err := resetFuture(l, f); err != nil {
 			return err
 		}
 	}
@@ -51,10 +51,10 @@ func follow(l, f *log.Log) error {
 	return nil
 }
 
-// beginAgain empties the future log f, and positions it at the first local record of l. Remote
+// resetFuture empties the future log f, and positions it at the first local record of l. Remote
 // records are not copied, but f must keep the log start offset of l: after the switch, a higher
 // start offset would cause the remote records to be deleted.
-func beginAgain(l, f *log.Log) error {
+func resetFuture(l, f *log.Log) error {
 	start := l.StartOffset()
 	if !l.HasRemotePart() {
 		return f.TruncateFullyAndStartAt(start)
@@ -86,7 +86,7 @@ func copyOnce(l, f *log.Log) (int, error) {
 	// fetched other records since the last comparison. The batches would then be appended behind
 	// stale records in the copy, and no later comparison would notice, because each comparison
 	// checks only the last epoch.
-	if err := follow(l, f); err != nil || f.EndOffset() != from {
+	if err := alignFuture(l, f); err != nil || f.EndOffset() != from {
 		return 0, err
 	}
 	_, err = f.AppendFollower(b)

@@ -23,7 +23,7 @@ var errMoveEnded = errors.New("the move has ended")
 func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	moved, err := m.switchLogs(p, l)
 	if p.placedEarly.Swap(false) && moved == nil && !errors.Is(err, errLogLostInSwitch) {
-		m.placements.tell(p.key(), p.dir())
+		m.placements.report(p.key(), p.dir())
 	}
 	switch {
 	case errors.Is(err, errLogLostInSwitch):
@@ -39,7 +39,7 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	// The directory of a log that replaces a lost log must not be reported before a leader has
 	// answered. noteAnswer reports it then.
 	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
-		m.placements.tell(p.key(), m.o.Dirs.DirOf(moved))
+		m.placements.report(p.key(), m.o.Dirs.DirOf(moved))
 	}
 	p.advanced()
 	return true, nil
@@ -55,7 +55,7 @@ func (m *Manager) reportStuckSwitch(p *Partition) {
 	}
 	if mp.Dir(m.o.NodeID) == p.dir() && mp.InISR(m.o.NodeID) {
 		p.placedEarly.Store(true)
-		m.placements.tell(p.key(), target.id)
+		m.placements.report(p.key(), target.id)
 	}
 }
 
@@ -94,7 +94,7 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	// compared without a lock, and a record that was acknowledged since then would be lost with the
 	// old log. If the copy is behind, give up and let the next step copy the rest, so that clients
 	// never wait for copying.
-	if err := follow(l, f); err != nil || f.EndOffset() != l.EndOffset() {
+	if err := alignFuture(l, f); err != nil || f.EndOffset() != l.EndOffset() {
 		return nil, err
 	}
 	moved, err := m.moves.promote(p.topic, p.index)
@@ -107,17 +107,17 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	if r.leader != nil {
 		r.leader.switchTo(moved)
 	}
-	p.use(moved)
+	p.useLog(moved)
 	if r.follower != nil {
-		m.followAgain(p, r)
+		m.restartFollower(p, r)
 	}
 	return moved, nil
 }
 
-// followAgain restarts fetching on the fetcher of the replica's current disk, so that the leader
+// restartFollower restarts fetching on the fetcher of the replica's current disk, so that the leader
 // receives a fresh position. It installs a new follower value, so that the old fetcher cannot
 // append a late response. roleMu is held for writing.
-func (m *Manager) followAgain(p *Partition, old *role) {
+func (m *Manager) restartFollower(p *Partition, old *role) {
 	next := *old
 	next.follower = &follower{p: p, leader: old.follower.leader, epoch: old.follower.epoch, cleanSince: old.follower.cleanSince, staysOut: m.mustStayOut(p)}
 	p.role.Store(&next)

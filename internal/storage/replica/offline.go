@@ -24,7 +24,7 @@ func (m *Manager) DirsFailed() {
 			n++
 		}
 	})
-	m.workers.run(r, m.o.Patience)
+	m.workers.run(r, m.o.DiskTimeout)
 	if n > 0 {
 		m.logger.Error("replicas offline: their log directory has failed", "replicas", n)
 	}

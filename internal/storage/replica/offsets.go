@@ -1,16 +1,13 @@
 package replica
 
-import "gregor/internal/storage/log/producer"
-
-// The special timestamps of ListOffsets, which select an offset by its meaning and not by a time.
-const (
-	LatestTimestamp        int64 = -1 // the high watermark, or the last stable offset for read_committed
-	EarliestTimestamp      int64 = -2
-	MaxTimestamp           int64 = -3 // the local record with the highest timestamp (KIP-734)
-	EarliestLocalTimestamp int64 = -4 // the first offset on local disk (KIP-405)
-	LatestTieredTimestamp  int64 = -5 // the last offset in the remote tier, or -1 (KIP-1005)
-	EarliestPendingUpload  int64 = -6 // the first offset not yet tiered, or -1 without tiering (KIP-1023)
+import (
+	"gregor/internal/protocol/request"
+	"gregor/internal/storage/log/producer"
 )
+
+// MaxTimestamp is the ListOffsets timestamp that selects the local record with the highest
+// timestamp (KIP-734). Package request defines the other special timestamps.
+const MaxTimestamp int64 = -3
 
 // Isolation limits which records an offset lookup sees.
 type Isolation int8
@@ -47,7 +44,7 @@ func (p *Partition) listOffsetWith(timestamp int64, isolation Isolation, epoch i
 }
 
 func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32, remote remoteSearch) (OffsetInfo, error) {
-	ld, err := p.lead(epoch)
+	ld, err := p.leaderIn(epoch)
 	if err != nil {
 		return noOffset, err
 	}
@@ -55,19 +52,19 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 		return noOffset, err
 	}
 	l := ld.log.Load()
-	if (timestamp == EarliestTimestamp || timestamp >= 0) && l.StartInDoubt() {
+	if (timestamp == request.Earliest || timestamp >= 0) && l.StartInDoubt() {
 		return noOffset, p.startInDoubt()
 	}
 	switch timestamp {
-	case EarliestTimestamp:
+	case request.Earliest:
 		start := l.StartOffset()
 		return OffsetInfo{start, -1, ld.epochOf(start)}, nil
-	case EarliestLocalTimestamp:
+	case request.EarliestLocal:
 		start := l.LocalStartOffset()
 		return OffsetInfo{start, -1, ld.epochOf(start)}, nil
-	case LatestTieredTimestamp:
+	case request.LatestTiered:
 		return latestTiered(l), nil
-	case EarliestPendingUpload:
+	case request.EarliestPendingUpload:
 		return ld.earliestPendingUpload(l), nil
 	}
 	// Until its followers have fetched, a new leader's high watermark may be lower than the value
@@ -83,9 +80,9 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 	}
 	var found OffsetInfo
 	switch {
-	case timestamp == LatestTimestamp && lags:
+	case timestamp == request.Latest && lags:
 		return noOffset, p.errorf(ErrOffsetNotAvailable)
-	case timestamp == LatestTimestamp:
+	case timestamp == request.Latest:
 		return OffsetInfo{limit, -1, ld.epoch}, nil
 	case timestamp == MaxTimestamp:
 		found.Offset, found.Timestamp, found.LeaderEpoch, err = l.MaxTimestampOffset()
@@ -120,7 +117,7 @@ func (ld *leader) epochOf(offset int64) int32 {
 // EndOffsetForEpoch returns the largest leader epoch that is not above the given one, and where its records end; -1, -1 if
 // there is none (KIP-101, KIP-279).
 func (p *Partition) EndOffsetForEpoch(asked, current int32) (EpochEnd, error) {
-	ld, err := p.lead(current)
+	ld, err := p.leaderIn(current)
 	if err != nil {
 		return EpochEnd{-1, -1}, err
 	}
@@ -145,7 +142,7 @@ func (p *Partition) Producers() ([]producer.State, error) {
 
 // LeaderEnd returns the end of the leader's log, and its present epoch. It does not wait for the disk.
 func (p *Partition) LeaderEnd() (OffsetInfo, error) {
-	ld, err := p.lead(NoEpoch)
+	ld, err := p.leaderIn(NoEpoch)
 	if err != nil {
 		return noOffset, err
 	}

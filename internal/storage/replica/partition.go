@@ -21,7 +21,7 @@ type Partition struct {
 	traffic *Traffic
 
 	sinceStart bool // sinceStart is set if the replica was in this process's first image.
-	progress
+	diskWork
 
 	// configMu is held to change config or log, so that the log always has the newest
 	// configuration.
@@ -51,9 +51,9 @@ type Partition struct {
 	inISR atomic.Bool
 	// adding is set while a reassignment adds the replica and it has not joined the ISR.
 	adding atomic.Bool
-	// oldOneStays is set if the ISR contains a replica that the reassignment neither adds nor
+	// oldReplicaStays is set if the ISR contains a replica that the reassignment neither adds nor
 	// removes.
-	oldOneStays atomic.Bool
+	oldReplicaStays atomic.Bool
 	// lost is the result of LogLost.
 	lost atomic.Bool
 	// offlineCause is the error that last took the replica offline.
@@ -148,8 +148,8 @@ func (p *Partition) LocalStartOffset() int64 {
 // NoEpoch means that the caller does not know the leader epoch, and that it is not checked.
 const NoEpoch int32 = -1
 
-// lead returns the leader's state if this broker leads in the given epoch (NoEpoch: any).
-func (p *Partition) lead(epoch int32) (*leader, error) {
+// leaderIn returns the leader's state if this broker leads in the given epoch (NoEpoch: any).
+func (p *Partition) leaderIn(epoch int32) (*leader, error) {
 	r := p.role.Load()
 	if r.gone {
 		return nil, p.errorf(ErrUnknownPartition)

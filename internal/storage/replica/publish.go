@@ -12,7 +12,7 @@ import (
 
 // Publish applies a metadata change: it deletes and creates replicas, and changes their roles. Work
 // that needs a disk runs in that disk's workers, and Publish waits for them for at most
-// Options.Patience. After Publish returns, the replicas match the image, except on a slow disk.
+// Options.DiskTimeout. After Publish returns, the replicas match the image, except on a slow disk.
 // Requests for a replica whose change is delayed get ErrNotLeader.
 //
 // The first call waits for all disks, because the controller must learn which logs are lost before
@@ -21,9 +21,9 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
 	first := m.current.Swap(image) == nil
-	patience := m.o.Patience
+	timeout := m.o.DiskTimeout
 	if first {
-		patience = 0
+		timeout = 0
 		// NewManager may have read the rates before the broker had caught up with the metadata.
 		m.setRates()
 	}
@@ -43,8 +43,8 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.addRemovals(r, removed, image, delta.FromSnapshot())
 	m.configure(r, delta, image)
 	m.addSteps(r, steps, first)
-	if !m.workers.run(r, patience) {
-		m.coverFor(slices.Concat(removed, steps))
+	if !m.workers.run(r, timeout) {
+		m.applyWithoutDisk(slices.Concat(removed, steps))
 	}
 	if first {
 		m.markStrays(image)
@@ -54,7 +54,7 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if m.trash.notePurged(delta, image) || delta.HasDeletions() {
 		m.reviewSetAside()
 	}
-	if returned(delta) {
+	if hasActiveBroker(delta) {
 		m.reviewNearest()
 		m.All(m.watchAgain)
 		m.reviewWatched()

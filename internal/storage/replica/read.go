@@ -93,7 +93,7 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 			return res, err
 		}
 	}
-	ld, err := p.lead(o.LeaderEpoch)
+	ld, err := p.leaderIn(o.LeaderEpoch)
 	if err != nil {
 		return ReadResult{}, err
 	}
@@ -232,7 +232,7 @@ func (p *Partition) CanWait(o *ReadOptions) bool {
 func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
 	l = p.following(o)
 	if l == nil {
-		ld, err := p.lead(NoEpoch)
+		ld, err := p.leaderIn(NoEpoch)
 		if err != nil {
 			return nil, -1
 		}

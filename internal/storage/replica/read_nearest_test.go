@@ -48,7 +48,7 @@ func batchValues(t *testing.T, b []byte) (values []string) {
 }
 
 // A leader sends a client to a replica in its rack that is in sync and has the offset, and serves all others itself.
-func TestNearestReplica(t *testing.T) {
+func TestClientIsSentToAnInSyncReplicaInItsRack(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.inRacks(map[int32]string{1: "a", 2: "b", 3: "c"})
 	w.topic("t", 1, 2, 3)

@@ -151,7 +151,7 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 	ld.settle(now, &todo)
 	ld.expand(now, &todo)
 	ld.mu.Unlock()
-	ld.do(&todo)
+	ld.runEffects(&todo)
 	if wasBehind {
 		ld.p.reviewNearest()
 	}

@@ -324,7 +324,7 @@ func (m *Manager) leave(p *Partition, r *repairState) {
 		p.resign(m, &role{leaderID: now.leaderID, leaderEpoch: now.leaderEpoch, offline: true})
 		p.wakeClients()
 	}
-	m.placements.tell(p.key(), m.current.Load().LostDir())
+	m.placements.report(p.key(), m.current.Load().LostDir())
 }
 
 // copyAgain creates the replica again when it does not lead, is not in sync, and cannot be elected.
@@ -359,7 +359,7 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	if old == nil || old.Unconfirmed() {
 		err = m.o.Dirs.SetAside(p.name(), "the log was damaged, and the replica was copied again from another one")
 	} else if m.mayHaveLastCopies(old) {
-		err = m.deleteAfterLook(p.name())
+		err = m.deleteOnceCopied(p.name())
 	} else {
 		err = m.o.Dirs.Delete(p.name())
 	}
@@ -376,7 +376,7 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 		m.repairs.closed.add(p)
 		return
 	}
-	p.use(fresh)
+	p.useLog(fresh)
 	m.backInService(p, mp)
 }
 

@@ -94,7 +94,7 @@ func (w *world) canRepair(broker int32) {
 // A start finds damage in the log of a leader or a follower. The replica goes offline, is repaired
 // in place or copied again, and rejoins the ISR. Without another complete replica its files stay
 // unchanged.
-func TestDamagedReplicaIsMended(t *testing.T) {
+func TestDamagedReplicaIsRepairedOrCopiedAgain(t *testing.T) {
 	const file = "/d/t-0/00000000000000000000.log"
 	flip := func(at int) func(b []byte) []byte { return func(b []byte) []byte { b[at] ^= 4; return b } }
 	for _, c := range []struct {
@@ -186,7 +186,7 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 
 // A damaged replica is reported as lost, and the complete replica fails before the copying begins.
 // The damaged log must be kept, and must serve again.
-func TestGivenUpReplicaIsNeeded(t *testing.T) {
+func TestDamagedReplicaServesAgainWhenAllOthersFail(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		fail func(w *world)

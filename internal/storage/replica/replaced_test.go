@@ -9,7 +9,7 @@ import (
 
 // A replica whose disk was replaced by an empty one is created again while another broker leads, and the controller hears
 // where. As long as a directory has failed, its log may be there.
-func TestReplacedDirectory(t *testing.T) {
+func TestReplicaOnAReplacedDiskIsCreatedAgain(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		gone := metadata.UUID{7, 7, 7}
 		p := place("t", 0, 2, node, 2)

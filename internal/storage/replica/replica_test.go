@@ -15,6 +15,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logdirs"
 )
@@ -242,7 +243,7 @@ func TestTopicConfigurationTakesEffectAtOnce(t *testing.T) {
 }
 
 // The high watermark is the least log end of the ISR, and acks=all waits for it, in the order of offsets.
-func TestHighWatermarkAndAcks(t *testing.T) {
+func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 	f := newFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node, 2, 3), config("t", "min.insync.replicas", "2"))
 	p := f.partition("t", 0)
@@ -302,7 +303,7 @@ func TestHighWatermarkAndAcks(t *testing.T) {
 	wantErr(t, "wait across a change of leader", last, ErrNotLeader)
 }
 
-func TestAckQueueOrder(t *testing.T) {
+func TestAckQueueIsSortedByOffset(t *testing.T) {
 	var q ackQueue
 	for _, o := range []int64{5, 9, 7, 7, 1} {
 		q.add(o, nil)
@@ -319,7 +320,7 @@ func TestAckQueueOrder(t *testing.T) {
 	}
 }
 
-func TestLeaderEpochs(t *testing.T) {
+func TestRequestsOfAnotherLeaderEpochAreRefused(t *testing.T) {
 	f := newFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: node, LeaderRecoveryState: -1})
@@ -331,7 +332,7 @@ func TestLeaderEpochs(t *testing.T) {
 	if _, err = p.Append(batch("a"), AcksLeader, 1, log.Client); err != nil {
 		t.Error(err)
 	}
-	_, err = p.ListOffset(LatestTimestamp, ReadUncommitted, 0)
+	_, err = p.ListOffset(request.Latest, ReadUncommitted, 0)
 	wantErr(t, "offset in an old epoch", err, ErrFencedEpoch)
 }
 
@@ -353,10 +354,10 @@ func TestNewLeaderHoldsBackOffsets(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: node, LeaderRecoveryState: -1})
-	_, err := p.ListOffset(LatestTimestamp, ReadUncommitted, NoEpoch)
+	_, err := p.ListOffset(request.Latest, ReadUncommitted, NoEpoch)
 	wantErr(t, "before the followers fetched", err, ErrOffsetNotAvailable)
 	// Offsets that are known to be committed are still returned.
-	for _, timestamp := range []int64{0, 100, EarliestTimestamp} {
+	for _, timestamp := range []int64{0, 100, request.Earliest} {
 		if got, err := p.ListOffset(timestamp, ReadUncommitted, NoEpoch); err != nil || got.Offset != 0 {
 			t.Errorf("%d before the followers fetched: %+v, %v", timestamp, got, err)
 		}
@@ -366,7 +367,7 @@ func TestNewLeaderHoldsBackOffsets(t *testing.T) {
 		wantErr(t, fmt.Sprint(timestamp, " before the followers fetched"), err, ErrOffsetNotAvailable)
 	}
 	p.role.Load().leader.follow(2, 2)
-	if got, err := p.ListOffset(LatestTimestamp, ReadUncommitted, NoEpoch); err != nil || got.Offset != 2 {
+	if got, err := p.ListOffset(request.Latest, ReadUncommitted, NoEpoch); err != nil || got.Offset != 2 {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -429,7 +430,7 @@ func TestWaitersWakeOnCommitOnly(t *testing.T) {
 }
 
 // Appends, reads, waits and changes of role at the same time; meant for the race detector.
-func TestConcurrentUse(t *testing.T) {
+func TestPartitionIsSafeForConcurrentUse(t *testing.T) {
 	f := newFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
 	p := f.partition("t", 0)

@@ -2,14 +2,15 @@ package replica
 
 import (
 	"fmt"
+	"testing"
+	"time"
+
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"testing"
 )
 
 func TestRecordsAreReplicated(t *testing.T) {
@@ -130,7 +131,7 @@ func TestISRShrinksAndGrows(t *testing.T) {
 
 // While a change of the ISR is under way, or its answer is lost, those of both ISRs count: the controller may make any of
 // them the next leader.
-func TestMaximalISRCounts(t *testing.T) {
+func TestHighWatermarkWaitsForTheProposedISRToo(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
 	w.publish(elect("t", 1, 1)) // 2 is outside
@@ -152,7 +153,7 @@ func TestMaximalISRCounts(t *testing.T) {
 }
 
 // Whatever the controller answers, the leader finds its way to the ISR that is due.
-func TestISRChangesThatAreRefused(t *testing.T) {
+func TestISRConvergesAfterRefusedChanges(t *testing.T) {
 	for _, tc := range []struct {
 		what string
 		do   func(w *world)

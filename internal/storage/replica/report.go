@@ -76,8 +76,8 @@ func (r *reports) sendAgain() {
 	}
 }
 
-// hasNews reports whether anything remains to be sent to the controller. mu is held.
-func (r *reports) hasNews() bool { return len(r.unsent) > 0 || r.nextProducerID > 0 }
+// hasUnsent reports whether anything remains to be sent to the controller. mu is held.
+func (r *reports) hasUnsent() bool { return len(r.unsent) > 0 || r.nextProducerID > 0 }
 
 // sendReports sends the next request, if one is due.
 func (m *Manager) sendReports() {
@@ -111,11 +111,11 @@ func (r *reports) request(broker int32, brokerEpoch int64, now time.Time) (*logr
 		r.brokerEpoch = brokerEpoch
 		r.sendAgain()
 	}
-	if !r.hasNews() {
-		r.tell(nil)
+	if !r.hasUnsent() {
+		r.notifyWaiters(nil)
 	}
-	urgent := r.hasNews() && r.err == nil
-	due := (r.hasNews() || len(r.logs) > 0) && !now.Before(r.askAt)
+	urgent := r.hasUnsent() && r.err == nil
+	due := (r.hasUnsent() || len(r.logs) > 0) && !now.Before(r.askAt)
 	if !urgent && !due {
 		return nil, nil
 	}
@@ -143,9 +143,9 @@ func (r *reports) answered(req *logreport.Request, sent []*Partition, resp *logr
 	case errors.Is(err, kerr.UnsupportedVersion):
 		// The controller runs Apache Kafka or an older gregor. Keep the reports, because the next
 		// controller may accept them.
-		r.tell(nil)
+		r.notifyWaiters(nil)
 	case errors.Is(err, kerr.StaleBrokerEpoch):
-		r.tell(fmt.Errorf("reporting the logs to the controller: %w", err))
+		r.notifyWaiters(fmt.Errorf("reporting the logs to the controller: %w", err))
 	case err == nil:
 		if resp.Tenure != r.tenure {
 			r.tenure = resp.Tenure
@@ -162,8 +162,8 @@ func (r *reports) answered(req *logreport.Request, sent []*Partition, resp *logr
 	}
 }
 
-// tell delivers a result to all waiting callers of AwaitKnown. mu is held.
-func (r *reports) tell(err error) {
+// notifyWaiters delivers a result to all waiting callers of AwaitKnown. mu is held.
+func (r *reports) notifyWaiters(err error) {
 	for _, c := range r.known {
 		c <- err
 	}
@@ -200,8 +200,8 @@ func (m *Manager) Known(seenNextProducerID int64) <-chan error {
 	r.mu.Lock()
 	r.nextProducerID = max(r.nextProducerID, next)
 	r.known = append(r.known, result)
-	if !r.hasNews() {
-		r.tell(nil)
+	if !r.hasUnsent() {
+		r.notifyWaiters(nil)
 	}
 	r.mu.Unlock()
 	m.sendReports()

@@ -42,7 +42,7 @@ func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition)
 func (p *Partition) noteAnswer(l *log.Log) {
 	if p.refill.CompareAndSwap(refillUnanswered, refillRunning) {
 		m := p.manager
-		m.placements.tellLater(p.key(), m.o.Dirs.DirOf(l))
+		m.placements.queue(p.key(), m.o.Dirs.DirOf(l))
 		m.wake()
 	}
 }

@@ -110,7 +110,7 @@ func TestReplicaWithoutALeaderIsReported(t *testing.T) {
 }
 
 // The start of a broker waits until the controller has its reports, unless there are none or the controller does not take them.
-func TestAwaitKnown(t *testing.T) {
+func TestStartWaitsUntilTheControllerHasTheReports(t *testing.T) {
 	for code, want := range map[int16]error{0: nil, kerr.UnsupportedVersion.Code: nil, kerr.StaleBrokerEpoch.Code: kerr.StaleBrokerEpoch} {
 		w, _ := threeRecords(t)
 		m, in := w.brokers[2].manager, w.reportsOf(2)
@@ -136,7 +136,7 @@ func TestAwaitKnown(t *testing.T) {
 }
 
 // A log that is newer than the metadata neither leads nor follows, and is reported, until the leader epoch is above its own.
-func TestLogAheadOfTheMetadata(t *testing.T) {
+func TestLogAheadOfTheMetadataNeitherLeadsNorFollows(t *testing.T) {
 	w, want := threeRecords(t)
 	for _, broker := range []int32{1, 2} {
 		if err := w.partition(broker, "t").Log().AssignEpoch(9, 3); err != nil {
@@ -177,7 +177,7 @@ func TestProducerIDsAreReported(t *testing.T) {
 
 // The new log of a lost replica counts as lost until a leader has answered, also after a restart. Then it is unfinished until it has
 // caught up.
-func TestNewLogOfALostReplica(t *testing.T) {
+func TestReplacementLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
 	w := worldWithDirs(t, 2, 1)
 	w.produce(2, "t", AcksLeader, nil, "c")
 	w.settle()

@@ -30,7 +30,7 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 		_, err = m.o.Dirs.Reopen(p.topic, p.index)
 	}
 	if err == nil {
-		err = m.takeBack(p)
+		err = m.bringOnline(p)
 	}
 	if errors.Is(err, log.ErrCorrupt) {
 		m.repairs.closed.remove(p)
@@ -40,8 +40,8 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	}
 }
 
-// takeBack tries to give an offline replica its log and its role again.
-func (m *Manager) takeBack(p *Partition) error {
+// bringOnline tries to give an offline replica its log and its role again.
+func (m *Manager) bringOnline(p *Partition) error {
 	defer m.lockReplica(p)()
 	mp := m.metadataOf(p)
 	if mp == nil || p.log.Load() != nil || p.role.Load().gone || !slices.Contains(mp.Replicas, m.o.NodeID) {
@@ -63,7 +63,7 @@ func (m *Manager) takeBack(p *Partition) error {
 	if err != nil {
 		return err
 	}
-	p.use(l)
+	p.useLog(l)
 	m.repairs.closed.remove(p)
 	m.logger.Info("partition online again", "topic", p.topic, "partition", p.index, "log_end", l.EndOffset())
 	m.backInService(p, mp)

@@ -27,7 +27,7 @@ func (d *manyDirs) lacks(errno syscall.Errno, begin func(op vfs.Op, name string)
 
 // A topic that is created while the disk is full, or without a descriptor left, serves when there is room again. Until then
 // its partitions refuse with an error that clients try again after, and the controller has the other replica lead.
-func TestTopicCreatedOnFullDisk(t *testing.T) {
+func TestTopicCreatedOnAFullDiskServesOnceThereIsSpace(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EMFILE, syscall.ENOMEM} {
 		t.Run(errno.Error(), func(t *testing.T) {
 			withDirs(t, func(d *manyDirs) {

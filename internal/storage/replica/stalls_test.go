@@ -7,7 +7,7 @@ import (
 	"gregor/internal/base/health"
 )
 
-func TestStalledMoves(t *testing.T) {
+func TestMoveProgressesOnlyWhenACopyGetsCloserOrCompletes(t *testing.T) {
 	a, b := &Partition{topic: "t", index: 0}, &Partition{topic: "t", index: 1}
 	var m Manager
 	for second, step := range []struct {

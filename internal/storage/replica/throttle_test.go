@@ -13,7 +13,7 @@ import (
 )
 
 // The quota against all that was ever recorded.
-func TestQuotaModel(t *testing.T) {
+func TestQuotaAgreesWithANaiveModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(2, 5).Draw(t, "samples")
 		q := newQuota(n, time.Second)
@@ -55,7 +55,7 @@ func TestQuotaModel(t *testing.T) {
 	})
 }
 
-func TestQuotaWithoutLimit(t *testing.T) {
+func TestQuotaWithoutALimitIsNeverExceeded(t *testing.T) {
 	q := newQuota(11, time.Second)
 	q.record(math.MaxInt32, time.UnixMilli(1))
 	q.setLimit(unlimited)
@@ -64,7 +64,7 @@ func TestQuotaWithoutLimit(t *testing.T) {
 	}
 }
 
-func TestParseThrottled(t *testing.T) {
+func TestParseThrottledSelectsThisBrokersPartitions(t *testing.T) {
 	got := ParseThrottled([]string{"4:1", " 2:1 ", "3:2", "x:1", "1:", ""}, 1)
 	if got.All || !slices.Equal(got.Partitions, []int32{2, 4}) || !got.has(4) || got.has(3) {
 		t.Errorf("%+v", got)
@@ -93,7 +93,7 @@ func (w *world) throttle(leader, follower int64) {
 
 // A throttled replica that is out of sync gets no more than its rate, on either side; one in sync and other topics are not
 // held back; in the end it has everything.
-func TestThrottledReplication(t *testing.T) {
+func TestThrottleLimitsOnlyReplicasOutsideTheISR(t *testing.T) {
 	const rate = 1000
 	for _, side := range []string{"leader", "follower"} {
 		t.Run(side, func(t *testing.T) {

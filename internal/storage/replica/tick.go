@@ -176,8 +176,8 @@ func (m *Manager) reviewWatched() {
 	}
 }
 
-// returned reports whether a change of the metadata allows a broker to join ISRs.
-func returned(delta *metadata.Delta) bool {
+// hasActiveBroker reports whether a change of the metadata allows a broker to join ISRs.
+func hasActiveBroker(delta *metadata.Delta) bool {
 	for _, b := range delta.Brokers() {
 		if b.New != nil && !b.New.Fenced && !b.New.ShuttingDown {
 			return true

@@ -134,7 +134,7 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 		return nil, err
 	}
 	ld.continued.Store(&log.Continuation{Compared: !how.Uncompared, End: end, Cut: cut})
-	ld.raise(doubts)
+	ld.raiseDoubts(doubts)
 	ld.wait.Store(nil)
 	return ld, nil
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 )
 
@@ -80,6 +81,6 @@ func TestStartInDoubtIsNotPassedOn(t *testing.T) {
 	w.wantRecords(1, 4, 7)
 	_, err := p.Read(clientRead(3))
 	wantErr(t, "a read below the start", err, ErrTierUnavailable)
-	_, err = p.ListOffset(EarliestTimestamp, ReadAll, NoEpoch)
+	_, err = p.ListOffset(request.Earliest, ReadAll, NoEpoch)
 	wantErr(t, "the question for the start", err, ErrTierUnavailable)
 }

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
@@ -68,7 +69,7 @@ func TestErrorOfTheTierSaysNothingAboutThePartition(t *testing.T) {
 	wantErr(t, "a read on a broker without tiered storage", err, ErrTierUnavailable)
 }
 
-func TestOffsetsOfATieredPartition(t *testing.T) {
+func TestOffsetLookupsCoverTheRemoteTier(t *testing.T) {
 	w := tieredWorld(t)
 	p := w.partition(1, "t")
 	want := func(what string, timestamp, offset int64, epoch int32) {
@@ -81,15 +82,15 @@ func TestOffsetsOfATieredPartition(t *testing.T) {
 	w.fillTo(1, 6)
 	w.publish(elect("t", 1))
 	w.fillTo(1, 9)
-	want("the last copied offset before a copy", LatestTieredTimestamp, -1, -1)
-	want("the first offset to copy before a copy", EarliestPendingUpload, 0, 0)
+	want("the last copied offset before a copy", request.LatestTiered, -1, -1)
+	want("the first offset to copy before a copy", request.EarliestPendingUpload, 0, 0)
 
 	w.offloadTo(1, 4)
 	w.copyTo(1, 6)
-	want("the start", EarliestTimestamp, 0, 0)
-	want("the local start", EarliestLocalTimestamp, 4, 0)
-	want("the last copied offset", LatestTieredTimestamp, 5, 0)
-	want("the first offset to copy", EarliestPendingUpload, 6, 1)
+	want("the start", request.Earliest, 0, 0)
+	want("the local start", request.EarliestLocal, 4, 0)
+	want("the last copied offset", request.LatestTiered, 5, 0)
+	want("the first offset to copy", request.EarliestPendingUpload, 6, 1)
 	want("the largest timestamp", MaxTimestamp, 8, 1)
 	want("a remote time", w.timeOf(1), 1, 0)
 	want("a local time", w.timeOf(7), 7, 1)
@@ -103,8 +104,8 @@ func TestOffsetsOfATieredPartition(t *testing.T) {
 	w.stop(1).start()
 	w.publish(elect("t", 1))
 	p = w.partition(1, "t")
-	want("the first offset to copy, before the broker knows the copies", EarliestPendingUpload, -1, -1)
-	want("the start after a restart", EarliestTimestamp, 0, 0)
+	want("the first offset to copy, before the broker knows the copies", request.EarliestPendingUpload, -1, -1)
+	want("the start after a restart", request.Earliest, 0, 0)
 }
 
 func TestOnlyTheLeaderOfTheEpochRaisesTheStart(t *testing.T) {
@@ -221,7 +222,7 @@ func TestRestoredPartitionServesWhenItsISRHasContinued(t *testing.T) {
 	p := w.partition(1, "t")
 	wantReads := func(when string, want error) {
 		t.Helper()
-		_, err := p.ListOffset(LatestTimestamp, ReadUncommitted, NoEpoch)
+		_, err := p.ListOffset(request.Latest, ReadUncommitted, NoEpoch)
 		wantErr(t, "ListOffsets "+when, err, want)
 		_, err = p.Read(clientRead(4))
 		wantErr(t, "a read "+when, err, want)

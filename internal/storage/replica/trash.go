@@ -18,14 +18,14 @@ type trash struct {
 	manager *Manager
 
 	mu     sync.Mutex // No other lock is taken while mu is held.
-	unsent []logNews
+	unsent []trashReport
 	asked  bool
 	// purged contains the topics that this process saw leave the trash for good, and whose deletion
 	// the metadata does not record.
 	purged map[metadata.UUID]bool
 }
 
-type logNews struct {
+type trashReport struct {
 	logreport.TrashedLog
 	open []metadata.OpenTxn // open lists the open transactions if Fate is logreport.Listed.
 }
@@ -41,12 +41,12 @@ func (t *trash) Deleted(id [16]byte) (name string, deletedMs int64, ok bool) {
 
 // GaveUp implements [logdirs.Trash].
 func (t *trash) GaveUp(id [16]byte, partition int32) {
-	t.tell(t.manager.current.Load(), logreport.TrashedLog{TopicID: id, Partition: partition, Fate: logreport.GivenUp})
+	t.report(t.manager.current.Load(), logreport.TrashedLog{TopicID: id, Partition: partition, Fate: logreport.GivenUp})
 }
 
-func (t *trash) tell(image *metadata.Image, news logreport.TrashedLog) {
+func (t *trash) report(image *metadata.Image, news logreport.TrashedLog) {
 	if mp := image.Trashed(news.TopicID).Partition(news.Partition); mp != nil {
-		t.queue(mp, logNews{TrashedLog: news})
+		t.queue(mp, trashReport{TrashedLog: news})
 	}
 }
 
@@ -64,11 +64,11 @@ func (t *trash) listTransactions(l *log.Log, mp *metadata.Partition) {
 	}
 	known, listed := mp.Comeback.OpenOn(t.manager.o.NodeID)
 	if !listed || !slices.Equal(open, known) {
-		t.queue(mp, logNews{logreport.TrashedLog{TopicID: l.TopicID(), Partition: l.Partition(), Fate: logreport.Listed}, open})
+		t.queue(mp, trashReport{logreport.TrashedLog{TopicID: l.TopicID(), Partition: l.Partition(), Fate: logreport.Listed}, open})
 	}
 }
 
-func (t *trash) queue(mp *metadata.Partition, news logNews) {
+func (t *trash) queue(mp *metadata.Partition, news trashReport) {
 	if t.manager.o.ReportLogs == nil {
 		return
 	}
@@ -126,7 +126,7 @@ func (t *trash) keep(image *metadata.Image, removed []*step) {
 	t.moveIn(namesOf(removed)...)
 	for _, r := range reports {
 		if r.State == logreport.Present && r.HoleEnd == 0 && m.o.Dirs.HasStray(r.TopicID, r.Partition) {
-			t.tell(image, logreport.TrashedLog{TopicID: r.TopicID, Partition: r.Partition, Fate: logreport.Kept, LastEpoch: r.LastEpoch, EndOffset: r.EndOffset})
+			t.report(image, logreport.TrashedLog{TopicID: r.TopicID, Partition: r.Partition, Fate: logreport.Kept, LastEpoch: r.LastEpoch, EndOffset: r.EndOffset})
 		}
 	}
 	if m.current.Load() != image {
@@ -150,19 +150,19 @@ func (t *trash) moveIn(names ...ident.TopicPartition) {
 
 func (t *trash) giveUp(names []ident.TopicPartition) error {
 	m := t.manager
-	var doomed []ident.TopicPartition
+	var toDelete []ident.TopicPartition
 	for _, name := range names {
 		l := m.o.Dirs.Get(name.Topic, name.Partition)
 		if l == nil {
 			continue
 		}
-		if _, _, mayGo := t.Deleted(l.TopicID()); mayGo {
+		if _, _, mayDelete := t.Deleted(l.TopicID()); mayDelete {
 			m.logger.Warn("disk full: the log of a deleted topic does not go into the trash", "topic", name.Topic, "partition", name.Partition)
-			doomed = append(doomed, name)
+			toDelete = append(toDelete, name)
 			t.GaveUp(l.TopicID(), name.Partition)
 		}
 	}
-	return m.o.Dirs.Delete(doomed...)
+	return m.o.Dirs.Delete(toDelete...)
 }
 
 // catchUp moves to the trash the logs of topics that were deleted while this broker was down,
@@ -198,9 +198,9 @@ func (t *trash) reportStart(image *metadata.Image, dirMayBeMissing bool) {
 			found := m.o.Dirs.HasStray(topic.ID, index) || l != nil && l.TopicID() == topic.ID
 			switch {
 			case found && departure.Behind:
-				t.tell(image, logreport.TrashedLog{TopicID: topic.ID, Partition: index, Fate: logreport.Found})
+				t.report(image, logreport.TrashedLog{TopicID: topic.ID, Partition: index, Fate: logreport.Found})
 			case !found && hasAllDirs && !m.inAbsentDir(mp):
-				t.tell(image, logreport.TrashedLog{TopicID: topic.ID, Partition: index, Fate: logreport.NotFound})
+				t.report(image, logreport.TrashedLog{TopicID: topic.ID, Partition: index, Fate: logreport.NotFound})
 			}
 		}
 	}

@@ -157,7 +157,7 @@ func TestAShortTieredLogGetsItsMissedMarkersAfterTheRemoteRecords(t *testing.T) 
 func TestAFullDiskDoesNotTakeAHeldTopic(t *testing.T) {
 	w := worldWithDirs(t, 1)
 	w.publish((&metadata.TrashedTopic{Name: "u", ID: id("u"), Held: true}).Records()...)
-	if _, _, mayGo := w.brokers[1].manager.trash.Deleted(id("u")); mayGo {
+	if _, _, mayDelete := w.brokers[1].manager.trash.Deleted(id("u")); mayDelete {
 		t.Error("the log directories may remove a topic that is held")
 	}
 }

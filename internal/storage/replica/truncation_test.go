@@ -12,7 +12,7 @@ import (
 // KIP-101, scenario 1: high watermark truncation followed by an immediate leader election. The follower B has m2 and
 // has not learned that it is committed. It restarts, and before it can fetch, the leader A fails and B leads. With
 // truncation to the high watermark m2 would be lost.
-func TestKIP101RecordLostWhenFollowerRestartsAndLeads(t *testing.T) {
+func TestKIP101NoRecordIsLostWhenAFollowerRestartsAndLeads(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
 	w.produce(1, "t", AcksAll, nil, "m1")
@@ -43,7 +43,7 @@ func TestKIP101RecordLostWhenFollowerRestartsAndLeads(t *testing.T) {
 // KIP-101, scenario 2: replica divergence on restart after multiple hard failures. Both lose what they had not synced;
 // B comes up first, leads, and writes another record at the offset that A has. With truncation to the high watermark A
 // would keep its own.
-func TestKIP101DivergenceAfterHardFailures(t *testing.T) {
+func TestKIP101LogsConvergeAfterHardFailures(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
 	w.produce(1, "t", AcksLeader, nil, "m1")
@@ -76,7 +76,7 @@ func TestKIP101DivergenceAfterHardFailures(t *testing.T) {
 
 // KIP-279: log divergence when leaders change fast. A leads in epoch 0, B in 1, A in 2, each with records that the other
 // does not get. An answer to "where does your epoch 1 end" by A, which never had epoch 1, has to name epoch 0.
-func TestKIP279FastLeaderFailover(t *testing.T) {
+func TestKIP279LogsConvergeAfterFastFailovers(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
 	w.produce(1, "t", AcksLeader, nil, "a0")
@@ -121,7 +121,7 @@ func TestTruncationTakesSeveralSteps(t *testing.T) {
 // KIP-320: a fetch of a follower that works in an older leader epoch is fenced, and one in a newer epoch waits: neither
 // moves what the leader believes of the follower. Else a leader that is deposed could commit, and a fetch under way across
 // a change of leaders could say that the follower has what it is about to cut off.
-func TestKIP320FencedEpochs(t *testing.T) {
+func TestKIP320FetchOfAnotherEpochIsFenced(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.topic("t", 1, 2, 3)
 	w.produce(1, "t", AcksLeader, nil, "a")
@@ -222,7 +222,7 @@ func TestFollowerStartsAnewOverABadConnection(t *testing.T) {
 }
 
 // The leader's log ends before the follower's, and it knows no epoch that could tell where they part.
-func TestFollowerBeyondTheLeader(t *testing.T) {
+func TestFollowerBeyondTheLeadersEndIsTruncated(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
 	w.produce(1, "t", AcksLeader, nil, "a", "b")

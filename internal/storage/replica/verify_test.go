@@ -127,7 +127,7 @@ func TestLateProduceOpensNothing(t *testing.T) {
 	}
 }
 
-func TestVerificationSwitchedOff(t *testing.T) {
+func TestDisabledVerificationStillFencesOldProducerEpochs(t *testing.T) {
 	x := newTransactions(t)
 	x.manager.o.Verified = func() bool { return false }
 	x.produce(0, 0, "a")

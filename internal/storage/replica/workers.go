@@ -75,7 +75,7 @@ func (r *round) add(lane laneKey, do func(), names ...ident.TopicPartition) {
 // run starts the jobs of a round, waits for them, and reports whether all have ended. A timeout of
 // 0 means no limit. With a timeout, run does not wait for a disk that hangs or still has overdue
 // jobs, so a slow disk delays only one round.
-func (w *workers) run(r *round, patience time.Duration) (ended bool) {
+func (w *workers) run(r *round, timeout time.Duration) (ended bool) {
 	if w.manager.o.Inline || len(r.jobs) == 0 {
 		for _, j := range r.jobs {
 			j.do()
@@ -86,10 +86,10 @@ func (w *workers) run(r *round, patience time.Duration) (ended bool) {
 		return true
 	}
 	var expired <-chan time.Time
-	if patience > 0 {
-		expired = time.After(patience)
+	if timeout > 0 {
+		expired = time.After(timeout)
 	}
-	if w.start(r, patience > 0) {
+	if w.start(r, timeout > 0) {
 		select {
 		case <-r.done:
 		case <-expired:

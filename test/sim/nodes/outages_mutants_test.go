@@ -6,13 +6,13 @@ import "slices"
 var outageMutations = []mutation{
 	{"the controller waits for the disks of its broker", "hung-disk,slow-disk", "combined,zookeeper-and-brokers", slices.Concat(
 		change("controller/publishing.go", "if p.stepped {", "if true || p.stepped {"),
-		change("storage/replica/publish.go", "patience := m.o.Patience", "patience := m.o.Patience; if true { patience = 0 }"))},
+		change("storage/replica/publish.go", "timeout := m.o.DiskTimeout", "timeout := m.o.DiskTimeout; if true { timeout = 0 }"))},
 	{"a leader whose metadata disk hangs keeps its brokers", "hung-disk", "controllers-and-brokers",
 		change("controller/journal/raft/stall.go", "w.report(w.began)", "if false { w.report(w.began) }")},
 	{"a hung disk keeps its leaderships", "hung-disk", "zookeeper-and-brokers",
 		change("base/vfs/watchdog.go", "hung := !w.endsInTime(done, tick.C)", "hung := !w.endsInTime(done, tick.C) && false")},
 	{"the metadata waits for every disk", "hung-disk", "zookeeper-and-broker,zookeeper-and-brokers",
-		change("storage/replica/publish.go", "patience := m.o.Patience", "patience := m.o.Patience; if true { patience = 0 }")},
+		change("storage/replica/publish.go", "timeout := m.o.DiskTimeout", "timeout := m.o.DiskTimeout; if true { timeout = 0 }")},
 	{"readiness believes metadata that stands still", "one-way-link", "controller-and-brokers",
 		change("node/monitoring/readiness.go", "h.parts.InService(); err != nil {", "h.parts.InService(); false && err != nil {")},
 	{"a restart is allowed without a voter", "emptied-voter", "",

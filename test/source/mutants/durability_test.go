@@ -102,7 +102,7 @@ var durability = []mutation{
 		"internal/storage/log", "TestTransactions"},
 	{"raise the high watermark below min.insync.replicas", "storage/replica/leader.go",
 		"return ld.inheritedEnd()", "",
-		"internal/storage/replica", "TestHighWatermarkAndAcks"},
+		"internal/storage/replica", "TestAcksWaitForTheSlowestInSyncReplica"},
 	{"commit without a follower before the controller knows", "storage/replica/leader.go",
 		"if ld.departures.holdCommits() {", "if false {",
 		"internal/storage/replica", "TestLeaderAsksBeforeItCommitsWithoutAFollower"},

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/replica"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -197,7 +197,7 @@ func (s *scrape) endOffsets(ctx context.Context, all []position) map[ident.Topic
 	for i, p := range all {
 		topics[i] = p.topic
 	}
-	byTopic := s.Broker.Shares.ListOffsetsWith(ctx, s.Broker.Send, topics, replica.LatestTimestamp)
+	byTopic := s.Broker.Shares.ListOffsetsWith(ctx, s.Broker.Send, topics, request.Latest)
 	ends := map[ident.TopicIDPartition]int64{}
 	for _, p := range all {
 		ends[p.TopicIDPartition] = -1

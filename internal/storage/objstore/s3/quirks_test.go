@@ -58,7 +58,7 @@ func TestAListingTellsAMissingObjectFromAForbiddenOne(t *testing.T) {
 	})
 }
 
-func TestOnlyAListingCountsAsOne(t *testing.T) {
+func TestOtherDocumentsAreNotTakenForAnEmptyListing(t *testing.T) {
 	for body, text := range map[string]string{
 		`<?xml version="1.0"?>  <Error><Code>InternalError</Code></Error>`: "InternalError",
 		"<html>welcome</html>": "not a listing",

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/replica"
 	"gregor/internal/tiered/backup"
 )
@@ -36,7 +37,7 @@ func (b Broker) lookAtSchemas(image *metadata.Image, s *backup.Sight) error {
 	}
 	// A new leader refuses this until it knows all that was committed before it (KIP-207), so its copy lacks nothing of the last one's.
 	epoch := topic.Partitions[0].LeaderEpoch
-	end, err := partition.ListOffset(replica.LatestTimestamp, replica.ReadUncommitted, epoch)
+	end, err := partition.ListOffset(request.Latest, replica.ReadUncommitted, epoch)
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func (b Broker) lookAtSchemas(image *metadata.Image, s *backup.Sight) error {
 
 // readLog returns the committed batches from the start of a log, at least up to end.
 func readLog(ctx context.Context, partition *replica.Partition, epoch int32, end int64) ([]byte, error) {
-	start, err := partition.ListOffset(replica.EarliestTimestamp, replica.ReadUncommitted, epoch)
+	start, err := partition.ListOffset(request.Earliest, replica.ReadUncommitted, epoch)
 	if err != nil {
 		return nil, err
 	}
