@@ -6,7 +6,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Encode encodes an append as a batch. The error may be ErrTooLarge.
+// Encode builds the record batch for a call of Journal.Append. It returns an error that wraps
+// ErrTooLarge if the batch exceeds MaxBatchBytes.
 func Encode(epoch int32, offset, timestampMs int64, values [][]byte) (record.Batch, error) {
 	b := record.NewBuilder(record.BuilderOptions{BaseOffset: offset, LeaderEpoch: epoch})
 	for _, v := range values {

@@ -1,11 +1,12 @@
 package journal
 
-// Mark names one committed batch with metadata records. The zero value names none.
+// Mark identifies one committed batch of metadata records. The zero value identifies no batch.
 //
-// An offset and an epoch are not enough for that. Controllers that were restored from an old copy, or formatted again, write other
-// records under the same offsets and epochs. They do it at another time, so the timestamp tells the two histories apart.
+// An offset and an epoch alone would be ambiguous: controllers that were reformatted or restored
+// from a backup write different records at the same offsets and epochs. They write them at a
+// different time, so the timestamp distinguishes the two batches.
 type Mark struct {
-	Offset      int64 `json:"offset"` // of the last record
+	Offset      int64 `json:"offset"` // Offset is the offset of the batch's last record.
 	Epoch       int32 `json:"epoch"`
 	TimestampMs int64 `json:"timestampMs"`
 }

@@ -25,7 +25,8 @@ var (
 	ErrLastVoter = errors.New("the quorum would have no voter left")
 	// ErrNotCaughtUp is returned if the node to add is too far behind.
 	ErrNotCaughtUp = errors.New("the node has not caught up with the metadata log")
-	// ErrInvalidVoter is returned for a voter without a directory id or an endpoint.
+	// ErrInvalidVoter is returned for a voter without a directory id or an endpoint, and for a
+	// change that depends on a voter that the leader cannot reach or identify.
 	ErrInvalidVoter = errors.New("invalid voter")
 )
 
@@ -44,13 +45,15 @@ func (e Endpoint) Addr() string { return net.JoinHostPort(e.Host, strconv.Itoa(i
 
 // Voter is a node that votes in the quorum.
 type Voter struct {
-	ID          int32
-	DirectoryID DirectoryID // zero if kraft.version is 0; then only ID identifies a voter
+	ID int32
+	// DirectoryID is zero if kraft.version is 0, in which case ID alone identifies the voter.
+	DirectoryID DirectoryID
 	Endpoints   []Endpoint
 }
 
-// Endpoint returns the endpoint of a listener. If the voter has none of that name, it returns the first one: the nodes of a
-// cluster may call the same listener by different names. ok is false if the voter has no endpoint.
+// Endpoint returns the voter's endpoint for the named listener. It falls back to the first
+// endpoint, because nodes may use different names for the same listener. ok is false if the voter
+// has no endpoints.
 func (v Voter) Endpoint(listener string) (e Endpoint, ok bool) {
 	for _, e := range v.Endpoints {
 		if e.Name == listener {
@@ -63,7 +66,7 @@ func (v Voter) Endpoint(listener string) (e Endpoint, ok bool) {
 	return v.Endpoints[0], true
 }
 
-// Addr returns host:port of the Endpoint of a listener; "" if there is none.
+// Addr is like Endpoint, but returns host:port, or "" if the voter has no endpoints.
 func (v Voter) Addr(listener string) string {
 	e, ok := v.Endpoint(listener)
 	if !ok {
@@ -76,11 +79,15 @@ func (v Voter) Addr(listener string) string {
 type VoterChange struct {
 	Add    *Voter
 	Remove *VoterKey
-	Update *Voter // new endpoints of the voter with the same id and directory id
-	// Upgrade stores the configured voters in the log from now on (kraft.version 1). Add and Remove include that.
+	// Update replaces the endpoints of the voter that has the same id and directory id.
+	Update *Voter
+	// Upgrade raises kraft.version to 1, which stores the configured voters in the log. Add and
+	// Remove imply Upgrade.
 	Upgrade bool
-	// AckWhenWritten says that the voter of Add does not fetch until it has the answer, as a controller of Apache Kafka that adds itself
-	// (KIP-1186). So the leader waits neither for its next fetch nor for the commit, which may need that voter.
+	// AckWhenWritten makes an Add return once the leader has written the change (KIP-1186). An
+	// Apache Kafka controller that adds itself stops fetching until it gets the response. The
+	// leader therefore cannot wait for that controller's next fetch, or for a commit that may need
+	// its acknowledgement.
 	AckWhenWritten bool
 }
 
@@ -94,40 +101,49 @@ type VoterKey struct {
 type ReplicaState struct {
 	ID             int32
 	DirectoryID    DirectoryID
-	LogEndOffset   int64 // -1 if unknown
-	LastFetchMs    int64 // time of its last fetch; -1: never
-	LastCaughtUpMs int64 // time when it last had the whole log; -1: never
+	LogEndOffset   int64 // LogEndOffset is -1 if it is unknown.
+	LastFetchMs    int64 // LastFetchMs is when the node last fetched, or -1.
+	LastCaughtUpMs int64 // LastCaughtUpMs is when the node last had the whole log, or -1.
 }
 
 // QuorumState describes the quorum. Only the leader knows the progress of other nodes.
 type QuorumState struct {
-	Leader        int32 // -1 if unknown
+	Leader        int32 // Leader is -1 if no leader is known.
 	Epoch         int32
 	HighWatermark int64
-	KRaftVersion  int16 // 1: the voters are stored in the log
+	KRaftVersion  int16 // KRaftVersion is 1 if the voters are stored in the log.
 	Voters        []ReplicaState
 	Observers     []ReplicaState
 }
 
 // FetchPosition is the position of a reader in the log.
 type FetchPosition struct {
-	Offset    int64 // next offset to read
-	LastEpoch int32 // epoch of the record before it; 0 at offset 0, -1 to skip the check
+	// Offset is the next offset to read.
+	Offset int64
+	// LastEpoch is the epoch of the reader's record before Offset, or 0 at offset 0. The value -1
+	// skips the check for a diverging log.
+	LastEpoch int32
 }
 
 // LogRead is the answer to a reader of the log: batches, or the reason why there are none.
 type LogRead struct {
-	Records       []byte // whole committed batches as stored, and shared with other readers; the first one may exceed the requested size
+	// Records contains whole batches as they are stored. The first batch may exceed the requested
+	// size. Other readers may share the bytes, so the caller must not modify them.
+	Records       []byte
 	HighWatermark int64
 	StartOffset   int64
-	Diverging     *EpochEnd   // the reader's log differs from this position on; it must truncate its log there
-	Snapshot      *SnapshotID // the log starts later; the reader must load this snapshot first
+	// Diverging is set if the reader's log differs from this log. The reader must truncate its log
+	// to this position.
+	Diverging *EpochEnd
+	// Snapshot is set if the requested offset is no longer served from the log. The reader must
+	// load this snapshot first.
+	Snapshot *SnapshotID
 }
 
 // EpochEnd is the end of an epoch in the log.
 type EpochEnd struct {
 	Epoch  int32
-	Offset int64 // after the last record of the epoch
+	Offset int64 // Offset is the offset after the epoch's last record.
 }
 
 // SnapshotID identifies a snapshot by its end offset and the epoch of its last record.
@@ -136,8 +152,8 @@ type SnapshotID struct {
 	Epoch int32
 }
 
-// Quorum is what a voter offers to other nodes. All methods can be called from any goroutine. All except ChangeVoters
-// and WaitCommitted return quickly.
+// Quorum contains the operations with which a voter serves requests of other nodes. All methods are
+// safe for concurrent use. Only ChangeVoters and WaitCommitted wait for other nodes.
 type Quorum interface {
 	// Describe returns the voters, the leader and the progress of all nodes.
 	Describe() QuorumState
@@ -150,9 +166,12 @@ type Quorum interface {
 	// WaitCommitted waits until the high watermark is above an offset, the leader or epoch has changed, or ctx has
 	// ended.
 	WaitCommitted(ctx context.Context, above int64) error
-	// ObserverFetched records that an observer has everything before offset, because it asked for offset.
+	// ObserverFetched records that an observer has fetched at offset, and therefore has all earlier
+	// records.
 	ObserverFetched(id int32, dir DirectoryID, offset, nowMs int64)
-	// ChangeVoters changes the voters and returns when the change is committed. It returns ErrNotLeader if this node
-	// does not lead. It also does so if this node has to remove itself: then it hands over the leadership first.
+	// ChangeVoters changes the voter set, and returns when the change is committed. It returns
+	// ErrNotLeader if this node is not the leader. A leader that is asked to remove itself starts a
+	// leadership transfer and also returns ErrNotLeader, so that the caller retries at the new
+	// leader.
 	ChangeVoters(ctx context.Context, change VoterChange) error
 }

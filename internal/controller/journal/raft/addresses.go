@@ -9,18 +9,27 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// voterAddresses are the addresses at which a voter may be. If the log names the voters, a voter that has moved gets its new
-// address into the log only through a leader, and the election of a leader may need that voter. So when it is not at its stored
-// address, the others look for it where it says that it is, and where the configuration says that controllers are. They use such
-// an address only if the process there has the voter's node id and directory id.
+// voterAddresses lists the addresses at which another voter may be listening.
 //
-// The stored address is always tried first. So a copy of a voter that runs elsewhere gets no messages while the voter answers.
+// A voter that has moved needs a leader to store its new address in the log, but electing a leader
+// may need that voter. So if a voter is not at its stored address, this node also tries the address
+// that the voter has announced, and the controller addresses in the configuration. It uses such an
+// alternative only if the process at that address has the voter's node id and directory id.
+//
+// The stored address is always tried first, so a process that runs on a copy of the voter's
+// directory receives no messages while the real voter responds.
 type voterAddresses struct {
-	voter      journal.Voter
-	stored     string   // in the log, or in controller.quorum.voters if the log names no voters
-	announced  string   // in the voter's last message
-	configured string   // in controller.quorum.voters
-	bootstrap  []string // controller.quorum.bootstrap.servers, which does not say who is where
+	voter journal.Voter
+	// stored is the voter's address in the log, or in controller.quorum.voters if the log names no
+	// voters.
+	stored string
+	// announced is the return address in the voter's latest message.
+	announced string
+	// configured is the voter's address in controller.quorum.voters.
+	configured string
+	// bootstrap contains controller.quorum.bootstrap.servers. These addresses have no node ids, so
+	// the voter may be at any of them.
+	bootstrap []string
 }
 
 func (e *Engine) addressesOf(v journal.Voter) voterAddresses {
@@ -36,8 +45,8 @@ func (e *Engine) addressesOf(v journal.Voter) voterAddresses {
 	return at
 }
 
-// alternatives returns the addresses besides the stored one. There are none for a voter without a directory id: the
-// configuration is all that is known of it.
+// alternatives returns the addresses to try besides the stored address. It returns nil for a voter
+// without a directory id, because only its configured address identifies such a voter.
 func (w voterAddresses) alternatives() (list []string) {
 	if w.voter.DirectoryID == (journal.DirectoryID{}) {
 		return nil
@@ -50,7 +59,8 @@ func (w voterAddresses) alternatives() (list []string) {
 	return list
 }
 
-// move gives the link the addresses from a newer set of voters.
+// move replaces the link's addresses after a change of the voter set. It keeps the announced
+// address.
 func (l *link) move(at voterAddresses) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -58,7 +68,8 @@ func (l *link) move(at voterAddresses) {
 	l.at = at
 }
 
-// announce notes where the voter says that it is. A new address is the next alternative to try.
+// announce records the return address in a message from the voter. A new address becomes the next
+// alternative to try.
 func (l *link) announce(addr string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,7 +78,8 @@ func (l *link) announce(addr string) {
 	}
 }
 
-// address returns where the voter is connected, or else its stored address. ok is false if another process is there.
+// address returns the address of the open connection, or the voter's stored address if there is no
+// connection. ok is false if the connected process has not confirmed that it is the voter.
 func (l *link) address() (addr string, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,16 +89,19 @@ func (l *link) address() (addr string, ok bool) {
 	return l.at.stored, true
 }
 
-// voterConn is a connection of a link.
+// voterConn is a connection that link.find has opened.
 type voterConn struct {
 	*peer.Conn
-	stored      string // the voter's stored address when the connection was opened
-	unconfirmed bool   // the process has not confirmed that it is the voter
+	// stored is the address that the voter set had for the voter when the connection was opened.
+	stored string
+	// unconfirmed is true if the remote process has not confirmed that it is the voter.
+	unconfirmed bool
 }
 
-// find connects to the voter: at its stored address, or else at the next alternative. If a process at the stored address does
-// not confirm that it is the voter, and no other does, the connection to it is returned all the same, so that its refusals are
-// logged. The error is that of the stored address.
+// find connects to the voter at its stored address, or else at the next alternative address. If
+// neither process confirms that it is the voter, find returns the result of dialing the stored
+// address, marked as unconfirmed. The link uses that connection so that the process's refusals are
+// logged.
 func (l *link) find(ctx context.Context) (voterConn, error) {
 	e := l.s.e
 	l.mu.Lock()
@@ -105,12 +120,13 @@ func (l *link) find(ctx context.Context) (voterConn, error) {
 	}
 	if err == nil && first.Err() != nil {
 		first.Close()
-		err = first.Err() // a node that is starting closes the connection
+		err = first.Err() // A node closes its connections once during its start.
 	}
 	return voterConn{Conn: first, stored: at.stored, unconfirmed: true}, err
 }
 
-// tryAlternative tries one address, so that the stored one is soon tried again. It returns nil if the voter is not there.
+// tryAlternative dials the next alternative address, and returns nil unless the voter is listening
+// on it. It tries only one address per call, so that the stored address is retried soon.
 func (l *link) tryAlternative(ctx context.Context) *peer.Conn {
 	l.mu.Lock()
 	at, turn := l.at, l.turn
@@ -125,7 +141,9 @@ func (l *link) tryAlternative(ctx context.Context) *peer.Conn {
 	if err != nil {
 		return nil
 	}
-	found := addr == at.announced || addr == at.configured // Apache Kafka cannot be asked, but refuses requests for another voter
+	// Apache Kafka cannot be asked for its identity. Trusting an address that was given for this
+	// voter is safe, because Apache Kafka refuses requests addressed to another voter.
+	found := addr == at.announced || addr == at.configured
 	if !conn.IsApacheController() {
 		found = l.s.e.confirmVoter(ctx, conn, at.voter)
 	}
@@ -151,8 +169,8 @@ func (s *links) isConnected(addr string) bool {
 	return false
 }
 
-// confirmVoter reports whether the process at the other end is a voter. It sends a request without messages, which only the
-// addressee accepts. The request also tells that voter where this one is.
+// confirmVoter reports whether the process on conn is the voter v. It sends a request without
+// messages, which only the addressee accepts. The request also announces this node's address.
 func (e *Engine) confirmVoter(ctx context.Context, conn *peer.Conn, v journal.Voter) bool {
 	ctx, cancel := context.WithTimeout(ctx, e.o.connectTimeout())
 	defer cancel()
@@ -167,8 +185,9 @@ func (e *Engine) emptyRequest(to journal.Voter) *MessageRequest {
 	return r
 }
 
-// addReturnAddress tells the receiver of a request where this node is. The request has room for one address. It gets that of the
-// listener that the receiver uses, which gregor stores as the first of its endpoints.
+// addReturnAddress stores this node's address in a request. A request holds only one address, so it
+// gets the address of the listener that the receiver dials. gregor stores that listener first among
+// a voter's endpoints.
 func (e *Engine) addReturnAddress(r *MessageRequest, set metalog.VoterSet) {
 	listener := e.o.Listener
 	if to := set.Find(r.To); to != nil && len(to.Endpoints) > 0 {
@@ -194,9 +213,9 @@ func (e *Engine) Address(id int32) (string, bool) {
 	return v.Addr(e.o.Listener), true
 }
 
-// Address returns host:port at which this node reaches a controller. If the log names the voters, an address at which the
-// controller has answered, or which another controller has named, comes first: this node's log may be older than a move of that
-// controller. Otherwise controller.quorum.voters comes first.
+// Address returns the host:port at which this node reaches a controller. With kraft.version 1 it
+// prefers an address learned from fetch responses, because the controller may have moved since this
+// node's log was written. With kraft.version 0 it prefers controller.quorum.voters.
 func (e *Observer) Address(id int32) (string, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -210,7 +229,8 @@ func (e *Observer) Address(id int32) (string, bool) {
 	return stored, stored != ""
 }
 
-// forget drops a learned address at which nobody answers, if the log has an address for that controller.
+// forget drops a learned address after a failed dial, provided that the voter set has an address
+// for the controller.
 func (e *Observer) forget(to target) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -12,34 +12,41 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// During a migration some voters run Apache Kafka. They follow the same rules of Raft, with other messages (KIP-595, KIP-996). The
-// files apache_*.go translate them. The library still decides who gets a vote, and what is committed.
+// During a migration some voters run Apache Kafka, which follows the rules of Raft but uses
+// different messages (KIP-595, KIP-996). The files apache*.go translate the messages as follows.
+// The Raft library still grants the votes and advances the commit index.
 //
 //	Raft                  Apache Kafka
 //	PreVote, Vote         Vote
 //	the first Heartbeat   BeginQuorumEpoch
-//	App, Snap             the answer to a Fetch
+//	App, Snap             the response to a Fetch
 //	AppResp               the offset of the next Fetch
 //	TimeoutNow            EndQuorumEpoch
 
 // apacheVoter is another voter that runs Apache Kafka.
 type apacheVoter struct {
-	id     int32
-	busy   bool // a Fetch or BeginQuorumEpoch to it has no answer yet
-	paused bool // the next one waits for a tick
+	id int32
+	// busy is true while a Fetch or BeginQuorumEpoch request to the voter is in flight.
+	busy bool
+	// paused delays the next Fetch or BeginQuorumEpoch request until the next tick.
+	paused bool
+	// logged is the last error that was logged for the voter. It suppresses repetitions.
 	logged error
 
-	// While it leads.
-	fromEpoch int32 // in which from counts
-	from      int64 // of the next fetch
+	// While the voter leads, from is the offset of this node's next fetch. It is valid only in the
+	// epoch fromEpoch.
+	fromEpoch int32
+	from      int64
 
-	// While this node leads.
-	fetchedIn int32 // epoch of its last fetch
-	silent    int   // ticks since then
+	// While this node leads, fetchedIn is the epoch of the voter's latest fetch, and silent counts
+	// the ticks since that fetch.
+	fetchedIn int32
+	silent    int
 	waiting   *waitingFetch
 }
 
-// follows reports whether the voter fetches in this epoch.
+// follows reports whether the voter has fetched in the given epoch within the last election
+// timeout.
 func (p *apacheVoter) follows(epoch int32) bool {
 	return p.fetchedIn == epoch && p.silent < electionTicks
 }
@@ -53,14 +60,15 @@ func (e *eventLoop) apacheVoter(id int32) *apacheVoter {
 	return nil
 }
 
-// RunsApache reports whether another voter runs Apache Kafka. Then its fetches are for AnswerApache.
+// RunsApache reports whether the given node is a voter that runs Apache Kafka. The caller must pass
+// the fetches of such a voter to AnswerApache.
 func (e *Engine) RunsApache(id int32) bool {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
 	return e.shared.runsApache[id] && e.shared.voters.Find(id) != nil
 }
 
-// setRunsApache records which program a newly connected voter runs.
+// setRunsApache records whether a newly connected voter runs Apache Kafka or gregor.
 func (e *Engine) setRunsApache(id int32, apache bool) {
 	e.enqueue(func(loop *eventLoop) error {
 		p := loop.apacheVoter(id)
@@ -92,7 +100,8 @@ func (e *eventLoop) tickApache() {
 	}
 }
 
-// serveApache answers the fetches that have waited, and sends the next requests. It runs when everything is synced.
+// serveApache answers the pending fetches of Apache Kafka's voters, and sends them this node's next
+// requests. It must run after drain, when the log and the vote are synced.
 func (e *eventLoop) serveApache() error {
 	for _, p := range e.apache {
 		if err := e.answerFetch(p, false); err != nil {
@@ -104,15 +113,16 @@ func (e *eventLoop) serveApache() error {
 			if s.LeadTransferee == 0 && e.voters.Find(p.id) != nil && !p.follows(e.quorum.LeaderEpoch) {
 				e.announce(p)
 			}
-		case e.guard.refused[p.id] != nil: // the offset of a fetch would acknowledge its batches
-		case s.Lead == raftID(p.id) || s.Lead == 0: // without a leader, the answers show who leads
+		case e.guard.refused[p.id] != nil: // Do not fetch: a fetch would acknowledge the refused leader's batches.
+		case s.Lead == raftID(p.id) || s.Lead == 0: // If no leader is known, fetch from every voter to find it.
 			e.fetchFromApache(p)
 		}
 	}
 	return nil
 }
 
-// translate sends what a message of Raft means to Apache Kafka. Most need nothing: attendApache looks at the log itself.
+// translate sends Apache Kafka's equivalent of a Raft message. Replication messages are dropped,
+// because serveApache derives their equivalents from the log.
 func (e *eventLoop) translate(p *apacheVoter, m *pb.Message, at Offsets) {
 	switch m.GetType() {
 	case pb.MsgPreVote, pb.MsgVote:
@@ -129,7 +139,8 @@ type call struct {
 	done func(kmsg.Response, error)
 }
 
-// call sends a request, and handles the answer on the engine's goroutine.
+// call sends a request to a voter that runs Apache Kafka, and runs handle on the event loop when
+// the request completes.
 func (e *eventLoop) call(p *apacheVoter, req kmsg.Request, handle func(apacheResponse) error) {
 	c := call{p.id, req, func(resp kmsg.Response, err error) {
 		e.enqueue(func(*eventLoop) error {
@@ -151,7 +162,7 @@ func (e *eventLoop) call(p *apacheVoter, req kmsg.Request, handle func(apacheRes
 	}
 }
 
-// message is what a voter would have sent if it ran gregor.
+// message builds a Raft message to this node, as if the node from had sent it in the given epoch.
 func (e *eventLoop) message(kind pb.MessageType, from, epoch int32) *pb.Message {
 	return &pb.Message{Type: &kind, From: new(raftID(from)), To: new(raftID(e.o.NodeID)), Term: new(uint64(epoch))}
 }
@@ -159,7 +170,8 @@ func (e *eventLoop) message(kind pb.MessageType, from, epoch int32) *pb.Message 
 // learnEpoch makes this node a follower if another voter is in a later epoch.
 func (e *eventLoop) learnEpoch(epoch int32) {
 	if int64(epoch) > int64(e.node.BasicStatus().GetTerm()) && !e.asking() {
-		// The library has no function for it. This message does nothing else.
+		// The Raft library has no call that raises the term. A MsgForgetLeader with a higher term
+		// has exactly that effect.
 		_ = e.node.Step(e.message(pb.MsgForgetLeader, e.o.NodeID, epoch))
 	}
 }

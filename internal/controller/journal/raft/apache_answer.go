@@ -11,8 +11,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// AnswerApache answers Vote, BeginQuorumEpoch, EndQuorumEpoch or Fetch of a voter that runs Apache Kafka. It waits for the disk,
-// and with a Fetch for new records. It keeps req until it has the answer, even if ctx ends.
+// AnswerApache handles a Vote, BeginQuorumEpoch, EndQuorumEpoch or Fetch request from a voter that
+// runs Apache Kafka. It blocks while the state is synced, and a Fetch also waits for new records.
+// The engine may still use req after ctx has ended, so the caller must not reuse it.
 func (e *Engine) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Response {
 	answered := make(chan kmsg.Response, 1)
 	if e.enqueue(func(loop *eventLoop) error { return loop.answerApache(req, func(r kmsg.Response) { answered <- r }) }) {
@@ -35,7 +36,9 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 		return err
 	}
 	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.Find(e.o.NodeID) == nil && !e.removalPending() && q.toDirectory == (journal.DirectoryID{}) {
-		refused = kerr.InconsistentVoterSet // the candidate means a voter whose disk is gone, see check
+		// The candidate addresses an earlier voter with this node id, whose disk is gone; see
+		// checkRequest.
+		refused = kerr.InconsistentVoterSet
 	}
 	if refused != nil {
 		reply(refusal(req, refused))
@@ -58,7 +61,9 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 		}
 	}
 	if err == nil {
-		err = e.drain() // epoch and vote are synced before the answer
+		// Sync the epoch and the vote before responding. A voter that forgot a granted vote in a
+		// crash could vote for a second candidate of the same epoch.
+		err = e.drain()
 	}
 	if err == nil {
 		a := e.answerIn(q.epoch)
@@ -68,8 +73,9 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 	return err
 }
 
-// answerIn returns the answer to a voter in an epoch. It names no other node as the leader: Apache Kafka stops if it is told that it
-// leads itself, which this node may still believe after that voter's restart.
+// answerIn returns the basic response to a request of the given epoch. The response names a leader
+// only if this node leads. This node may still take a restarted Apache Kafka voter for the leader,
+// and Apache Kafka halts if a response wrongly names it as the leader.
 func (e *eventLoop) answerIn(epoch int32) apacheResponse {
 	a := apacheResponse{epoch: max(e.quorum.LeaderEpoch, e.log.LastEpoch()), leader: -1, read: journal.LogRead{HighWatermark: -1, StartOffset: -1}}
 	if e.isLeader {
@@ -83,7 +89,8 @@ func (e *eventLoop) answerIn(epoch int32) apacheResponse {
 	return a
 }
 
-// vote decides about a candidate in the current epoch.
+// vote decides whether to grant a vote or pre-vote to a candidate that runs Apache Kafka. The
+// caller must sync the vote before it responds.
 func (e *eventLoop) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error) {
 	complete := v.LastOffsetEpoch > e.log.LastEpoch() || v.LastOffsetEpoch == e.log.LastEpoch() && v.LastOffset >= e.log.EndOffset()
 	m := e.message(pb.MsgVote, v.CandidateID, v.CandidateEpoch)
@@ -92,10 +99,11 @@ func (e *eventLoop) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err er
 	complete = complete && e.mayVoteFor(m, Offsets{End: v.LastOffset})
 	s := e.node.BasicStatus()
 	if v.PreVote || !complete {
-		// A pre-vote promises nothing. It only keeps a voter from disturbing a leader that works.
+		// A pre-vote is not binding, so it can be decided without Raft. It only keeps a candidate
+		// from deposing a healthy leader.
 		granted = complete && (s.Lead == 0 || s.Lead == raftID(v.CandidateID) || s.LeadTransferee != 0)
 		if granted {
-			e.quick.turn = 0 // see yield
+			e.quick.turn = 0 // Delay this node's own campaign, as yield does.
 		}
 		return granted, nil
 	}
@@ -104,7 +112,7 @@ func (e *eventLoop) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err er
 	return s.GetTerm() == m.GetTerm() && s.GetVote() == m.GetFrom(), err
 }
 
-// epochBegins follows a new leader.
+// epochBegins handles BeginQuorumEpoch by passing Raft a heartbeat from the new leader.
 func (e *eventLoop) epochBegins(q apacheRequest, r *kmsg.BeginQuorumEpochRequest) error {
 	leader := journal.Voter{ID: q.from}
 	for _, at := range r.LeaderEndpoints {
@@ -117,7 +125,8 @@ func (e *eventLoop) epochBegins(q apacheRequest, r *kmsg.BeginQuorumEpochRequest
 	return e.handleUnnumbered(e.message(pb.MsgHeartbeat, q.from, q.epoch))
 }
 
-// epochEnds starts an election because the leader resigns; at once if this node is its first choice.
+// epochEnds handles EndQuorumEpoch from a resigning leader. This node campaigns immediately if it
+// is the leader's preferred successor.
 func (e *eventLoop) epochEnds(q apacheRequest, end kmsg.EndQuorumEpochRequestTopicPartition) error {
 	if lead := e.node.BasicStatus().Lead; lead != 0 && lead != raftID(q.from) {
 		return nil
@@ -134,28 +143,33 @@ func (e *eventLoop) epochEnds(q apacheRequest, end kmsg.EndQuorumEpochRequestTop
 	if first == e.o.NodeID {
 		return e.handleUnnumbered(e.message(pb.MsgTimeoutNow, q.from, q.epoch))
 	}
-	e.quick = quickElection{left: 2 * electionTicks, candidates: electionTicks / 2} // if that voter does not win soon
+	// Campaign after half an election timeout, unless the preferred successor has won by that time.
+	e.quick = quickElection{left: 2 * electionTicks, candidates: electionTicks / 2}
 	return nil
 }
 
 // waitingFetch is a fetch that has no answer yet.
 type waitingFetch struct {
 	req       *kmsg.FetchRequest
-	committed int64 // as far as the voter knows
+	committed int64 // committed is the high watermark that the fetching voter already knows.
 	reply     func(kmsg.Response)
 }
 
-// fetchTicks is the longest wait of a voter's fetch. The next fetch shows Raft that the voter runs.
+// fetchTicks limits how long a voter's fetch waits for records. It is short because only the
+// voter's next fetch shows Raft that the voter is alive.
 const fetchTicks = 3
 
-// serveFetch takes the position of a fetch as an acknowledgement. attendApache answers it.
+// serveFetch passes the offset of a voter's fetch to Raft as an acknowledgement, and parks the
+// fetch until serveApache answers it.
 func (e *eventLoop) serveFetch(q apacheRequest, req *kmsg.FetchRequest, reply func(kmsg.Response)) error {
 	p, from := e.apacheVoter(q.from), req.Topics[0].Partitions[0]
 	if p == nil {
 		reply(refusal(req, kerr.BrokerNotAvailable))
 		return nil
 	}
-	if err := e.answerFetch(p, true); err != nil { // the previous one, of a connection that has ended
+	// If an earlier fetch of this voter is still parked, its connection has ended. Release that
+	// fetch.
+	if err := e.answerFetch(p, true); err != nil {
 		return err
 	}
 	p.waiting, p.silent = &waitingFetch{req, min(from.HighWatermark, e.shared.status.Committed), reply}, 0
@@ -164,21 +178,26 @@ func (e *eventLoop) serveFetch(q apacheRequest, req *kmsg.FetchRequest, reply fu
 		return nil
 	}
 	if dir := e.directoryOf(p.id); dir != (journal.DirectoryID{}) && dir != q.fromDirectory {
-		e.ObserverFetched(p.id, q.fromDirectory, from.FetchOffset, e.o.Now().UnixMilli()) // it has a new disk, and does not vote
+		// The node has a different disk than the voter with its id, so its fetch must not count
+		// toward a commit.
+		e.ObserverFetched(p.id, q.fromDirectory, from.FetchOffset, e.o.Now().UnixMilli())
 		return nil
 	}
 	e.shared.mu.Lock()
 	e.shared.directoryIDs[p.id] = q.fromDirectory
 	e.shared.mu.Unlock()
 	m := e.message(pb.MsgHeartbeatResp, p.id, q.epoch)
+	// The offset is an acknowledgement only if the voter's last batch has the same end and epoch in
+	// this log. A voter with a diverging log stores other records at these offsets, and counting it
+	// would commit batches that no majority has.
 	if index, ok := e.matching(from.FetchOffset, from.LastFetchedEpoch); ok {
 		m.Type, m.Index = new(pb.MsgAppResp), &index
 	}
 	return e.handle(m)
 }
 
-// answerFetch answers the waiting fetch of a voter if there is news, if it has waited long enough, or now. Unlike an observer, a
-// voter also gets records that are not committed.
+// answerFetch answers a voter's parked fetch if there is something new to send, if fetchTicks have
+// passed, or if now is true. Unlike an observer, a voter also receives uncommitted records.
 func (e *eventLoop) answerFetch(p *apacheVoter, now bool) (err error) {
 	w := p.waiting
 	if w == nil {

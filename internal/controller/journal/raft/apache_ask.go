@@ -16,16 +16,16 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// The requests of this node to voters that run Apache Kafka.
-
-// askForVote sends a Vote.
+// askForVote translates Raft's request for a vote or pre-vote into a Vote request, and passes the
+// response back to Raft.
 func (e *eventLoop) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 	epoch, kind := int32(m.GetTerm()), pb.MsgVoteResp
 	v := kmsg.VoteRequestTopicPartition{
 		CandidateEpoch: epoch, CandidateID: e.o.NodeID, CandidateDirectoryID: e.o.DirectoryID, VoterDirectoryID: e.directoryOf(p.id),
 		LastOffset: at.End, LastOffsetEpoch: int32(m.GetLogTerm()),
 	}
-	if m.GetType() == pb.MsgPreVote { // Raft names the next epoch, Kafka the current one
+	// A pre-vote carries the next epoch in Raft, but the current epoch in Apache Kafka.
+	if m.GetType() == pb.MsgPreVote {
 		v.PreVote, v.CandidateEpoch, kind = true, epoch-1, pb.MsgPreVoteResp
 	}
 	req := &kmsg.VoteRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
@@ -33,7 +33,9 @@ func (e *eventLoop) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 	e.call(p, req, func(a apacheResponse) error {
 		switch {
 		case a.err == nil && a.granted, v.PreVote && errors.Is(a.err, peer.ErrUnsupported) && e.join == nil && e.quick.left == 0:
-			// A voter that knows no pre-vote cannot object. The election then waits for its timeout, as in Kafka 3.
+			// A voter without support for pre-votes counts as granting the pre-vote, except in a
+			// quick election. So this node campaigns only after the election timeout, as in Kafka
+			// 3.
 			return e.handleUnnumbered(e.message(kind, p.id, epoch))
 		case a.err == nil || a.err == kerr.FencedLeaderEpoch:
 			no := e.message(kind, p.id, a.epoch)
@@ -44,7 +46,7 @@ func (e *eventLoop) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 	})
 }
 
-// announce tells a voter that this node leads.
+// announce sends BeginQuorumEpoch to notify a voter that this node leads.
 func (e *eventLoop) announce(p *apacheVoter) {
 	b := kmsg.BeginQuorumEpochRequestTopicPartition{VoterDirectoryID: e.directoryOf(p.id), LeaderID: e.o.NodeID, LeaderEpoch: e.quorum.LeaderEpoch}
 	req := &kmsg.BeginQuorumEpochRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
@@ -56,14 +58,16 @@ func (e *eventLoop) announce(p *apacheVoter) {
 	e.call(p, req, func(a apacheResponse) error {
 		p.busy, p.paused = false, true
 		if a.err == nil && a.epoch == b.LeaderEpoch {
-			return e.handle(e.message(pb.MsgHeartbeatResp, p.id, a.epoch)) // it runs, and may be busy with a snapshot
+			// Count the voter as alive even without fetches; it may be busy loading a snapshot.
+			return e.handle(e.message(pb.MsgHeartbeatResp, p.id, a.epoch))
 		}
 		e.learnEpoch(a.epoch)
 		return nil
 	})
 }
 
-// endEpoch asks a successor to start an election, and the other voters not to refuse it.
+// endEpoch sends EndQuorumEpoch to all voters that run Apache Kafka. The request makes the
+// successor campaign, and frees the other voters to vote for it.
 func (e *eventLoop) endEpoch(successor *apacheVoter, epoch int32) {
 	end := kmsg.EndQuorumEpochRequestTopicPartition{LeaderID: e.o.NodeID, LeaderEpoch: epoch, PreferredSuccessors: []int32{successor.id}}
 	end.PreferredCandidates = []kmsg.EndQuorumEpochRequestTopicPartitionPreferredCandidate{{CandidateID: successor.id, CandidateDirectoryID: e.directoryOf(successor.id)}}
@@ -77,7 +81,8 @@ func (e *eventLoop) endEpoch(successor *apacheVoter, epoch int32) {
 	}
 }
 
-// fetchFromApache fetches from a voter that leads, or may lead. The offset acknowledges the log before it, so that must be synced.
+// fetchFromApache sends a Fetch to a voter that is or may be the leader. The fetch offset
+// acknowledges all earlier records, so the log must be synced.
 func (e *eventLoop) fetchFromApache(p *apacheVoter) {
 	epoch := int32(e.node.BasicStatus().GetTerm())
 	if p.fromEpoch != epoch {
@@ -85,7 +90,9 @@ func (e *eventLoop) fetchFromApache(p *apacheVoter) {
 	}
 	var from journal.FetchPosition
 	from.Offset, from.LastEpoch, _ = e.endOf(max(e.log.IndexUpTo(p.from), e.applied))
-	req := fetchRequest(&e.o, epoch, from, e.o.ElectionTimeout/4) // an answer is also the leader's heartbeat
+	// The response doubles as the leader's heartbeat, so it must arrive well within the election
+	// timeout.
+	req := fetchRequest(&e.o, epoch, from, e.o.ElectionTimeout/4)
 	req.Topics[0].Partitions[0].HighWatermark = e.log.OffsetAfter(e.applied)
 	p.busy = true
 	e.call(p, req, func(a apacheResponse) error {
@@ -98,7 +105,8 @@ func (e *eventLoop) fetchFromApache(p *apacheVoter) {
 	})
 }
 
-// handleApacheFetch handles a leader's answer to a fetch.
+// handleApacheFetch translates a Fetch response from an Apache Kafka leader into a message for
+// Raft.
 func (e *eventLoop) handleApacheFetch(p *apacheVoter, epoch int32, from journal.FetchPosition, read journal.LogRead) error {
 	if d := read.Diverging; d != nil && d.Offset < e.committedEnd() && uint64(epoch) == e.node.BasicStatus().GetTerm() {
 		return e.refuse(e.message(pb.MsgHeartbeat, p.id, epoch), fmt.Sprintf("it lacks the committed records from offset %d on", d.Offset))
@@ -109,7 +117,9 @@ func (e *eventLoop) handleApacheFetch(p *apacheVoter, epoch int32, from journal.
 		}
 	}
 	if d := read.Diverging; d != nil {
-		p.from = min(d.Offset, e.log.EndOfEpoch(d.Epoch).Offset) // Raft removes the rest when other batches come
+		// Fetch again from the point of divergence. Raft truncates the log when the conflicting
+		// batches arrive.
+		p.from = min(d.Offset, e.log.EndOfEpoch(d.Epoch).Offset)
 		return nil
 	}
 	if s := read.Snapshot; s != nil {
@@ -122,7 +132,8 @@ func (e *eventLoop) handleApacheFetch(p *apacheVoter, epoch int32, from journal.
 			return nil
 		}
 		if cs := m.Snapshot.Metadata.ConfState; len(cs.Voters) == 0 {
-			cs.Voters = []uint64{raftID(p.id)} // Raft needs one; the file has them all
+			// Raft needs at least one voter. The real voter set is read from the snapshot file.
+			cs.Voters = []uint64{raftID(p.id)}
 		}
 		return e.handleUnnumbered(m)
 	}
@@ -138,7 +149,7 @@ func (e *eventLoop) handleApacheFetch(p *apacheVoter, epoch int32, from journal.
 	m := e.message(pb.MsgApp, p.id, epoch)
 	m.LogTerm = new(uint64(from.LastEpoch))
 	for _, b := range batches {
-		_, voters, _ := metalog.VotersAfter(b, metalog.VoterSet{}) // following has checked it
+		_, voters, _ := metalog.VotersAfter(b, metalog.VoterSet{}) // batchesAfter has validated the batch.
 		entry, err := raftEntry(0, b, voters)
 		if err != nil {
 			return err

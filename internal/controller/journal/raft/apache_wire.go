@@ -11,13 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// apacheRequest is what the four requests of Apache Kafka's voters have in common.
+// apacheRequest contains the fields that Vote, BeginQuorumEpoch, EndQuorumEpoch and Fetch requests
+// have in common.
 type apacheRequest struct {
-	from, epoch                int32
-	fromDirectory, toDirectory journal.DirectoryID // zero if the request does not have it
+	from, epoch int32
+	// fromDirectory and toDirectory are zero if the request does not carry them.
+	fromDirectory, toDirectory journal.DirectoryID
 }
 
-// parseApacheRequest checks that a request is about the metadata log, and meant for this node.
+// parseApacheRequest extracts the common fields of a request. It returns an error unless the
+// request is about the metadata log and addressed to this node.
 func parseApacheRequest(o *Options, req kmsg.Request) (apacheRequest, *kerr.Error) {
 	q, to := apacheRequest{from: -1}, int32(-1)
 	var cluster *string
@@ -64,7 +67,8 @@ func parseApacheRequest(o *Options, req kmsg.Request) (apacheRequest, *kerr.Erro
 	return q, nil
 }
 
-// refusal refuses a whole request. Apache Kafka repeats it after BrokerNotAvailable, and logs other errors.
+// refusal returns a response to req with a top-level error. Apache Kafka retries the request after
+// BrokerNotAvailable, and logs other errors.
 func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	resp := req.ResponseKind()
 	switch r := resp.(type) {
@@ -80,12 +84,12 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	return resp
 }
 
-// apacheResponse is what the four responses have in common.
+// apacheResponse represents a response to Vote, BeginQuorumEpoch, EndQuorumEpoch or Fetch.
 type apacheResponse struct {
 	err           error
-	epoch, leader int32           // -1 if the response does not have it
-	granted       bool            // Vote
-	read          journal.LogRead // Fetch
+	epoch, leader int32           // epoch and leader are -1 if the response lacks them.
+	granted       bool            // granted is the result of a Vote.
+	read          journal.LogRead // read is the result of a Fetch.
 }
 
 // isUnexpected reports whether the other voter has refused the request for a reason that elections do not explain.
@@ -98,7 +102,8 @@ func (a apacheResponse) isUnexpected() bool {
 	return refused
 }
 
-// parseApacheResponse reads a response.
+// parseApacheResponse converts the result of a request. A failed request or an invalid response
+// yields an apacheResponse with err set.
 func parseApacheResponse(resp kmsg.Response, err error) apacheResponse {
 	none := apacheResponse{err: err, epoch: -1, leader: -1}
 	if err != nil {
@@ -138,7 +143,7 @@ func parseApacheResponse(resp kmsg.Response, err error) apacheResponse {
 	return a
 }
 
-// responseTo writes the answer as the response to a request.
+// responseTo converts a to the response type that belongs to req.
 func (a apacheResponse) responseTo(req kmsg.Request) kmsg.Response {
 	var code int16
 	if err, ok := errors.AsType[*kerr.Error](a.err); ok {
@@ -160,7 +165,7 @@ func (a apacheResponse) responseTo(req kmsg.Request) kmsg.Response {
 		p.ErrorCode, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = code, a.leader, a.epoch
 		p.HighWatermark, p.LogStartOffset, p.RecordBatches = a.read.HighWatermark, a.read.StartOffset, a.read.Records
 		if p.RecordBatches == nil {
-			p.RecordBatches = []byte{} // Kafka's reader fails on null
+			p.RecordBatches = []byte{} // Apache Kafka fails to parse null records.
 		}
 		if d := a.read.Diverging; d != nil {
 			p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset = d.Epoch, d.Offset

@@ -7,20 +7,23 @@ import (
 
 const asideForRecovery = "the controllers have a log that gregor recover has made"
 
-// asideCopier makes a copy of a log before a leader's records replace some that cannot be rebuilt. If the disk has no room for it, the
-// node leaves its log as it is, and tries again later.
+// asideCopier sets a copy of the log aside before a leader replaces records that may exist nowhere
+// else. If the copy fails, for example on a full disk, the node leaves its log unchanged and
+// retries later.
 type asideCopier struct {
-	copied   metalog.BatchID // the last batch of the log when it was copied
+	copied   metalog.BatchID // copied is the log's last batch at the time of the latest copy.
 	failures int
-	left     int // ticks until the next attempt
+	left     int // left is the number of ticks until the next attempt.
 }
 
-// maxAsidePause limits the ticks between two attempts. Each may fill the disk for a moment, so they get rarer.
+// maxAsidePause is the longest pause, in ticks, between attempts to copy the log. The attempts back
+// off because each may fill the disk for a moment.
 const maxAsidePause = 60 * electionTicks
 
 func (a *asideCopier) tick() { a.left = max(a.left-1, 0) }
 
-// ensure reports whether there is a copy of the log as it is now.
+// ensure copies the log unless it is empty or an up-to-date copy exists. It returns false if the
+// copy fails, or if the pause after a failure has not ended.
 func (a *asideCopier) ensure(o *Options, l *metalog.Log, why string) bool {
 	last := l.IDAt(l.EndOffset())
 	if last.End == 0 || last == a.copied {

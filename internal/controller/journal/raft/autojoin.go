@@ -19,23 +19,25 @@ import (
 )
 
 const (
-	// notJoined is the subject of the problem that AutoJoin does not succeed.
+	// notJoined is the subject of the health problem that is reported while AutoJoin fails.
 	notJoined = "this controller cannot add itself to the voters"
-	// joinCheck is how often AutoJoin looks whether this node has caught up, or has become a voter.
+	// joinCheck is how often AutoJoin checks whether this node has caught up or has become a voter.
 	joinCheck = 50 * time.Millisecond
-	// longestJoinPause is the time between two attempts that keep failing.
+	// longestJoinPause is the longest pause between failed attempts to join.
 	longestJoinPause = 2 * time.Second
 )
 
-// AutoJoin makes this controller a voter (controller.quorum.auto.join.enable, KIP-853). If the quorum has a voter with this node id
-// and another directory id, it has that one removed first. It sends the requests that an operator would, so the leader checks them in
-// the same way. It returns when the controller votes, or when ctx ends.
+// AutoJoin makes this controller a voter (controller.quorum.auto.join.enable, KIP-853). If the
+// quorum has a voter with this node id and another directory id, AutoJoin first removes that voter.
+// It sends the same requests as an operator, so the leader applies the same checks. It returns when
+// the controller is a voter, or when ctx ends.
 //
-// A process joins only once. Apache Kafka keeps trying, and so undoes remove-controller unless the controller was stopped first.
+// A process joins only once. Apache Kafka, in contrast, keeps trying, and so undoes
+// remove-controller unless the controller was stopped first.
 func (m *Member) AutoJoin(ctx context.Context) {
 	defer m.o.Problems.Clear(health.QuorumDegraded, notJoined)
 	var problem warningLimiter
-	var due time.Time // of the next attempt
+	var due time.Time // due is the earliest time of the next attempt.
 	pauses := backoff.Backoff{First: 2 * joinCheck, Max: longestJoinPause}
 	for ; ctx.Err() == nil; clock.Sleep(ctx, joinCheck) {
 		e, o := m.current()
@@ -57,18 +59,20 @@ func (m *Member) AutoJoin(ctx context.Context) {
 	}
 }
 
-// isConfirmedVoter reports whether this node is a voter by the current metadata. Its own log may be from before its removal. The caller
-// must hold mu.
+// isConfirmedVoter reports whether this node has caught up with a leader and is still in the voter
+// set. The voter set alone is not enough, because the local log may predate this node's removal.
+// The caller must hold shared.mu.
 func (e *Engine) isConfirmedVoter() bool {
 	return isCurrent(e.shared.status) && e.shared.voters.Offset <= e.shared.status.Committed && e.shared.voters.Has(e.o.NodeID, e.o.DirectoryID)
 }
 
-// isCurrent reports whether a node has a leader, and all that this leader has said to be committed.
+// isCurrent reports whether a node has a leader and has reached that leader's high watermark.
 func isCurrent(s journal.Status) bool {
 	return s.Leader >= 0 && s.LeaderCommitted >= 0 && s.Committed >= s.LeaderCommitted
 }
 
-// errStaticQuorum is why nobody joins a quorum with kraft.version 0. Raising that cannot be undone, so it is left to the operator.
+// errStaticQuorum is returned for an attempt to join a quorum with kraft.version 0. Joining would
+// raise the version irreversibly, so the upgrade is left to the operator.
 var errStaticQuorum = errors.New("the voters are fixed in controller.quorum.voters; run kafka-features upgrade --feature kraft.version=1")
 
 // askToJoin sends the requests that make this observer a voter. It does nothing before the observer has caught up, because the voters
@@ -110,8 +114,9 @@ func (e *Observer) askToJoin(ctx context.Context) error {
 	return nil
 }
 
-// checkVoterIsGone returns an error if the voter with this node id and another directory still runs. Then this process is no
-// replacement, but a second node with a copy of the voter's properties.
+// checkVoterIsGone returns an error if old, the voter with this node id and another directory id,
+// is still running. In that case this process does not replace the voter, but was started with a
+// copy of the voter's configuration.
 func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
 	addr := old.Addr(e.o.Listener)
 	runs := fmt.Errorf("voter %d with directory id %s still runs at %s; stop that process if this one replaces it, or give this one its own node.id",
@@ -124,7 +129,8 @@ func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old 
 	case e.o.isVoter(who, old):
 		return runs
 	}
-	// The voter may be out of reach only for this node, so the leader is asked when it has last heard from the voter.
+	// The voter may be unreachable only from this node, so ask the leader when it last heard from
+	// the voter.
 	asked := kmsg.DescribeQuorumRequestTopic{Topic: ident.MetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}
 	resp, err := leader.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{asked}})
 	if err != nil {
@@ -148,7 +154,8 @@ func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old 
 	return nil
 }
 
-// removeOldVoter returns nil when the quorum no longer has a voter.
+// removeOldVoter asks the leader to remove the voter old. It also succeeds if that voter is already
+// removed.
 func (e *Observer) removeOldVoter(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
 	resp, err := leader.Do(ctx, &kmsg.RemoveRaftVoterRequest{ClusterID: new(e.o.ClusterID), VoterID: old.ID, VoterDirectoryID: old.DirectoryID})
 	if err != nil {
@@ -158,15 +165,15 @@ func (e *Observer) removeOldVoter(ctx context.Context, leader *peer.Conn, old jo
 	switch answer.ErrorCode {
 	case 0:
 		e.o.Logger.Info("removed the voter that had this node id and another directory", "old_directory_id", ident.UUID(old.DirectoryID).String())
-	case kerr.VoterNotFound.Code: // an earlier attempt has removed it
+	case kerr.VoterNotFound.Code: // An earlier attempt has removed the voter.
 	default:
 		return refusedChange("remove the voter with this node's old directory", answer.ErrorCode, answer.ErrorMessage)
 	}
 	return nil
 }
 
-// addVoterRequest asks a leader to add a voter. The answer comes when the change is committed, so the request needs a connection of
-// its own.
+// addVoterRequest builds an AddRaftVoter request. The leader responds only when the change is
+// committed, so the request should be sent on a dedicated connection.
 func (o *Options) addVoterRequest(v journal.Voter) *kmsg.AddRaftVoterRequest {
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.ClusterID, req.TimeoutMillis = new(o.ClusterID), int32(o.changeTimeout().Milliseconds())
@@ -180,7 +187,8 @@ func (o *Options) addVoterRequest(v journal.Voter) *kmsg.AddRaftVoterRequest {
 // changeTimeout limits one attempt to add a voter.
 func (o *Options) changeTimeout() time.Duration { return 3 * o.connectTimeout() }
 
-// refusedChange explains an error in a leader's answer.
+// refusedChange converts the error code and message in a leader's response to an error for the
+// operator.
 func refusedChange(what string, code int16, message *string) error {
 	why := fmt.Sprint(kerr.ErrorForCode(code))
 	switch {

@@ -14,9 +14,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// ChangeVoters implements journal.Quorum. A change is a batch of the log that names all voters. A node uses it as soon as it is
-// in its log, see voterSet. The engine writes the batch, not the controller. So the handler is told to follow during the
-// change, and to lead again afterwards.
+// ChangeVoters implements journal.Quorum. A change is a control batch that lists all voters, and
+// takes effect on a node as soon as it is in that node's log; see metalog.VoterSet. The engine
+// appends the batch itself, which shifts the handler's offsets. The handler therefore receives
+// Follow before the change, and Lead after its commit.
 func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) error {
 	if change.Add != nil {
 		if err := e.awaitCaughtUp(ctx, *change.Add, change.AckWhenWritten); err != nil {
@@ -41,7 +42,9 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 		return e.do(ctx, (*eventLoop).drain)
 	}
 	for {
-		s := e.Status() // first, so that no change is missed before the wait
+		// Read the status before checking the outcome, so that await cannot miss a commit that
+		// happens in between.
+		s := e.Status()
 		var done, lost bool
 		if err := e.do(ctx, func(loop *eventLoop) error { done, lost = loop.outcome(index, epoch); return nil }); err != nil {
 			return err
@@ -60,10 +63,13 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 	}
 }
 
-// outcome reports whether the entry with an index and epoch is committed, or lost.
+// outcome reports whether the entry that this node proposed at the given index and epoch is
+// committed (done), or was replaced by a later leader (lost).
 func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 	if index < e.log.FirstIndex() {
-		return true, false // in a snapshot: this entry was committed, or another one after leadership was lost
+		// A snapshot covers the index, so the entry's epoch is unknown. Assume success, although a
+		// later leader may have committed another entry at this index.
+		return true, false
 	}
 	if index > e.log.LastIndex() || e.log.At(index).Epoch != epoch {
 		return false, e.quorum.LeaderEpoch != epoch || !e.isLeader
@@ -74,8 +80,9 @@ func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 // recentlyMs is how long a node that has paused its fetches still counts as caught up.
 const recentlyMs = 5000
 
-// awaitCaughtUp waits until a new voter has caught up with the log. Otherwise the quorum could commit less, or nothing, until
-// it has. paused says that the voter does not fetch meanwhile.
+// awaitCaughtUp waits until a prospective voter has fetched the committed log. Adding a voter that
+// is far behind could delay or block commits. If paused is true, the voter does not fetch while it
+// waits to be added, so it suffices that it was caught up recently.
 func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter, paused bool) error {
 	if s := e.Status(); s.Leader != e.o.NodeID {
 		return fmt.Errorf("%w: %d leads", journal.ErrNotLeader, s.Leader)
@@ -124,7 +131,8 @@ func (e *Engine) countAwaited(observer journal.VoterKey, n int) {
 	}
 }
 
-// proposeChange writes a change of the voters, and returns its index; 0 if nothing changes.
+// proposeChange proposes a change of the voter set, and returns the entry's Raft index, or 0 if the
+// change has no effect. The caller must call drain first.
 func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	if err := e.drain(); err != nil {
 		return 0, err
@@ -132,11 +140,18 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	if !e.isLeader {
 		return 0, fmt.Errorf("%w: %d leads", journal.ErrNotLeader, e.leader)
 	}
+	// Changing one voter at a time is safe because every majority of the old set overlaps every
+	// majority of the new set. Two uncommitted changes would break that overlap and allow two
+	// leaders. So this log must have no uncommitted change, and this leader must have committed a
+	// batch of its own epoch, which handlerLeads implies. That commit ensures that an earlier
+	// leader's uncommitted change, which this node may never have seen, can no longer be committed.
 	if !e.handlerLeads || e.log.ChangesVotersAfter(e.applied) {
 		return 0, journal.ErrChangePending
 	}
 	if change.Update != nil && e.voters.Version == 0 {
-		return 0, nil // Apache Kafka's voters report to every leader, but the configuration names the voters
+		// Apache Kafka's voters send their endpoints to every new leader. With kraft.version 0 the
+		// configuration defines the endpoints, so there is nothing to store.
+		return 0, nil
 	}
 	current, err := e.votersForLog(change.Remove)
 	if err != nil {
@@ -147,7 +162,8 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 		return 0, err
 	}
 	if next.Find(e.o.NodeID) == nil {
-		// A removed leader must not commit its own removal without a vote, so another voter must lead first.
+		// The change would take effect at once, and leave a leader that is not a voter. Transfer
+		// the leadership instead, so that the next leader removes this node.
 		if !e.transfer() {
 			return 0, fmt.Errorf("%w: the leader cannot remove itself while no other voter can take over", journal.ErrNotLeader)
 		}
@@ -164,23 +180,28 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	return index, err
 }
 
-// recordVersion proposes kraft.version and the voters for the log if only a snapshot has them, and reports whether it did. A new
-// leader does that before the handler leads. Nobody fetches the snapshot at offset 0 (KIP-853), and a node that has followed
-// the log all the time never fetches a later one. Earlier releases left the records out, and a snapshot does not tell whether
-// the log before it had them. So they are written again after a snapshot, which changes nothing for a node that has them.
+// recordVersion proposes a batch with kraft.version and the voters if only a snapshot contains
+// these records. It returns true if the handler must wait before it leads.
+//
+// Other nodes need the records in the log: no node fetches the snapshot at offset 0 (KIP-853), and
+// a node that keeps up never fetches a later snapshot. Earlier releases omitted the records, and a
+// snapshot does not show whether the log before it contained them. So a new leader writes them
+// again after every snapshot, which is harmless for nodes that already have them.
 func (e *eventLoop) recordVersion() bool {
 	if e.voters.Version == 0 || e.log.HasVersion() {
 		return false
 	}
 	if e.node.HasReady() {
-		// It may be this batch, which is not in the log yet. The next step asks again.
+		// The pending work may already contain the batch, so do not propose it twice. The next step
+		// calls recordVersion again.
 		return true
 	}
 	_, err := e.proposeVoters(e.voters)
 	return err == nil
 }
 
-// proposeVoters proposes a set of voters after all appended batches.
+// proposeVoters proposes a batch with the given voter set at the end of the log, and returns its
+// Raft index.
 func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 	b := metalog.VotersBatch(e.tail, e.quorum.LeaderEpoch, e.o.Now().UnixMilli(), next, !e.log.HasVersion())
 	data, err := proto.Marshal(&pb.ConfChangeV2{Context: b})
@@ -188,8 +209,9 @@ func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 		return 0, err
 	}
 	index := e.log.LastIndex() + 1
-	// The new set is in force before the entry is sent, so that the removed voter does not receive it. Otherwise that voter
-	// would consider itself removed, start no election and refuse its vote to shorter logs, although the change may fail.
+	// Apply the new set before the entry is sent, so that a removed voter does not receive the
+	// entry. Otherwise that voter would stop campaigning but refuse its vote to shorter logs, which
+	// could block elections if the change is never committed.
 	before := e.config
 	e.configure(next)
 	m := &pb.Message{Type: new(pb.MsgProp), From: new(raftID(e.o.NodeID)), Entries: []*pb.Entry{{Type: new(pb.EntryConfChangeV2), Data: data}}}
@@ -200,8 +222,10 @@ func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 	return index, nil
 }
 
-// votersForLog returns the voters as the log names them, with directory ids and endpoints. The configuration does not have all of
-// these. A voter that is being removed needs neither, because it is not written: it may have died before this node was elected.
+// votersForLog returns the current voters in the form that the log requires, each with a directory
+// id and an endpoint. For configured voters it takes the directory ids from their messages. The
+// voter named by removed is exempt: it will not be written, and may have died before this node was
+// elected.
 func (e *eventLoop) votersForLog(removed *journal.VoterKey) (metalog.VoterSet, error) {
 	if e.voters.Version > 0 {
 		return e.voters, nil

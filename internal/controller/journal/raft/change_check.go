@@ -10,11 +10,12 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// A change of the voters counts as soon as it is in the leader's log, and the new voters must commit it. If they cannot, the
-// quorum commits nothing any more, not even the change that would undo it. So the leader first looks at the nodes.
+// A voter change takes effect as soon as it is in the leader's log, and needs a majority of the new
+// voter set to commit. Without that majority the quorum can commit nothing, not even a change that
+// reverts the mistake. The leader therefore contacts the nodes before it proposes a change.
 
-// checkChange returns an error for a change that would stop the quorum, or give a running voter's place to another process.
-// proposeChange refuses what is wrong for other reasons.
+// checkChange returns an error for a change that would leave the quorum without a majority, or give
+// a running voter's place to another process. All other validation is in proposeChange.
 func (e *Engine) checkChange(ctx context.Context, change journal.VoterChange) error {
 	if e.o.Self.Identity == nil || e.Status().Leader != e.o.NodeID {
 		return nil
@@ -37,8 +38,9 @@ func (e *Engine) checkChange(ctx context.Context, change journal.VoterChange) er
 	return nil
 }
 
-// checkMajority returns an error unless a majority of the voters after a change answers. added is the number of new voters, which
-// have answered already.
+// checkMajority returns an error unless a majority of the changed voter set responds. voters lists
+// the voters that remain, and added is the number of new voters, which the caller has already
+// contacted.
 func (e *Engine) checkMajority(ctx context.Context, voters []journal.Voter, added int) error {
 	answers := make([]bool, len(voters))
 	var asking sync.WaitGroup
@@ -78,7 +80,8 @@ func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) err
 		return err
 	}
 	if conn := e.links.conn(before.ID); conn != nil && conn.Addr() != old {
-		return nil // the link has looked for it at the old address, which may take a timeout
+		// The link has already tried the old address in vain. Trying again could cost a timeout.
+		return nil
 	}
 	who, err := e.o.identify(ctx, old)
 	if err == nil && !who.apache && e.o.isVoter(who, before) && who.Process != mover.Process {
@@ -103,13 +106,14 @@ func (e *Engine) identifyVoter(ctx context.Context, v journal.Voter) (identity, 
 	return who, nil
 }
 
-// identity is what a process says of itself.
+// identity is the result of asking a process for its cluster, node and directory ids.
 type identity struct {
 	peer.Identity
-	apache bool // it is a controller of Apache Kafka, which does not tell more
+	// apache is true for an Apache Kafka controller, for which Identity is empty.
+	apache bool
 }
 
-// identify asks who is at an address.
+// identify connects to addr, and asks the process for its identity.
 func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*o.connectTimeout())
 	defer cancel()
@@ -128,8 +132,9 @@ func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
 	return identity{Identity: resp.(*peer.HelloResponse).Identity}, nil
 }
 
-// isVoter reports whether a process may be a voter of this cluster. A process of an earlier release does not tell its directory id
-// in the run in which it has formatted the directory.
+// isVoter reports whether an identity is compatible with the voter v. A zero directory id matches
+// any id, because earlier releases report none during the run in which they formatted the
+// directory.
 func (o *Options) isVoter(who identity, v journal.Voter) bool {
 	none := journal.DirectoryID{}
 	sameDirectory := who.DirectoryID == v.DirectoryID || who.DirectoryID == none || v.DirectoryID == none

@@ -14,13 +14,19 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// quickElection is an election without the election timeout: at the start, and when the leader's process has ended. Each voter
-// has its own tick, so that they seldom split the votes, and the next voter tries if the log of the first is too old. If it is
-// started by mistake, it does no harm: a pre-vote does not disturb a leader that the others hear from.
+// quickElection schedules campaigns that do not wait for the election timeout. It is used at
+// startup, and when the leader's process has ended. The voters take turns, one per tick, so that
+// they rarely split the vote, and so that the next voter tries soon if the first voter's log is too
+// old. A needless quick election is harmless, because voters that hear from a leader refuse the
+// pre-vote.
 type quickElection struct {
-	left       int // ticks
-	turn       int // ticks since it began
-	rank       int // candidates this node among the voters that may lead
+	// left is the number of ticks until the quick election ends.
+	left int
+	// turn counts the ticks since the quick election began, or since another voter campaigned.
+	turn int
+	// rank is this node's position among the candidates. The node campaigns when turn%candidates
+	// equals rank.
+	rank       int
 	candidates int
 }
 
@@ -35,8 +41,8 @@ func (e *Engine) Campaign() {
 	})
 }
 
-// PeerGone reports that a voter's process has ended: its connection broke, and nobody listens at its address. If it was the
-// leader, the others elect a new one at once.
+// PeerGone notifies the engine that a voter's process has ended, as shown by a refused connection.
+// If that voter was the leader, an election starts without waiting for the timeout.
 func (e *Engine) PeerGone(id int32) {
 	e.enqueue(func(loop *eventLoop) error {
 		loop.node.ReportUnreachable(raftID(id))
@@ -86,7 +92,8 @@ func (e *eventLoop) tickQuickElection() {
 	}
 }
 
-// campaignAlone makes the only voter lead again, after a node that does not know that it is the only one has deposed it.
+// campaignAlone re-elects the only voter if it is not the leader. A message from a node with an
+// outdated voter set can depose it.
 func (e *eventLoop) campaignAlone() error {
 	if s := e.node.BasicStatus(); s.RaftState == etcd.StateLeader {
 		return nil
@@ -94,7 +101,8 @@ func (e *eventLoop) campaignAlone() error {
 	return e.node.Campaign()
 }
 
-// campaign starts an election, unless there is a leader or an election of this node.
+// campaign starts an election, unless a leader is known, this node is already a candidate, or this
+// node may not lead.
 func (e *eventLoop) campaign() {
 	s := e.node.BasicStatus()
 	if e.join != nil || e.awaitsLog() || e.voters.Find(e.o.NodeID) == nil || s.Lead != 0 || s.RaftState == etcd.StateLeader || s.RaftState == etcd.StateCandidate {
@@ -105,10 +113,11 @@ func (e *eventLoop) campaign() {
 	}
 }
 
-// peerUp reports that a voter is connected again. It gets missed messages before the next tick.
+// peerUp notifies the engine of a new connection to a voter. Requests for epochs or pre-votes that
+// the voter has missed are repeated without waiting for a tick.
 func (e *Engine) peerUp(id int32) {
 	e.enqueue(func(loop *eventLoop) error {
-		delete(loop.guard.refused, id) // it may be a new process, with the right log
+		delete(loop.guard.refused, id) // The voter may have restarted with the correct log.
 		if loop.asking() {
 			return loop.askEpochs()
 		}
@@ -119,12 +128,16 @@ func (e *Engine) peerUp(id int32) {
 	})
 }
 
-// reportRemoval reports that another voter has a committed change of the voters, at an offset, that does not contain this node. A
-// newer change in this log may contain it again.
+// reportRemoval notifies the engine that voter id has a committed voter set without this node,
+// written at the given offset. The report is ignored if a later change in the local log has added
+// this node again.
 func (e *Engine) reportRemoval(id int32, offset int64) {
 	e.enqueue(func(loop *eventLoop) error {
 		if loop.voters.Has(e.o.NodeID, e.o.DirectoryID) && offset < loop.committedEnd() {
-			return nil // this log would have that change, so the other node has another history: it was formatted as a quorum of its own
+			// The local log is committed beyond that offset and still contains this node. So the
+			// report comes from another history, such as a node that was formatted as a separate
+			// quorum.
+			return nil
 		}
 		if loop.isRemovedAt(offset) {
 			e.shared.mu.Lock()
@@ -159,13 +172,15 @@ func (e *eventLoop) noteRemoved(by int32) {
 	}
 }
 
-// leadAgain makes this node lead again after it stepped down for a joining voter. The others have not noticed, and elect it at
-// once. It uses a transfer of leadership, which needs no pre-vote.
+// leadAgain starts an election after a joining voter's new epoch has made this leader step down.
+// The other voters still follow this node, and would ignore an ordinary campaign. So it campaigns
+// as the target of a leadership transfer, which they accept at once.
 func (e *eventLoop) leadAgain() {
 	e.o.Logger.Info("a voter joins: starting an election", "epoch", e.node.BasicStatus().GetTerm())
 	_ = e.node.Step(&pb.Message{Type: new(pb.MsgTimeoutNow), From: new(raftID(e.o.NodeID)), To: new(raftID(e.o.NodeID))})
 }
 
+// tick advances the voter's timers by a tenth of the election timeout.
 func (e *eventLoop) tick() error {
 	e.tickApache()
 	e.tickGuard()
@@ -178,12 +193,16 @@ func (e *eventLoop) tick() error {
 		return e.campaignAlone()
 	}
 	if e.voters.Find(e.o.NodeID) == nil {
-		// If a leader's change adds this node, it sends messages. If the change removes it, it sends none. This node never
-		// starts an election, so the ticks do not count for that. But a voter with an older log may still ask for its vote.
+		// This node is not in its own voter set, because it is being added or removed. It must not
+		// campaign, so Raft gets no ticks. It still forgets a silent leader, because a candidate
+		// may need its vote. A leader keeps sending to a node that it adds, so a long silence
+		// suggests a removal.
 		//
-		// The leader that added this node may have stepped down before this node had the change, and may need its vote to lead
-		// again. An observer drops the request that makes it an engine, and the next one comes up to two election timeouts
-		// later. So the node waits longer than that before it is an observer again; otherwise it would drop every request.
+		// The leader that added this node may also have stepped down before sending the change, and
+		// may need this node's vote to be re-elected. An observer drops the request that turns it
+		// into an Engine, and the next request comes up to two election timeouts later. So wait
+		// three timeouts before becoming an observer again; otherwise every request would be
+		// dropped.
 		e.silentTicks++
 		if e.silentTicks > 3*electionTicks {
 			e.checkRemoval()
@@ -196,7 +215,8 @@ func (e *eventLoop) tick() error {
 	if e.awaitsLog() {
 		e.silentTicks++
 		if e.silentTicks > electionTicks {
-			return e.node.ForgetLeader() // Raft's ticks would start an election
+			// Forget the silent leader explicitly. Ticking Raft would also start an election.
+			return e.node.ForgetLeader()
 		}
 		return nil
 	}
@@ -206,7 +226,8 @@ func (e *eventLoop) tick() error {
 	return nil
 }
 
-// Resign implements journal.Journal. For an engine that is Stepped it only starts the transfer.
+// Resign implements journal.Journal. A Stepped engine starts the transfer, but does not wait for
+// it.
 func (e *Engine) Resign(ctx context.Context) error {
 	began := false
 	if err := e.do(ctx, func(loop *eventLoop) error { began = loop.transfer(); return nil }); err != nil || !began || e.isStepped() {
@@ -215,14 +236,16 @@ func (e *Engine) Resign(ctx context.Context) error {
 	return e.await(ctx, func() bool { return e.shared.status.Leader != e.o.NodeID && e.shared.status.Leader >= 0 })
 }
 
-// transfer starts to transfer leadership to the voter that is most likely to win, and reports whether there is one.
+// transfer starts a leadership transfer to the active voter with the longest log. It returns false
+// if this node does not lead, or if no other voter is active.
 func (e *eventLoop) transfer() bool {
 	if !e.isLeader {
 		return false
 	}
 	best, match := uint64(0), uint64(0)
 	e.node.WithProgress(func(id uint64, _ etcd.ProgressType, p tracker.Progress) {
-		// Raft forgets RecentActive in each election timeout, and Apache Kafka's voters show less often that they run.
+		// Raft clears RecentActive once per election timeout, and an Apache Kafka voter sets it
+		// again only with its next fetch. So check the time of that voter's last fetch too.
 		a := e.apacheVoter(nodeID(id))
 		if active := p.RecentActive || a != nil && a.follows(e.quorum.LeaderEpoch); id != raftID(e.o.NodeID) && active && (best == 0 || p.Match > match) {
 			best, match = id, p.Match
@@ -239,7 +262,8 @@ func (e *eventLoop) transfer() bool {
 	return true
 }
 
-// await waits until holds returns true. holds is called with mu held.
+// await blocks until the condition holds, ctx ends or the engine stops. It evaluates the condition
+// under shared.mu, at first and after each notify.
 func (e *Engine) await(ctx context.Context, holds func() bool) error {
 	for {
 		e.shared.mu.Lock()

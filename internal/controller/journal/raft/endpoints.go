@@ -19,29 +19,40 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Self is what the node around the journal knows. With the zero value a voter leaves its endpoints in the log as they are, and as
-// a leader it does not look at the nodes that a change of the voters is about.
+// Self describes the node that runs the journal. With the zero value, a voter never updates its
+// endpoints in the log, and a leader does not contact other nodes before it changes the voter set.
 type Self struct {
-	Endpoints   []journal.Endpoint   // of all controller listeners, in the order of controller.listener.names
-	Advertised  bool                 // advertised.listeners has the first one; otherwise it follows from listeners
-	Identity    func() peer.Identity // what this process answers to Hello
-	Witnesses   func() []Witness     // must not block
-	ResetAdvice string               // how to get an empty cluster, for warnings
+	// Endpoints contains the node's controller listeners, in the order of
+	// controller.listener.names.
+	Endpoints []journal.Endpoint
+	// Advertised is true if the first endpoint comes from advertised.listeners, and false if it was
+	// derived from listeners.
+	Advertised bool
+	// Identity returns the identity with which this process answers a Hello request.
+	Identity func() peer.Identity
+	// Witnesses returns the nodes that this process has recently heard from. It must not block.
+	Witnesses func() []Witness
+	// ResetAdvice tells the operator how to start over with an empty cluster. It is appended to
+	// warnings.
+	ResetAdvice string
 
-	bootstrap []string // controller.quorum.bootstrap.servers
+	// bootstrap contains the addresses in controller.quorum.bootstrap.servers.
+	bootstrap []string
 }
 
 func (s Self) addr(listener string) string {
 	return journal.Voter{Endpoints: s.Endpoints}.Addr(listener)
 }
 
-// ErrVoterRuns is wrapped by the error that stops a copy of a voter while that voter runs.
+// ErrVoterRuns is wrapped by the error that stops a node whose directory is a copy of a running
+// voter's directory.
 var ErrVoterRuns = errors.New("this voter already runs elsewhere")
 
-// updatePause is the time between two attempts to change the voters, for a change that no operator waits for.
+// updatePause is the pause between attempts of a background voter change, such as an update of
+// endpoints.
 const updatePause = 250 * time.Millisecond
 
-// ownEndpoints returns the endpoints that this voter tells others.
+// ownEndpoints returns the endpoints that this voter announces to other nodes.
 func (e *Engine) ownEndpoints(set metalog.VoterSet) []journal.Endpoint {
 	if s := e.links; s != nil {
 		if own := s.own.Load(); own != nil {
@@ -54,19 +65,20 @@ func (e *Engine) ownEndpoints(set metalog.VoterSet) []journal.Endpoint {
 	return nil
 }
 
-// quorumView is the part of the state on which the endpoints' upkeep depends.
+// quorumView contains the state whose changes make keepEndpoints check the endpoints again.
 type quorumView struct {
 	leader, epoch int32
 	version       int16
-	offset        int64 // of the newest set of voters
+	offset        int64 // offset is the log offset of the newest voter set.
 }
 
-// view must be called with mu held.
+// view returns the current quorumView. The caller must hold shared.mu.
 func (e *Engine) view() quorumView {
 	return quorumView{e.shared.status.Leader, e.shared.status.Epoch, e.shared.voters.Version, e.shared.voters.Offset}
 }
 
-// keepEndpoints asks the leader to store this voter's endpoints whenever the log has others (UpdateRaftVoter, KIP-853).
+// keepEndpoints asks the leader to store this voter's endpoints whenever they differ from the
+// endpoints in the log (UpdateRaftVoter, KIP-853).
 func (s *links) keepEndpoints(ctx context.Context) {
 	e := s.e
 	var problem warningLimiter
@@ -97,7 +109,8 @@ func (s *links) keepEndpoints(ctx context.Context) {
 	}
 }
 
-// updateEndpoints makes one attempt. It returns nil if nothing is left to do until the leader or the voters change.
+// updateEndpoints makes one attempt to store this voter's endpoints. It returns nil if nothing is
+// left to do until the leader or the voters change.
 func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalog.VoterSet) error {
 	e := s.e
 	if !set.Has(e.o.NodeID, e.o.DirectoryID) {
@@ -105,7 +118,8 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalo
 	}
 	stored := *set.Find(e.o.NodeID)
 	if set.Version == 0 {
-		// A leader that runs Apache Kafka raises kraft.version only when every voter has reported to it.
+		// An Apache Kafka leader allows an upgrade of kraft.version only after every voter has sent
+		// it UpdateRaftVoter.
 		if !e.RunsApache(view.leader) {
 			return nil
 		}
@@ -134,7 +148,8 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalo
 	if view.leader >= 0 {
 		return s.requestUpdate(ctx, view.leader, view.epoch, own)
 	}
-	// A leader of an earlier release sends only to the stored address, so this node does not learn who leads.
+	// Try every voter. A leader of an earlier release sends only to the stored address, so a voter
+	// that has moved never hears from it.
 	err := fmt.Errorf("%w: no leader is known", journal.ErrNotLeader)
 	for _, v := range set.Others(e.o.NodeID) {
 		if s.requestUpdate(ctx, v.ID, view.epoch, own) == nil {
@@ -144,14 +159,18 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalo
 	return err
 }
 
-// chooseEndpoints returns the endpoints that the log should have for this voter. It first looks who is at the stored address.
+// chooseEndpoints returns the endpoints that the log should contain for this voter. If the stored
+// address differs from the configured address, the result depends on which process responds at the
+// stored address:
 //
-// If that is another process with this node id and directory id, then this one runs on a copy of its directory. It must not take
-// the voter's place, now or when the voter restarts, because it lacks the voter's later votes and acknowledgements.
-//
-// If it is this process, the stored address is kept unless advertised.listeners has another. It is known to work, whereas an
-// address that follows from listeners may be a host name that only this machine knows. So the choice of such an address is not final
-// while nobody answers at the stored one: the name of a pod resolves only some time after its start.
+//   - Another process with this node id and directory id: this node runs on a copy of the voter's
+//     directory, and gets ErrVoterRuns. The copy lacks the voter's later votes and
+//     acknowledgements, so it must never take the voter's place.
+//   - This process: the stored address is kept unless advertised.listeners overrides it. The stored
+//     address is known to work, whereas an address derived from listeners may resolve only on this
+//     machine.
+//   - No process: the configured address is used. If it is only derived from listeners, final is
+//     false, because the stored name may start to resolve later, as the name of a new pod does.
 func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own []journal.Endpoint, final bool, err error) {
 	own = slices.Clone(e.o.Self.Endpoints)
 	at, ok := stored.Endpoint(e.o.Listener)
@@ -160,7 +179,8 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 	}
 	who, err := e.o.identify(ctx, at.Addr())
 	if err != nil && !neterr.IsRefused(err) && clock.Sleep(ctx, updatePause) {
-		// A node closes its connections once during its start, and this one is starting.
+		// Retry once. The address may be this node's own, and a node closes its connections once
+		// during its start.
 		who, err = e.o.identify(ctx, at.Addr())
 	}
 	switch {
@@ -199,7 +219,8 @@ func (s *links) requestUpdate(ctx context.Context, to, epoch int32, own []journa
 	return nil
 }
 
-// request sends a request to a voter on a connection of its own. Answers come in order, so on the link it would hold up others.
+// request sends a request to a voter on a new connection. Responses arrive in order, so a slow
+// request on the link's connection would delay the responses to Raft messages.
 func (s *links) request(ctx context.Context, to int32, req kmsg.Request) (kmsg.Response, error) {
 	open := s.conn(to)
 	if open == nil {
@@ -213,7 +234,8 @@ func (s *links) request(ctx context.Context, to int32, req kmsg.Request) (kmsg.R
 	return conn.Do(ctx, req)
 }
 
-// warningLimiter limits the warnings of a loop that retries: the first comes after some seconds, and later ones each minute.
+// warningLimiter limits the warnings of a retry loop. The first warning is due after five seconds,
+// and further warnings once per minute.
 type warningLimiter struct{ due time.Time }
 
 func (p *warningLimiter) isDue() bool {

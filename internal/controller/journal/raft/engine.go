@@ -23,43 +23,59 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Options are the options of Open. Zero values of all but Dir and NodeID are Kafka's defaults.
+// Options configures Open. Dir and NodeID are required. A zero value in a field for a Kafka setting
+// selects Kafka's default.
 type Options struct {
-	Dir    string // metadata.log.dir; the log is in its directory __cluster_metadata-0
+	// Dir is metadata.log.dir. The log is in its subdirectory __cluster_metadata-0.
+	Dir    string
 	NodeID int32
 
-	SegmentBytes   int64 // metadata.log.segment.bytes
-	RetentionBytes int64 // metadata.max.retention.bytes: how much of old snapshots is kept; -1 is no limit
-	RetentionMs    int64 // metadata.max.retention.ms; -1 is no limit
+	// SegmentBytes is metadata.log.segment.bytes.
+	SegmentBytes int64
+	// RetentionBytes and RetentionMs limit the old snapshots and segments that are kept
+	// (metadata.max.retention.bytes and .ms). The value -1 means no limit.
+	RetentionBytes int64
+	RetentionMs    int64
 	FS             vfs.FS
 	Logger         *slog.Logger
 	Problems       *health.Board
 	Now            func() time.Time
 
-	// For a quorum of several voters, see quorum.go. The only voter of a quorum needs none of these.
-	ClusterID   string
-	DirectoryID [16]byte        // of Dir, in its meta.properties
-	Voters      []journal.Voter // controller.quorum.voters, until the log names others; none: this node alone
-	Dial        peer.Dialer     // to the voters' controller endpoints; nil: TCP
-	ClientID    string          // for requests to the voters
-	Listener    string          // the first of controller.listener.names: the voters are dialled at their endpoints of this name
-	Self        Self            // how others reach this voter
-	// ElectionTimeout is how long a voter waits for its leader, and a leader for a majority
-	// (controller.quorum.election.timeout.ms). The actual time is random, up to twice as long. 0: one second.
+	// ClusterID must match the cluster id in the requests of other voters.
+	ClusterID string
+	// DirectoryID is the id in the meta.properties of Dir.
+	DirectoryID [16]byte
+	// Voters is controller.quorum.voters, which applies until the log contains a voter set. If it
+	// is empty, this node is the only voter, unless Follow is set.
+	Voters []journal.Voter
+	// Dial connects to other controllers. The default is plain TCP.
+	Dial peer.Dialer
+	// ClientID is sent in requests to other controllers.
+	ClientID string
+	// Listener is the first name in controller.listener.names. It selects the endpoint at which
+	// another voter is dialed.
+	Listener string
+	Self     Self
+	// ElectionTimeout is how long a follower waits for its leader, and a leader for a majority
+	// (controller.quorum.election.timeout.ms). A follower's actual wait is randomized, up to twice
+	// as long. The default is one second.
 	ElectionTimeout time.Duration
-	// Joining says that this voter's log is empty, but that the quorum may be old: its disk was replaced, or it starts for the
-	// first time. It neither votes nor leads until it has caught up with a leader, because it may have forgotten votes and
-	// acknowledgements.
+	// Joining indicates that an empty log may have replaced a lost log: the disk is new, or the
+	// voter starts for the first time in an existing quorum. Such a voter may have forgotten votes
+	// and acknowledgements, so it neither votes nor leads until it has caught up with a leader.
 	Joining bool
-	// NeverVoted says that this voter's log is empty because it is new in a quorum that has a log. It has forgotten nothing, so it
-	// need not join. But it votes only for a candidate with a log, and starts no election before it has caught up with a leader.
+	// NeverVoted indicates that the log is empty because this voter is known to be new in an
+	// existing quorum. It has forgotten nothing, so it may vote. Until it has caught up with a
+	// leader, however, it does not campaign, and refuses candidates with an empty log.
 	NeverVoted bool
-	// Seen is the newest batch that the node's directories have acted on, so it was committed. The journal follows no leader that
-	// lacks it.
+	// Seen is the newest committed batch that the node has recorded outside the metadata log. The
+	// journal does not follow a leader that lacks this batch.
 	Seen journal.Mark
-	// Follow says that without Voters this node is not a quorum of its own: it must first fetch the log that names the voters.
+	// Follow prevents a node without Voters from forming a quorum by itself. The node must first
+	// fetch a log that names the voters.
 	Follow bool
-	// Removed is called, on any goroutine, when others report that this node is no longer a voter; may be nil.
+	// Removed, if not nil, is called on any goroutine when this node learns that it is no longer a
+	// voter.
 	Removed func()
 }
 
@@ -173,12 +189,14 @@ var (
 )
 
 const (
-	electionTicks = 10 // ticks of an election timeout
-	// maxInboxBytes limits messages that wait for the goroutine. Raft repeats dropped ones.
+	// electionTicks is the number of ticks in one election timeout.
+	electionTicks = 10
+	// maxInboxBytes limits the total size of the Raft messages queued for the event loop. Further
+	// messages are dropped, and Raft resends them.
 	maxInboxBytes = 64 << 20
 )
 
-// Open opens the log, or creates an empty one.
+// Open opens a voter's metadata log, or creates an empty log. The engine does nothing until Start.
 func Open(o Options) (*Engine, error) {
 	o.setDefaults()
 	l, err := openVoterLog(&o)
@@ -222,7 +240,8 @@ func newEventLoop(o Options, l *metalog.Log) (*eventLoop, error) {
 	return loop, nil
 }
 
-// explainCorrupt adds to an error how a voter that is not alone gets its log back.
+// explainCorrupt extends an ErrCorrupt with advice on refetching the log, if other voters are
+// configured.
 func explainCorrupt(o *Options, err error) error {
 	if others := configured(o).Others(o.NodeID); len(others) > 0 && errors.Is(err, journal.ErrCorrupt) {
 		ids := metalog.VoterSet{Voters: others}.IDs()
@@ -244,6 +263,9 @@ func (e *eventLoop) openRaft() (err error) {
 	}
 	e.warnOfOtherVoters()
 	if e.quorum.Observer {
+		// The flag claims that the whole log is committed. Clear it on disk before this voter can
+		// append an uncommitted batch; otherwise a later start as an observer would apply that
+		// batch.
 		e.quorum.Observer = false
 		if err := e.saveQuorum(); err != nil {
 			return err
@@ -254,12 +276,15 @@ func (e *eventLoop) openRaft() (err error) {
 	}
 	e.applied = e.log.FirstIndex() - 1
 	if e.log.LastEpoch() > e.quorum.LeaderEpoch {
-		// The node has fetched that epoch as an observer. Raft reports only changes, so in an idle quorum nothing else would set it.
+		// The node fetched the log's last epoch as an observer, which does not update quorum-state.
+		// Adopt the epoch here, because Raft reports a term only when it changes.
 		e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = e.log.LastEpoch(), -1, -1
 	}
 	vote := e.quorum.VotedID
 	if vote < 0 {
-		vote = e.quorum.LeaderID // Kafka clears its vote when it knows the leader
+		// Apache Kafka clears its vote once it knows the leader. Assume a vote for that leader, so
+		// that this node cannot vote twice in the epoch.
+		vote = e.quorum.LeaderID
 	}
 	hard := &pb.HardState{
 		Term:   new(uint64(e.quorum.LeaderEpoch)),
@@ -271,7 +296,7 @@ func (e *eventLoop) openRaft() (err error) {
 		ID:                        raftID(e.o.NodeID),
 		Storage:                   e.storage,
 		Applied:                   e.applied,
-		ElectionTick:              electionTicks, // never counted while this node is the only voter: it is asked to campaign
+		ElectionTick:              electionTicks, // A sole voter needs no ticks; Campaign elects it.
 		HeartbeatTick:             1,
 		MaxSizePerMsg:             1 << 20,
 		MaxInflightMsgs:           256,
@@ -330,16 +355,22 @@ func (e *Engine) Append(epoch int32, offset, timestampMs int64, values [][]byte)
 	return nil
 }
 
-// propose passes a batch to Raft. This fails only if leadership was lost since Append; then the handler is told.
+// propose passes a batch from Append to Raft. turn is the value of shared.leadChanges at the time
+// of Append.
 func (e *eventLoop) propose(b record.Batch, turn uint64) {
 	e.shared.mu.Lock()
 	current := turn == e.shared.leadChanges
 	e.shared.mu.Unlock()
+	// The handler derived the batch from the state that it had while leading. If it has lost the
+	// right to append since, even briefly and within the same epoch, it has discarded that state,
+	// and the batch must not enter the log. Dropping the batch silently is safe, because the
+	// handler receives Follow.
 	if status := e.node.BasicStatus(); !current || !e.handlerLeads || status.GetTerm() != uint64(b.LeaderEpoch()) || b.BaseOffset() != e.tail {
 		return
 	}
 	if err := e.node.Propose(b); err != nil {
-		// It has just lost leadership, or is transferring it. Later batches must not take the place of this one.
+		// This node has just lost the leadership or is transferring it. Revoke the right to append,
+		// so that later batches, which build on the dropped batch, are dropped too.
 		e.o.Logger.Warn("dropped a batch of the metadata log: this node no longer leads", "offset", b.BaseOffset(), "error", err)
 		e.revokeLead()
 		return
@@ -361,8 +392,11 @@ func (e *Engine) Save(ctx context.Context, s journal.Snapshot) error {
 		return errors.Join(doErr, err)
 	}
 	if c.Index == 0 {
-		return nil // there is a snapshot as new as this one
+		return nil // An existing snapshot is at least as new.
 	}
+	// Write the file outside the event loop, so that a large snapshot does not delay heartbeats. It
+	// contains only committed records, so no truncation can invalidate it meanwhile. The file is
+	// synced before Compact and Clean discard the entries that it replaces.
 	if err := metalog.WriteCheckpoint(e.o.FS, e.dir, c, voters, s, e.o.Now().UnixMilli()); err != nil {
 		return err
 	}
@@ -408,6 +442,8 @@ func (e *Engine) Close() error {
 	return nil
 }
 
+// enqueue schedules f on the event loop. It returns false if the engine has stopped. An error from
+// f stops the engine.
 func (e *Engine) enqueue(f func(*eventLoop) error) bool {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
@@ -419,7 +455,8 @@ func (e *Engine) enqueue(f func(*eventLoop) error) bool {
 	return true
 }
 
-// do runs f on the goroutine and waits for it.
+// do is like enqueue, but waits for f and returns its error. If ctx ends first, f may still run
+// later.
 func (e *Engine) do(ctx context.Context, f func(*eventLoop) error) error {
 	ran := make(chan error, 1)
 	if !e.enqueue(func(loop *eventLoop) error { err := f(loop); ran <- err; return err }) {

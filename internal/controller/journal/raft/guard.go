@@ -9,63 +9,84 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// guard keeps a voter from following a leader with another history, see history.go. It filters the messages for the Raft library,
-// which would follow any leader.
+// guard keeps a voter from following a leader of another history; see metalog.BatchID. It filters
+// the messages for the Raft library, which would follow any leader.
 //
-// A leader whose message contradicts this log is refused: all its messages of that epoch are dropped, so this voter neither changes
-// its log, nor acknowledges, nor names that leader to the node. To Raft that is a broken link, which is always safe. If the refused
-// leader is the only wrong node, it loses its majority and the others elect a new one. If this voter is in the minority, its
-// pre-votes disturb nobody.
+// If a leader's message contradicts the local log, the guard refuses the leader and drops all its
+// messages of that epoch. The voter then does not change its log, acknowledge entries, or report
+// that leader to the handler. To Raft this looks like a broken link, which is always safe. If only
+// the leader has the wrong history, it loses its majority and the other voters elect a new leader.
+// If this voter is in the minority, its pre-votes fail without disturbing the majority.
 type guard struct {
-	seen      journal.Mark // the newest batch with records that is known to be committed; the log of a joining voter may lack it
-	committed int64        // the log is known to be committed before this offset, also if Raft does not know it yet
-	// uncertain is the end of the log at the start, if nothing tells how much of that is committed; otherwise 0. Records before it
-	// are set aside before they are replaced.
+	// seen is the newest batch of metadata records that is known to be committed. The log of a
+	// joining voter may lack this batch.
+	seen journal.Mark
+	// committed is the offset before which the log was known to be committed at startup. Raft
+	// itself restarts with the commit index of the snapshot.
+	committed int64
+	// uncertain is the log's end offset at startup if the node had no record of how much was
+	// committed, and 0 otherwise. The log is set aside before a leader replaces records below this
+	// offset.
 	uncertain int64
 	aside     asideCopier
-	ticks     int // since the start
+	ticks     int // ticks counts the ticks since the engine started.
 
 	leader          followedLeader
-	handlerLeader   int32 // the leader that the handler knows
-	leaderCommitted int64 // Status.LeaderCommitted
+	handlerLeader   int32 // handlerLeader is the leader last passed to Handler.Follow.
+	leaderCommitted int64 // leaderCommitted is the value of Status.LeaderCommitted.
 	refused         map[int32]*refusedLeader
 	reports         map[int32]voterReport
 
-	allHeardTicks int // for which no voter has been silent, see witness.go
+	// allHeardTicks counts the ticks during which this node had heard from every voter; see
+	// heedsWitnesses.
+	allHeardTicks int
 
-	outsiderTerm  uint64 // of the last leader of another quorum that a warning has named
-	outsiderUntil int    // the tick until which that leader counts as running
+	// outsiderTerm is the term of the last leader of a separate quorum that a warning was logged
+	// about; see isOutsider.
+	outsiderTerm uint64
+	// outsiderUntil is the tick until which the leader of a separate quorum is reported as a health
+	// problem.
+	outsiderUntil int
 }
 
-// followedLeader is what is known about the leader of one epoch.
+// followedLeader stores what a follower has learned about the leader of one epoch.
 type followedLeader struct {
-	term      uint64
-	confirmed bool  // it has shown that it has all that this node knows to be committed
-	committed int64 // its high watermark, or -1
-	ownEpoch  bool  // it has said that this includes a batch of its own epoch
-	idle      int   // heartbeats since its last append
+	term uint64
+	// confirmed is true once the leader has shown that it has every batch that this node knows to
+	// be committed.
+	confirmed bool
+	// committed is the leader's high watermark, or -1 if it is unknown.
+	committed int64
+	// ownEpoch is true if the leader has reported that its high watermark covers a batch of its own
+	// epoch.
+	ownEpoch bool
+	// idle counts the leader's heartbeats since its last append.
+	idle int
 }
 
 type refusedLeader struct {
 	term   uint64
 	why    string
-	silent int // ticks since its last message
-	ticks  int // since it was refused
+	silent int // silent counts the ticks since the leader's last message.
+	ticks  int // ticks counts the ticks since the leader was refused.
 }
 
 const (
-	// refusalTicks is how long a refusal outlasts the messages of its leader.
+	// refusalTicks is how long a leader stays refused after its last message.
 	refusalTicks = 2 * electionTicks
-	// reminderTicks is the time between two warnings about the same thing.
+	// reminderTicks is the interval at which a warning is repeated.
 	reminderTicks = 30 * electionTicks
-	// deferTicks is how long after its start a voter defers to others that know more to be committed.
+	// deferTicks is how long a restarted voter holds up elections because another node reports
+	// committed records that the candidates lack.
 	deferTicks = 5 * electionTicks
-	// idleHeartbeats shows that a leader of an older version has nothing to send. It answers the response to a heartbeat with an
-	// append otherwise.
+	// idleHeartbeats is the number of consecutive heartbeats after which a follower assumes that it
+	// has the leader's whole log; a leader with more entries would have sent an append. It applies
+	// only to leaders of older releases, which send no Report.
 	idleHeartbeats = 3
 )
 
-// openGuard finds out what is known to be committed at the start.
+// openGuard initializes the guard from the evidence of committed batches that is available at
+// startup.
 func (e *eventLoop) openGuard() error {
 	l, seen := e.log, e.o.Seen
 	if len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && l.Lacks(seen) {
@@ -77,8 +98,9 @@ func (e *eventLoop) openGuard() error {
 		seen: seen, committed: l.ProvenEnd(seen), handlerLeader: -1, leaderCommitted: -1,
 		refused: map[int32]*refusedLeader{}, reports: map[int32]voterReport{},
 	}
-	// Seen is stored in the background, so after a recovery it may still name a batch of a history that the recovery has replaced.
-	// Voters that came from different histories would refuse each other for that.
+	// Seen is stored in the background, so after gregor recover it may still name a batch of the
+	// replaced log. Ignore such a mark; otherwise voters with different logs before the recovery
+	// would refuse each other.
 	if seen.Offset < l.Snapshot().End && int64(l.Snapshot().Epoch)-int64(seen.Epoch) >= metalog.RecoveryEpochGap {
 		e.guard.seen = journal.Mark{}
 	}
@@ -101,11 +123,13 @@ func (e *eventLoop) requiredEnd() int64 {
 	return max(e.committedEnd(), e.guard.seen.Offset+1)
 }
 
-// reportedEnd returns the offset up to which other voters know the log to be committed, for a while after the start; otherwise 0.
+// reportedEnd returns the highest committed end offset that another voter has reported. It returns
+// 0 once deferTicks have passed since startup, or once this node has had a leader.
 //
-// Among voters that forget nothing, no candidate with a shorter log can win. But this voter may have been restored from an old copy,
-// and then it could elect one. So it gives the voter with the records time to win. That time is limited, because the other voter may
-// be the wrong one, and must not keep the rest from electing a leader.
+// If no voter forgets anything, a candidate with a shorter log cannot win. But this voter may have
+// been restored from a backup, and its vote could then elect such a candidate. So it gives the
+// voter with the records time to win. The time is limited, because a single voter with a wrong log
+// must not block elections forever.
 func (e *eventLoop) reportedEnd() (end int64) {
 	if e.guard.ticks >= deferTicks || e.guard.leaderCommitted >= 0 {
 		return 0
@@ -118,17 +142,19 @@ func (e *eventLoop) reportedEnd() (end int64) {
 	return end
 }
 
-// contradicts reports whether a batch of another voter belongs to another history.
+// contradicts reports whether b, a batch in another node's log, conflicts with the local log or
+// with guard.seen.
 func (e *eventLoop) contradicts(b metalog.BatchID) bool {
 	return e.log.Contradicts(b, e.committedEnd()) || !e.guard.seen.IsZero() && metalog.IDOfMark(e.guard.seen).Excludes(b)
 }
 
-// senderContradicts reports whether the sender of a report knows a batch to be committed that belongs to another history.
+// senderContradicts reports whether the committed batch in a report conflicts with this node's
+// history.
 func (e *eventLoop) senderContradicts(r *Report) bool {
 	return r != nil && !r.Committed.IsZero() && e.contradicts(metalog.IDOfMark(r.Committed))
 }
 
-// admits reports whether a message may go on to Raft. A position in at is -1 if it is not known.
+// admits reports whether a message may be passed to Raft. An offset in at is -1 if it is unknown.
 func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	if e.isOutsider(m) {
 		return false, nil
@@ -140,6 +166,8 @@ func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	case pb.MsgVote, pb.MsgPreVote:
 		return e.admitsCandidate(m, at)
 	case pb.MsgPreVoteResp:
+		// Dropping granted pre-votes keeps this node from becoming a candidate while its own log
+		// may lack committed batches.
 		return m.GetReject() || e.asking() || !e.awaitsLog() && e.witnessesAllow(e.log.LastEpoch(), e.log.EndOffset()), nil
 	case pb.MsgTimeoutNow:
 		return !e.isRefused(m) && !e.awaitsLog(), nil
@@ -147,16 +175,20 @@ func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	return true, nil
 }
 
-// isOutsider reports whether a message comes from a node that is no voter here, and cannot be one by a change that this node lacks:
-// this node leads alone, or has a recovered log and the sender one from before. Raft would answer with its epoch. Voters that count
-// this node as one of theirs would then elect a leader in the next epoch, and the two sides would depose each other without end.
+// isOutsider reports whether a message comes from a separate quorum and must be dropped. A sender
+// outside the voter set may normally have been added by a change that this node lacks. That is
+// impossible if this node leads as the only voter, or if the sender's epoch predates a recovery of
+// this log.
+//
+// Raft would answer such a message with its own epoch. The other quorum would then elect a leader
+// in the next epoch, and the two sides would depose each other forever.
 func (e *eventLoop) isOutsider(m *pb.Message) bool {
 	from := nodeID(m.GetFrom())
 	if e.voters.Find(from) != nil {
 		return false
 	}
 	if m.GetTerm()+metalog.RecoveryEpochGap <= uint64(e.log.Snapshot().Epoch) {
-		return true // the response to its request tells it that it is not a voter
+		return true // MessageResponse.VotersOffset tells the sender that it is not a voter.
 	}
 	if !e.isOnlyVoter() || !e.isLeader {
 		return false
@@ -183,13 +215,24 @@ func (e *eventLoop) isRefused(m *pb.Message) bool {
 	return true
 }
 
+// admitsLeader reports whether an append, heartbeat or snapshot offer may be passed to Raft. It
+// refuses the sender if the message shows another history.
 func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	if e.isRefused(m) {
 		return false, nil
 	}
 	if m.GetTerm() < e.node.BasicStatus().GetTerm() {
-		return true, nil // a deposed leader may lack what is committed, and Raft only tells it the epoch
+		// A deposed leader may legitimately lack committed batches. Raft only replies with the
+		// current epoch.
+		return true, nil
 	}
+	// Raft elects only leaders that have every committed batch, and the library relies on that: it
+	// overwrites any entry above its commit index, which after a restart is only the snapshot's
+	// index. It also takes equal terms at one position as proof of equal logs. A leader elected by
+	// restored or reformatted voters breaks both assumptions, and could erase the last copy of
+	// committed records or append to a log that differs from its own. So compare every batch that
+	// the message mentions before Raft sees it: the committed batches in the report, the batch
+	// before the entries, and each entry.
 	if r := at.Report; r != nil && !r.Lacks.IsZero() && r.Lacks == e.guard.seen {
 		return false, e.refuse(m, lacksMark(r.Lacks))
 	}
@@ -200,7 +243,9 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	if e.contradicts(last) {
 		return false, e.refuse(m, differsAt(last))
 	}
-	// A batch of the leader that is at or before the committed end and contradicts nothing is in this log. One after it must match.
+	// Determine whether the message continues this node's history. Up to requiredEnd, the absence
+	// of a contradiction is enough. A later batch must be in the local log with the same end offset
+	// and epoch.
 	_, matches := e.matching(last.End, last.Epoch)
 	matches = matches || last.End <= e.requiredEnd()
 	replaced := int64(-1)
@@ -217,21 +262,24 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 			replaced = last.Start
 		}
 	}
+	// Replacing an uncommitted tail is normal. But records below guard.uncertain may have been
+	// committed, so copy the log first. If the copy fails, drop the message; the leader resends it.
 	if matches && replaced >= 0 && e.log.HasRecords(replaced, e.guard.uncertain) && !e.setAside("a leader replaces records that may have been committed") {
 		return false, nil
 	}
 	if m.GetType() == pb.MsgHeartbeat && at.Report == nil {
-		last.End, matches = at.Commit, at.Commit <= e.log.EndOffset() // an older version tells no more
+		// A heartbeat from an older release carries only the commit offset.
+		last.End, matches = at.Commit, at.Commit <= e.log.EndOffset()
 	}
 	e.noteLeader(m, at, matches && last.End >= e.requiredEnd())
 	return true, nil
 }
 
-// refuse makes this voter ignore the leader that has sent a message.
+// refuse makes this voter ignore the sender of m as the leader of m's epoch.
 func (e *eventLoop) refuse(m *pb.Message, why string) error {
 	id := nodeID(m.GetFrom())
 	if e.guard.refused[id] == nil && len(e.guard.refused) >= maxUnlisted+len(e.voters.Voters) {
-		return nil // anybody can claim any id
+		return nil // Bound the map, because a sender can claim any node id.
 	}
 	r := &refusedLeader{term: m.GetTerm(), why: why}
 	e.guard.refused[id] = r
@@ -251,7 +299,8 @@ func (e *eventLoop) warnOfRefusal(id int32, r *refusedLeader) {
 		"cause", r.why, "directory", e.dir, "action", e.o.withResetAdvice(otherHistoryAction))
 }
 
-// tickGuard ends refusals whose leaders are gone, and repeats the warning for the others.
+// tickGuard expires the refusals of leaders that have gone silent, and repeats the warning about
+// the remaining refused leaders.
 func (e *eventLoop) tickGuard() {
 	e.guard.ticks++
 	e.guard.aside.tick()
@@ -267,7 +316,8 @@ func (e *eventLoop) tickGuard() {
 	}
 }
 
-// noteLeader keeps what an admitted message says about its leader.
+// noteLeader updates guard.leader from an admitted message. confirms is true if the message proves
+// that the leader has every batch that this node knows to be committed.
 func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 	l := &e.guard.leader
 	if m.GetTerm() != l.term {
@@ -283,7 +333,8 @@ func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 			l.committed, l.ownEpoch = at.Report.HighWatermark, true
 		}
 	case m.GetType() == pb.MsgHeartbeat:
-		// Raft limits the commit index in a heartbeat to what the follower has.
+		// Raft caps a heartbeat's commit index at the follower's last acknowledged entry. It is the
+		// leader's real high watermark only if the follower has caught up.
 		l.idle++
 		if l.idle >= idleHeartbeats {
 			l.committed = max(l.committed, at.Commit)
@@ -293,7 +344,9 @@ func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 	}
 }
 
-// visibleLeader returns the leader for the handler and the status. A broker must not register with a leader of another history.
+// visibleLeader returns the leader to report to the handler and in Status, or -1. It hides a leader
+// whose log is not confirmed yet, because a broker must not register with a leader of another
+// history.
 func (e *eventLoop) visibleLeader() int32 {
 	l := e.guard.leader
 	if e.isLeader || e.requiredEnd() == 0 || l.confirmed && l.term == uint64(e.quorum.LeaderEpoch) {
@@ -302,7 +355,7 @@ func (e *eventLoop) visibleLeader() int32 {
 	return -1
 }
 
-// leaderCommitted returns Status.LeaderCommitted.
+// leaderCommitted updates and returns the value for Status.LeaderCommitted.
 func (e *eventLoop) leaderCommitted() int64 {
 	end, ownEpoch := e.log.OffsetAfter(e.applied), false
 	l := e.guard.leader
@@ -318,7 +371,8 @@ func (e *eventLoop) leaderCommitted() int64 {
 	return e.guard.leaderCommitted
 }
 
-// publishLeader publishes what messages have shown about the leader although they gave Raft no work.
+// publishLeader updates the handler and the status if a message has confirmed the leader or raised
+// its high watermark. Such a message does not always cause a call of step.
 func (e *eventLoop) publishLeader() {
 	if !e.isLeader && e.visibleLeader() != e.guard.handlerLeader {
 		e.revokeLead()
@@ -327,22 +381,29 @@ func (e *eventLoop) publishLeader() {
 	}
 }
 
-// admitsCandidate drops the request of a candidate that Raft might vote for, although it lacks what is committed.
+// admitsCandidate reports whether a request for a vote or pre-vote may be passed to Raft. It drops
+// a request that Raft might grant although the candidate lacks committed batches.
 func (e *eventLoop) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
 	epoch := int32(m.GetLogTerm())
 	behind := epoch < e.log.LastEpoch() || epoch == e.log.LastEpoch() && at.End >= 0 && at.End < e.log.EndOffset()
+	// Raft compares the candidate's log only with the local log, which suffices as long as this
+	// voter has kept everything that it acknowledged. mayVoteFor adds the evidence from outside the
+	// log. That check is unnecessary if the candidate is behind, because Raft rejects it, and if
+	// this voter is joining, because mayHandle drops the request.
 	if behind || e.join != nil || e.mayVoteFor(m, at) {
 		return true, nil
 	}
 	if m.GetType() != pb.MsgPreVote || epoch > 0 {
 		return false, nil
 	}
-	// It may be a joining voter that asks for the epoch.
+	// A pre-vote with an empty log may come from a joining voter that asks for the current epoch.
+	// Reject it explicitly, so that the sender learns the epoch.
 	term := max(e.node.BasicStatus().GetTerm(), 1)
 	return false, e.sendOne(&pb.Message{Type: new(pb.MsgPreVoteResp), From: m.To, To: m.From, Term: &term, Reject: new(true)})
 }
 
-// mayVoteFor reports whether a candidate can have all that this node knows to be committed.
+// mayVoteFor reports whether the candidate's log can contain every batch that this node knows to be
+// committed.
 func (e *eventLoop) mayVoteFor(m *pb.Message, at Offsets) bool {
 	switch {
 	case m.GetLogTerm() == 0 && e.awaitsLog():
@@ -355,8 +416,9 @@ func (e *eventLoop) mayVoteFor(m *pb.Message, at Offsets) bool {
 	return e.guard.refused[nodeID(m.GetFrom())] == nil && !e.contradicts(subject(m, at)) && !e.senderContradicts(at.Report)
 }
 
-// admitsSnapshot sets the log aside if a leader's snapshot that is about to replace it may not contain all its committed records. It
-// reports false if that has failed.
+// admitsSnapshot reports whether a leader's snapshot may replace the log. If the log may contain
+// committed records that the snapshot lacks, admitsSnapshot first sets a copy aside, and returns
+// false if the copy fails.
 func (e *eventLoop) admitsSnapshot(c metalog.Checkpoint) bool {
 	switch {
 	case e.log.IsRecovered(c):
@@ -367,7 +429,7 @@ func (e *eventLoop) admitsSnapshot(c metalog.Checkpoint) bool {
 	return true
 }
 
-// setAside reports whether there is a copy of the log as it is now.
+// setAside makes sure that a copy of the current log exists, and reports whether it succeeded.
 func (e *eventLoop) setAside(why string) bool {
 	if !e.guard.aside.ensure(&e.o, e.log, why) {
 		return false

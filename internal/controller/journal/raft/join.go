@@ -9,30 +9,33 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// joining is the state of a voter that may have forgotten votes and acknowledgements: its disk was replaced, or it starts for
-// the first time in an old quorum, which looks the same to it. If it voted at once, acknowledged changes could be lost. Example
-// with three voters: one leads, the second acknowledged a change and lost its disk, the third lacks the change and now gets the
-// vote of the second.
+// joining is the state of a voter that may have forgotten votes and acknowledgements: its disk was
+// replaced, or it starts for the first time in an existing quorum, which it cannot distinguish. If
+// it voted at once, committed changes could be lost. For example, leader A commits a change with
+// the acknowledgement of B. B loses its disk and then elects C, which lacks the change.
 //
-// So it joins in two stages, which are stored in quorum-state:
+// The voter therefore joins in two stages. The current stage is stored in quorum-state.
 //
-// 1. It asks all other voters for their epochs, by a pre-vote that nobody grants, and does nothing else. Every epoch that it
-// voted in before was the epoch of a candidate, so the answers show the highest one. After askTicks, the answers of a majority
-// of all voters, without this one, are enough.
-//
-// 2. It starts an epoch above all answers. A leader of an older epoch steps down when it learns of that, forgets what this
-// voter acknowledged before, and is elected again by the others. This voter accepts entries from leaders of later epochs, but
-// does not vote until it has an entry of such an epoch. That leader was elected without this voter, so it has all committed
-// entries, and then this voter has them too.
+//  1. The voter asks all other voters for their epochs, using a pre-vote request, and ignores all
+//     other messages. Every epoch in which it has voted was the epoch of some candidate, so the
+//     highest response is an upper bound. After askTicks, responses from a majority of the voter
+//     set, not counting this voter, are enough.
+//  2. The voter moves to an epoch above all responses. On seeing that epoch the leader steps down,
+//     forgets this voter's earlier acknowledgements, and is re-elected by the other voters. This
+//     voter accepts entries, but does not vote until it has an entry of a still later epoch. The
+//     leader of that epoch was elected without this voter and has all committed entries, so at that
+//     point this voter has them too.
 type joining struct {
-	epochs map[int32]uint64 // answers of the first stage
-	ticks  int              // since it began
+	epochs map[int32]uint64 // epochs stores the epoch that each voter reported in the first stage.
+	ticks  int              // ticks counts the ticks since joining began.
 }
 
-// askTicks is how long the first stage waits for all voters: ten election timeouts.
+// askTicks is how long a joining voter waits for the epochs of all voters before it settles for a
+// majority.
 const askTicks = 10 * electionTicks
 
-// openJoining decides whether this voter must join. found says whether there was a quorum-state.
+// openJoining decides at startup whether this voter must join. found is true if the file
+// quorum-state exists.
 func (e *eventLoop) openJoining(found bool) error {
 	others := e.voters.Others(e.o.NodeID)
 	empty := e.log.LastIndex() == 0
@@ -61,11 +64,14 @@ func (e *eventLoop) openJoining(found bool) error {
 
 func (e *eventLoop) startJoining() error {
 	e.join = &joining{epochs: map[int32]uint64{}}
+	// Store the stage before accepting any entry. After a restart, a partly refilled log would
+	// otherwise look like the log of a voter that has forgotten nothing.
 	e.quorum.Joining = new(int32)
 	return e.saveQuorum()
 }
 
-// joinAgain starts to join because the leader knows that this voter acknowledged more than it has.
+// joinAgain starts joining after a heartbeat has shown that this voter once acknowledged entries
+// that its log now lacks.
 func (e *eventLoop) joinAgain(heartbeat *pb.Message) error {
 	e.o.Logger.Error("acknowledged records are missing at the end of the metadata log: this node does not vote until it has caught up with a leader",
 		"directory", e.dir, "entries", e.log.LastIndex(), "acknowledged", heartbeat.GetCommit(), "offset", e.log.EndOffset())
@@ -73,14 +79,20 @@ func (e *eventLoop) joinAgain(heartbeat *pb.Message) error {
 		return err
 	}
 	if len(e.voters.Others(e.o.NodeID)) == 0 {
-		return e.beginEpoch(heartbeat.GetTerm()) // the list of voters was lost with the log, so there is nobody else to ask
+		// The voter set was lost with the log, so the leader's epoch is the only epoch that this
+		// node can learn.
+		return e.beginEpoch(heartbeat.GetTerm())
 	}
 	return e.askEpochs()
 }
 
+// asking reports whether this voter is in the first stage of joining, in which it collects the
+// epochs of the other voters.
 func (e *eventLoop) asking() bool { return e.join != nil && *e.quorum.Joining == 0 }
 
-// mayHandle handles the answers for a joining voter, and reports whether Raft may handle a message.
+// mayHandle reports whether a joining voter may pass a message to Raft. In the first stage it
+// passes nothing, and records the reported epochs. In the second stage it passes only a leader's
+// messages.
 func (e *eventLoop) mayHandle(m *pb.Message) (bool, error) {
 	if e.asking() {
 		if from := nodeID(m.GetFrom()); m.GetType() == pb.MsgPreVoteResp && e.voters.Find(from) != nil {
@@ -93,7 +105,8 @@ func (e *eventLoop) mayHandle(m *pb.Message) (bool, error) {
 	return kind == pb.MsgApp || kind == pb.MsgHeartbeat || kind == pb.MsgSnap, nil
 }
 
-// askEpochs asks the voters that have not answered yet.
+// askEpochs requests the current epoch from each voter that has not reported it yet. It does
+// nothing outside the first stage of joining.
 func (e *eventLoop) askEpochs() error {
 	if !e.asking() {
 		return nil
@@ -113,18 +126,20 @@ func (e *eventLoop) askEpochs() error {
 	return nil
 }
 
-// tickJoining is a tick of a joining voter.
+// tickJoining replaces Raft's tick while this voter is joining.
 func (e *eventLoop) tickJoining() error {
 	e.join.ticks++
 	if !e.asking() {
-		// A leader may have been elected in the epoch that this voter started, perhaps with an earlier vote of this voter. It
-		// would remain leader, and this voter would never vote. So it starts the next epoch.
+		// A leader may have been elected in the very epoch that this voter chose, perhaps with a
+		// vote that this voter has forgotten. Joining ends only in a later epoch, which might never
+		// come. So force another election.
 		s := e.node.BasicStatus()
 		if s.Lead != 0 && s.GetTerm() == uint64(*e.quorum.Joining) {
 			return e.beginEpoch(s.GetTerm())
 		}
-		// This node may be a voter only by its own controller.quorum.voters, while the log of the others names its former disk. Then no
-		// leader contacts it. They may not have known what is committed when they answered in the first stage.
+		// The other voters' logs may list this node id with its former disk, in which case no
+		// leader will contact this node. Keep asking them: during the first stage they may not have
+		// known yet that their voter set is committed.
 		if s.Lead == 0 && e.join.ticks%electionTicks == 0 {
 			e.askWhetherLeftOut()
 		}
@@ -138,7 +153,7 @@ func (e *eventLoop) tickJoining() error {
 	return e.finishAsking()
 }
 
-// finishAsking ends the first stage if enough voters have answered.
+// finishAsking ends the first stage of joining if enough voters have reported their epochs.
 func (e *eventLoop) finishAsking() error {
 	others := len(e.voters.Voters) - 1
 	majority := len(e.voters.Voters)/2 + 1
@@ -152,23 +167,27 @@ func (e *eventLoop) finishAsking() error {
 	return e.beginEpoch(highest)
 }
 
-// beginEpoch starts the second stage, in an epoch above the given one.
+// beginEpoch starts the second stage of joining, in the epoch after highest.
 func (e *eventLoop) beginEpoch(highest uint64) error {
 	if highest >= metalog.MaxEpoch {
 		return fmt.Errorf("%w: a voter is at epoch %d, over %d", journal.ErrCorrupt, highest, metalog.MaxEpoch)
 	}
 	epoch := highest + 1
-	// The library has no function to start an epoch, but this message does nothing else.
+	// The Raft library has no call that raises the term. A MsgForgetLeader with a higher term has
+	// exactly that effect.
 	if err := e.node.Step(e.message(pb.MsgForgetLeader, e.o.NodeID, int32(epoch))); err != nil {
 		return err
 	}
-	// Term and stage are stored in one file, before a message of the new epoch is sent.
+	// Store the epoch and the stage in one atomic write, before any message of the new epoch is
+	// sent. A restart in the second stage with the old epoch would accept entries from a leader
+	// that still counts this voter's lost acknowledgements.
 	e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = int32(epoch), -1, -1
 	e.quorum.Joining = new(int32(epoch))
 	return e.saveQuorum()
 }
 
-// finishJoining ends the second stage when this voter has an entry of a leader that was elected without it.
+// finishJoining lets a joining voter vote again once its log has an entry from a leader that was
+// elected without it. It also clears NewVoter once the log has reached the current leader's epoch.
 func (e *eventLoop) finishJoining() error {
 	if e.quorum.NewVoter && e.leader >= 0 && e.log.LastEpoch() == e.quorum.LeaderEpoch {
 		e.quorum.NewVoter = false
@@ -188,12 +207,13 @@ func (e *eventLoop) finishJoining() error {
 	return nil
 }
 
-// awaitsLog reports whether this voter must leave the lead to others that have the log. Then it starts no election, and votes for no
-// candidate with an empty log.
+// awaitsLog reports whether this voter must wait to receive the log from another voter. While it
+// waits, it does not campaign, and does not vote for a candidate with an empty log.
 //
-// A new voter has forgotten nothing, so it may vote. But new voters can be a majority, and must not elect one of themselves: the log
-// was committed without them. With Options.NeverVoted it waits until it has a batch of a leader's own epoch, and so all that was
-// committed before. A voter that may have been restored waits too, see reportedEnd.
+// A new voter has forgotten nothing, so it may vote. But new voters can form a majority, and must
+// not elect one of themselves, because the log was committed without them. With Options.NeverVoted
+// a voter waits until it has a batch of a leader's own epoch, which follows all earlier commits. A
+// voter that may have been restored from a backup waits too; see reportedEnd.
 func (e *eventLoop) awaitsLog() bool {
 	if e.quorum.NewVoter || e.log.EndOffset() < e.reportedEnd() {
 		return true

@@ -2,23 +2,26 @@ package raft
 
 import "slices"
 
-// leaderless is the time for which a voter has known no leader.
+// leaderless tracks how long a voter has been without a leader.
 type leaderless struct {
 	ticks int
-	next  int // the earliest tick for the next warning that too many voters are joining
+	// next is the earliest tick at which to warn again that too many voters are joining.
+	next int
 }
 
 const (
-	// noMajorityTicks is how long a voter waits before it says that too many voters are joining.
+	// noMajorityTicks is how long a voter without a leader waits before it warns that too many
+	// voters are joining.
 	noMajorityTicks = 3 * electionTicks
-	// leaderlessTicks is the same for any other lack of a leader.
+	// leaderlessTicks is how long a voter waits before it warns of a missing leader whose cause is
+	// unknown.
 	leaderlessTicks = 10 * electionTicks
 )
 
 const leaderlessAction = "start all voters, and read their warnings; only if most have lost their disks for good, " +
 	"stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"
 
-// tickLeaderless says why there is no leader, if that lasts, and how to get one.
+// tickLeaderless periodically logs why the quorum has no leader, and what the operator can do.
 func (e *eventLoop) tickLeaderless() {
 	if e.leader >= 0 || len(e.guard.refused) > 0 || e.voters.Find(e.o.NodeID) == nil {
 		e.leaderless = leaderless{}
@@ -41,7 +44,7 @@ func (e *eventLoop) tickLeaderless() {
 	}
 }
 
-// joiningVoters returns the voters that were joining when they were last heard.
+// joiningVoters returns the voters that are joining, according to their latest reports.
 func (e *eventLoop) joiningVoters() []int32 {
 	return slices.DeleteFunc(e.voters.IDs(), func(id int32) bool {
 		if id == e.o.NodeID {

@@ -33,36 +33,45 @@ type links struct {
 	to     map[int32]*link
 	closed bool
 
-	own        atomic.Pointer[[]journal.Endpoint] // what the log should have for this voter; nil until keepEndpoints has chosen them
-	ownIsFinal bool                               // only keepEndpoints uses it, see chooseEndpoints
+	// own contains the endpoints that the log should store for this voter. It is nil until
+	// keepEndpoints has chosen them.
+	own atomic.Pointer[[]journal.Endpoint]
+	// ownIsFinal is true once chooseEndpoints need not run again. Only the goroutine of
+	// keepEndpoints uses it.
+	ownIsFinal bool
 
-	stop context.CancelFunc // stops the running fetch
-	over chan struct{}      // closed when it has ended
+	// stop cancels the running snapshot download, and over is closed when the download has ended.
+	// Only the event loop uses these fields.
+	stop context.CancelFunc
+	over chan struct{}
 }
 
-// link is the connection to one voter. It is opened at once and stays open: when it breaks, the others know that the leader's
-// process has ended.
+// link is the connection to one voter. It stays open even when idle, so that a follower notices
+// immediately when the leader's process ends.
 type link struct {
 	s      *links
 	id     int32
 	cancel context.CancelFunc
-	wake   chan struct{} // has room for one signal
+	wake   chan struct{} // wake signals that queue has requests.
 
-	mu           sync.Mutex
-	at           voterAddresses
-	turn         int        // of the addresses that are tried when the first one fails
-	conn         *peer.Conn // the last one, which may be closed
-	confirmed    bool       // the process at its other end is the voter
-	queue        []*MessageRequest
-	size         int
-	lastResponse string // last error that was logged
+	mu        sync.Mutex
+	at        voterAddresses
+	turn      int        // turn selects the next alternative address to try.
+	conn      *peer.Conn // conn is the latest connection, and may be closed.
+	confirmed bool       // confirmed is true if the process on conn is the voter.
+	queue     []*MessageRequest
+	size      int
+	// lastResponse is the error text of the voter's latest response. It suppresses repeated log
+	// lines.
+	lastResponse string
 }
 
 const (
-	maxLinkBytes = 32 << 20 // limit of the queue for one voter
+	// maxLinkBytes limits the size of the messages queued for one voter.
+	maxLinkBytes = 32 << 20
 	minRedial    = 20 * time.Millisecond
 	maxRedial    = 500 * time.Millisecond
-	// partBytes is the size of a request for a part of a snapshot.
+	// partBytes is the number of bytes that one FetchSnapshot request asks for.
 	partBytes = 1 << 20
 )
 
@@ -71,7 +80,7 @@ func newLinks(e *Engine) *links {
 	return &links{e: e, ctx: ctx, cancel: cancel, to: map[int32]*link{}}
 }
 
-// start begins the work that needs connections of its own.
+// start launches the goroutines that update this voter's endpoints and add former voters again.
 func (s *links) start() {
 	if s.e.o.Self.Identity != nil {
 		s.wg.Go(func() { s.keepEndpoints(s.ctx) })
@@ -79,11 +88,12 @@ func (s *links) start() {
 	}
 }
 
-// maxUnlisted limits the links to nodes that are not in the log.
+// maxUnlisted limits the number of links to nodes outside the voter set.
 const maxUnlisted = 16
 
-// addUnlisted notes the address that the sender of a message gives. The sender may be a voter by a change that this node does
-// not have yet, or a voter that has moved.
+// addUnlisted records the return address of a message's sender, so that this node can respond. The
+// sender may have been added by a change that this node lacks, or may be a known voter that has
+// moved.
 func (e *eventLoop) addUnlisted(from journal.Voter) {
 	at, _ := from.Endpoint(e.o.Listener)
 	if e.links == nil || at.Host == "" {
@@ -108,7 +118,8 @@ func (e *eventLoop) addUnlisted(from journal.Voter) {
 	e.connect()
 }
 
-// connect keeps a link to each other voter of the newest change and to the unlisted nodes, and closes all others.
+// connect ensures that there is a link to every other voter and every unlisted node, and closes the
+// remaining links.
 func (e *eventLoop) connect() {
 	s := e.links
 	if s == nil {
@@ -172,7 +183,7 @@ func (s *links) send(r *MessageRequest) bool {
 	return room
 }
 
-// call sends one of Kafka's requests to a voter.
+// call sends a request to a voter that runs Apache Kafka.
 func (s *links) call(c call) {
 	conn := s.conn(c.to)
 	if conn == nil {
@@ -180,7 +191,9 @@ func (s *links) call(c call) {
 		return
 	}
 	if v, ok := c.req.(*kmsg.VoteRequest); ok && v.Topics[0].Partitions[0].PreVote {
-		if version, _ := conn.Version(v); version < 2 { // before Kafka 4.0 it would count as a vote
+		// Before version 2 (Kafka 4.0) the request has no PreVote field, and would ask for a real
+		// vote.
+		if version, _ := conn.Version(v); version < 2 {
 			c.done(nil, peer.ErrUnsupported)
 			return
 		}
@@ -221,7 +234,7 @@ func (s *links) close() {
 func (l *link) run(ctx context.Context) {
 	e := l.s.e
 	redial := backoff.Backoff{First: minRedial, Max: maxRedial}
-	gone := false // PeerGone was called
+	gone := false // gone is true once PeerGone was called for the current outage.
 	for ctx.Err() == nil {
 		conn, err := l.find(ctx)
 		if err != nil {
@@ -256,19 +269,21 @@ func (o *Options) dial(ctx context.Context, addr string) (*peer.Conn, error) {
 	return peer.Dial(ctx, o.peerOptions(addr))
 }
 
-// connectTimeout is how long a node that runs may need to accept a connection, or to say who it is.
+// connectTimeout is the time allowed for a running node to accept a connection or to identify
+// itself.
 func (o *Options) connectTimeout() time.Duration { return max(o.ElectionTimeout, time.Second) }
 
 func (o *Options) peerOptions(addr string) peer.Options {
 	return peer.Options{
 		Addr: addr, ClientID: o.ClientID, Dial: o.Dial, Logger: o.Logger,
-		// If a node accepts requests but does not answer for so long, Raft does not hear from it either. A new connection may
-		// work.
+		// Give up a connection on which requests stay unanswered for this long. Raft makes no
+		// progress on it, and a new connection may work.
 		Timeout: max(5*o.ElectionTimeout, 5*time.Second),
 	}
 }
 
-// serve sends what is queued until the connection ends.
+// serve sends the queued requests on conn. It returns when the connection ends or the voter moves,
+// and after maxRedial if the connection is unconfirmed.
 func (l *link) serve(ctx context.Context, conn voterConn) {
 	var lookAgain <-chan time.Time
 	if conn.unconfirmed {
@@ -291,14 +306,15 @@ func (l *link) serve(ctx context.Context, conn voterConn) {
 			return
 		}
 		for _, r := range coalesce(l.take()) {
-			if !conn.IsApacheController() { // it may have been queued before that was known
+			// Drop Raft messages that were queued before the voter was known to run Apache Kafka.
+			if !conn.IsApacheController() {
 				conn.Send(r, l.answered)
 			}
 		}
 	}
 }
 
-// coalesce combines requests to the same voter, up to what a receiver accepts at once.
+// coalesce merges consecutive single-message requests into larger requests of limited size.
 func coalesce(queue []*MessageRequest) (requests []*MessageRequest) {
 	const maxBytes = 1 << 20
 	size := 0
@@ -318,7 +334,7 @@ func coalesce(queue []*MessageRequest) (requests []*MessageRequest) {
 
 func (l *link) answered(resp kmsg.Response, err error) {
 	if err != nil {
-		return // the connection has ended; run handles that
+		return // The connection has ended, and run reconnects.
 	}
 	r := resp.(*MessageResponse)
 	if r.VotersOffset >= 0 {
@@ -337,17 +353,19 @@ func (l *link) answered(resp kmsg.Response, err error) {
 	l.s.e.problems.Set(health.QuorumDegraded, l.rejection(), r.Text)
 	switch {
 	case repeated:
-	case strings.HasSuffix(r.Text, doesNotVote): // usual just before a node is added to the voters
+	case strings.HasSuffix(r.Text, doesNotVote): // This is normal just before a node becomes a voter.
 		l.s.e.o.Logger.Info("a node follows as an observer, and does not vote yet", "node", l.id)
 	default:
 		l.s.e.o.Logger.Error("a voter rejects the messages of this node", "voter", l.id, "error", kerr.ErrorForCode(r.ErrorCode), "reason", r.Text)
 	}
 }
 
-// rejection is the subject of the problem that the voter rejects messages.
+// rejection returns the subject of the health problem that is reported while the voter rejects this
+// node's messages.
 func (l *link) rejection() string { return fmt.Sprintf("voter %d rejects messages", l.id) }
 
-// fetch fetches a snapshot from the leader on a connection of its own.
+// fetch downloads a snapshot from the leader in the background, on a dedicated connection, and
+// queues endFetch with the result.
 func (s *links) fetch(f *download) {
 	s.mu.Lock()
 	l, closed := s.to[f.leader], s.closed
@@ -369,7 +387,7 @@ func (s *links) fetch(f *download) {
 	})
 }
 
-// stopFetch ends the fetch that runs and waits for it.
+// stopFetch cancels the running snapshot download, and waits for its goroutine.
 func (s *links) stopFetch() {
 	if s.stop != nil {
 		s.stop()
@@ -378,7 +396,8 @@ func (s *links) stopFetch() {
 }
 
 func (l *link) fetch(ctx context.Context, f *download) error {
-	addr, _ := l.address() // a node that does not lead refuses the request
+	// An unconfirmed address is acceptable, because a node that does not lead refuses the request.
+	addr, _ := l.address()
 	conn, err := l.s.e.o.dial(ctx, addr)
 	if err != nil {
 		return err
@@ -399,7 +418,7 @@ func (l *link) fetch(ctx context.Context, f *download) error {
 	}
 }
 
-// partRequest asks for a part of a snapshot (KIP-630).
+// partRequest builds a FetchSnapshot request for the bytes from position on (KIP-630).
 func partRequest(node, epoch int32, id journal.SnapshotID, position int64) *kmsg.FetchSnapshotRequest {
 	req := kmsg.NewPtrFetchSnapshotRequest()
 	req.ReplicaID, req.MaxBytes = node, partBytes
@@ -412,7 +431,7 @@ func partRequest(node, epoch int32, id journal.SnapshotID, position int64) *kmsg
 	return req
 }
 
-// partOf returns the part of the snapshot in an answer, and the size of the file.
+// partOf returns the bytes in a FetchSnapshot response, and the total size of the snapshot file.
 func partOf(resp *kmsg.FetchSnapshotResponse, position int64) (data []byte, size int64, err error) {
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, 0, err

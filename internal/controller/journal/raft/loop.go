@@ -82,7 +82,7 @@ type eventLoop struct {
 func (e *eventLoop) run() {
 	e.watch = &stallWatch{period: e.o.ElectionTimeout, report: e.noteStall}
 	e.probe.last = time.Now()
-	var ticker *time.Ticker // nil while this node is the only voter
+	var ticker *time.Ticker // ticker stays nil while this node is the only voter.
 	var ticks <-chan time.Time
 	for ok := e.begin(); ok; ok = e.turn() {
 		if alone := e.isOnlyVoter(); !alone && ticker == nil {
@@ -99,12 +99,14 @@ func (e *eventLoop) run() {
 	}
 }
 
-// isOnlyVoter reports whether this node is the only voter. Then it waits for nobody.
+// isOnlyVoter reports whether this node is the only voter and is not joining, so that it can elect
+// itself.
 func (e *eventLoop) isOnlyVoter() bool {
 	return len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && e.join == nil
 }
 
-// begin runs before the first turn. Like turn it reports whether there is another one.
+// begin loads the snapshot and connects to the other voters. It returns false if the event loop has
+// ended.
 func (e *eventLoop) begin() bool {
 	if err := e.log.LoadSnapshot(e.handler); err != nil {
 		return e.end(err)
@@ -116,7 +118,8 @@ func (e *eventLoop) begin() bool {
 	return true
 }
 
-// turn runs all queued functions, and then the work of Raft that follows from them.
+// turn runs all queued functions, and then processes the resulting output of Raft, so that queued
+// appends share a sync. It returns false if the event loop has ended.
 func (e *eventLoop) turn() (ok bool) {
 	e.shared.mu.Lock()
 	queue, closed := e.shared.queue, e.shared.closed
@@ -133,7 +136,8 @@ func (e *eventLoop) turn() (ok bool) {
 
 func (e *eventLoop) work(queue []func(*eventLoop) error) (err error) {
 	defer func() {
-		// The library panics when it cannot read the log, and when a message breaks its rules. That ends the journal, not the
+		// The Raft library panics if it cannot read the log, or if a message violates its
+		// invariants. Convert these panics to errors, so that they stop the journal and not the
 		// process.
 		switch r := recover().(type) {
 		case nil:
@@ -161,7 +165,8 @@ func (e *eventLoop) work(queue []func(*eventLoop) error) (err error) {
 	return e.serveApache()
 }
 
-// drain runs step until Raft has no more work.
+// drain runs step until Raft has no more work. The caller must let an error stop the engine,
+// because Raft's state is then ahead of the disk.
 func (e *eventLoop) drain() error {
 	for e.node.HasReady() {
 		if err := e.step(); err != nil {
@@ -171,6 +176,8 @@ func (e *eventLoop) drain() error {
 	return nil
 }
 
+// end shuts the event loop down, and reports a non-nil err to the handler. It always returns false,
+// for begin and turn to pass on.
 func (e *eventLoop) end(err error) bool {
 	if err != nil {
 		e.shared.mu.Lock()
@@ -190,8 +197,12 @@ func (e *eventLoop) end(err error) bool {
 	return false
 }
 
-// step does one round of Raft's work: first it syncs, then it sends messages that depend on that, then it passes on committed
-// entries.
+// step processes one Ready of the Raft library: it stores the vote, the snapshot and the new
+// entries, sends messages, and applies committed entries.
+//
+// The order of its statements maintains one invariant: no node, including this node, counts a vote
+// or an acknowledgement of this voter before it is synced. An error stops the engine, and the
+// remaining messages are never sent.
 func (e *eventLoop) step() error {
 	rd := e.node.Ready()
 	led := e.leader
@@ -202,6 +213,9 @@ func (e *eventLoop) step() error {
 	if err != nil {
 		return err
 	}
+	// Record a won election before the first batch of the epoch leaves this node. If Apache Kafka
+	// were later started on this directory and found only a candidacy, it could win the same epoch
+	// again, and write different batches at the same offsets.
 	if err := e.saveLeadership(); err != nil {
 		return err
 	}
@@ -209,29 +223,49 @@ func (e *eventLoop) step() error {
 	if len(batches) > 0 {
 		e.unsaved = unsaved{rd.Entries[0].GetIndex(), batches}
 	}
-	// These messages do not depend on the sync. They are sent first, so that followers write at the same time as the leader.
+	// Send the messages that promise nothing about the local disk first, so that the followers
+	// write in parallel with the leader (Ongaro's dissertation, section 10.2.1).
+	//
+	// A follower may thus store an entry that this leader loses in a crash. That is safe, because
+	// the library counts the leader's own copy only in Advance, after the sync. An entry that
+	// commits earlier is on a majority without the leader. Likewise, a request for votes may leave
+	// before the candidate's own vote is synced: no response is processed until this step has
+	// finished.
 	if err := e.send(rd.Messages, false); err != nil {
 		return err
 	}
 	e.unsaved = unsaved{}
+	// Sync the epoch and the vote before the entries. In the opposite order, a crash could leave
+	// entries of an epoch in the log without the vote that this node cast in that epoch.
 	if err := e.saveHardState(rd); err != nil {
 		return err
 	}
+	// Install the snapshot before storing the entries, which continue from its end.
 	if err := e.install(rd.Snapshot); err != nil {
 		return err
 	}
 	if err := e.store(batches); err != nil {
 		return err
 	}
+	// Only now may votes and acknowledgements leave. If a vote were sent before its sync, a power
+	// failure could erase it, and this node could help elect a second leader of the same epoch. If
+	// an acknowledgement were sent before its sync, the leader could commit a batch that survives
+	// on only a minority, and the next leader could lack that batch.
 	if err := e.send(rd.Messages, true); err != nil {
 		return err
 	}
+	// Report a change of leader before delivering commits. A new leader may have committed
+	// different batches at the offsets of the handler's pending appends. A handler that still
+	// considered itself the leader would take these commits for its own, and acknowledge changes
+	// that were lost.
 	if e.handlerLeads && (!e.isLeader || e.quorum.LeaderEpoch != e.shared.status.Epoch) || !e.isLeader && e.leader != led {
 		e.revokeLead()
 	}
 	if err := e.applyCommitted(rd.CommittedEntries); err != nil {
 		return err
 	}
+	// Advance tells the library that the Ready is durable. This node's own vote and acknowledgement
+	// start to count here.
 	e.node.Advance(rd)
 	e.setStatus()
 	e.grantLead()
@@ -241,8 +275,8 @@ func (e *eventLoop) step() error {
 	return e.finishJoining()
 }
 
-// saveHardState writes quorum-state if term or vote have changed. The commit index is not stored: after a restart the leader of
-// a new term sends it. In a quorum of one, the node that gets the vote leads.
+// saveHardState writes quorum-state if the term or the vote has changed. The commit index is not
+// stored, because a restarted voter learns it again from the leader.
 func (e *eventLoop) saveHardState(rd etcd.Ready) error {
 	if etcd.IsEmptyHardState(rd.HardState) {
 		return nil
@@ -256,13 +290,13 @@ func (e *eventLoop) saveHardState(rd etcd.Ready) error {
 	}
 	e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = epoch, vote, e.leader
 	if len(e.voters.Voters) == 1 {
+		// A single vote decides the election, so saveLeadership needs no second write.
 		e.quorum.LeaderID = vote
 	}
 	return e.saveQuorum()
 }
 
-// saveLeadership notes that this node has won its election. Apache Kafka would otherwise continue the election if it is started on
-// this directory, and could lead the same epoch a second time.
+// saveLeadership records in quorum-state that this node has won the election of the current epoch.
 func (e *eventLoop) saveLeadership() error {
 	if !e.isLeader || e.quorum.LeaderID == e.o.NodeID || uint64(e.quorum.LeaderEpoch) != e.node.BasicStatus().GetTerm() {
 		return nil
@@ -277,7 +311,9 @@ func (e *eventLoop) saveQuorum() error {
 	return e.quorum.Write(e.o.FS, e.dir)
 }
 
-// batchesToStore returns the batches of new entries. It creates the batch for the empty entry that begins this node's term.
+// batchesToStore returns the record batches of the new entries in rd, and checks that their offsets
+// continue the log. For the empty entry that begins this node's term it creates a LeaderChange
+// batch.
 func (e *eventLoop) batchesToStore(rd etcd.Ready) ([]record.Batch, error) {
 	entries := rd.Entries
 	if len(entries) == 0 {
@@ -285,7 +321,7 @@ func (e *eventLoop) batchesToStore(rd etcd.Ready) ([]record.Batch, error) {
 	}
 	var offset int64
 	if c, ok := snapshotOf(rd.Snapshot); ok {
-		offset = c.End // the snapshot comes before the entries
+		offset = c.End // The entries follow the snapshot that is about to be installed.
 	} else {
 		offset = e.log.OffsetAfter(entries[0].GetIndex() - 1)
 	}
@@ -310,7 +346,8 @@ func (e *eventLoop) batchesToStore(rd etcd.Ready) ([]record.Batch, error) {
 	return batches, nil
 }
 
-// store appends new batches to the log, with one write and one sync, and applies changes of the voters in them.
+// store appends batches to the log and syncs them. It then adopts the log's voter set, which both
+// the batches and a truncation may have changed.
 func (e *eventLoop) store(batches []record.Batch) error {
 	if len(batches) == 0 {
 		return nil
@@ -322,8 +359,9 @@ func (e *eventLoop) store(batches []record.Batch) error {
 	return nil
 }
 
-// adoptVoters gives Raft the voters of the newest change in the log. If the log has none, Raft keeps the old ones: this node
-// is not one of them, and the library needs at least one.
+// adoptVoters passes the newest voter set in the log to Raft, and updates the links. If a
+// truncation has left the log without voters, Raft keeps its previous set, because the library
+// needs at least one voter.
 func (e *eventLoop) adoptVoters() {
 	e.voters = e.log.Voters()
 	if len(e.voters.Voters) > 0 {
@@ -332,6 +370,7 @@ func (e *eventLoop) adoptVoters() {
 	e.connect()
 }
 
+// configure changes the Raft library's voter set to next, with immediate effect.
 func (e *eventLoop) configure(next metalog.VoterSet) {
 	for _, step := range confChanges(e.config, next) {
 		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{step}})
@@ -339,6 +378,7 @@ func (e *eventLoop) configure(next metalog.VoterSet) {
 	e.config = next
 }
 
+// applyCommitted passes committed entries to the handler. The entries must already be in the log.
 func (e *eventLoop) applyCommitted(entries []*pb.Entry) error {
 	if len(entries) == 0 {
 		return nil
@@ -363,9 +403,12 @@ func (e *eventLoop) applyCommitted(entries []*pb.Entry) error {
 	return e.handler.Commit(batches)
 }
 
-// grantLead tells the handler that it leads, when the first batch of its own epoch is committed and no other batch is open: then
-// the whole log is committed. During a transfer of leadership the handler may not write.
+// grantLead calls Handler.Lead if this node is the leader, has applied its whole log, and is not
+// transferring the leadership.
 func (e *eventLoop) grantLead() {
+	// Winning the election is not enough. The log may end with batches of earlier leaders that
+	// commit only together with the first batch of this epoch. A handler that led before applying
+	// them would decide on stale metadata, and could, for example, create a topic twice.
 	if !e.isLeader || e.handlerLeads || e.applied != e.log.LastIndex() || e.log.LastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
 		return
 	}
@@ -382,7 +425,7 @@ func (e *eventLoop) grantLead() {
 	e.handler.Lead(epoch, next)
 }
 
-// revokeLead tells the handler that it may not write.
+// revokeLead rejects further appends, and calls Handler.Follow with the current leader.
 func (e *eventLoop) revokeLead() {
 	e.handlerLeads = false
 	e.shared.mu.Lock()
@@ -392,12 +435,13 @@ func (e *eventLoop) revokeLead() {
 	e.setStatus()
 	leader := e.visibleLeader()
 	if e.isLeader {
-		leader = -1 // it transfers leadership, or changes the voters
+		leader = -1 // This node is transferring the leadership or changing the voters.
 	}
 	e.guard.handlerLeader = leader
 	e.handler.Follow(e.quorum.LeaderEpoch, leader)
 }
 
+// setStatus publishes the event loop's state to other goroutines.
 func (e *eventLoop) setStatus() {
 	committed := e.log.OffsetAfter(e.applied)
 	s := journal.Status{
@@ -414,7 +458,7 @@ func (e *eventLoop) setStatus() {
 	}
 }
 
-// votes returns Status.Votes.
+// votes reports whether this node currently takes part in elections, for Status.Votes.
 func (e *eventLoop) votes(committed int64) bool {
 	self := e.voters.Find(e.o.NodeID)
 	if self == nil || e.join != nil || e.awaitsLog() {
@@ -423,7 +467,8 @@ func (e *eventLoop) votes(committed int64) bool {
 	return e.voters.Version == 0 || self.DirectoryID == e.o.DirectoryID && e.voters.Offset < committed
 }
 
-// raftLogger logs the library's messages. Its Info messages become Debug.
+// raftLogger adapts slog for the Raft library. It logs the library's Info messages at the Debug
+// level.
 type raftLogger struct{ log *slog.Logger }
 
 func (l raftLogger) Debug(v ...any)                   { l.log.Debug(fmt.Sprint(v...)) }
@@ -435,7 +480,8 @@ func (l raftLogger) Warningf(format string, v ...any) { l.log.Warn(fmt.Sprintf(f
 func (l raftLogger) Error(v ...any)                   { l.log.Error(fmt.Sprint(v...)) }
 func (l raftLogger) Errorf(format string, v ...any)   { l.log.Error(fmt.Sprintf(format, v...)) }
 
-// raftPanic is a panic of the library.
+// raftPanic wraps a fatal error of the Raft library, so that work can distinguish it from other
+// panics.
 type raftPanic struct{ error }
 
 func (l raftLogger) Fatal(v ...any)                 { l.Panic(v...) }

@@ -12,21 +12,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Member is a controller's part of the metadata log. While the log names it as a voter it is an Engine, otherwise an Observer:
-// before it is added to the quorum, and after it is removed (KIP-853). It changes between the two while it runs; the handler
-// sees one log all the time.
+// Member is the journal of a controller whose role can change at run time (KIP-853). It delegates
+// to an Engine while the controller is a voter, and to an Observer before it is added and after it
+// is removed. The handler sees one continuous log across these role changes.
 type Member struct {
 	o       ObserverOptions
 	relay   relay
 	changes sync.WaitGroup
 
-	mu       sync.Mutex
-	engine   *Engine   // one of the two, nil while it changes
-	observer *Observer // the other
-	last     journal.Status
-	changed  chan struct{} // closed when a change has ended; nil while there is none
-	started  bool
-	closed   bool
+	mu sync.Mutex
+	// Exactly one of engine and observer is set, except during a role change, when both are nil.
+	engine   *Engine
+	observer *Observer
+	// last is the status to report during a role change.
+	last journal.Status
+	// changed is closed when the running role change ends. It is nil at other times.
+	changed chan struct{}
+	started bool
+	closed  bool
 }
 
 var (
@@ -37,8 +40,8 @@ var (
 // errChanging refuses requests during a change between voter and observer.
 var errChanging = fmt.Errorf("%w: this node is changing between voter and observer; try again", kerr.BrokerNotAvailable)
 
-// OpenMember opens the log. Without Voters but with Bootstrap, the log says who votes, and this node follows until it is one of
-// them.
+// OpenMember opens a controller's metadata log. If o has Bootstrap but no Voters, the voter set
+// comes from the log, and this node is an observer until that set includes it.
 func OpenMember(o ObserverOptions) (*Member, error) {
 	m := &Member{}
 	o.Follow = len(o.Voters) == 0 && len(o.Bootstrap) > 0
@@ -51,7 +54,8 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A log that lacks Seen may be of another history. An observer finds that out, and then makes this node a voter again.
+	// A log that lacks the batch Options.Seen may belong to another history. Start as an observer,
+	// which compares the log with the leader's log and then returns to voting; see returnToVoters.
 	doubtful := l.EndOffset() > 0 && len(l.Voters().Others(o.NodeID)) > 0 && l.Lacks(o.Seen)
 	if opensAsVoter(&o.Options, l) && !doubtful {
 		m.engine, err = openOn(o.Options, l)
@@ -65,14 +69,14 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 	return m, nil
 }
 
-// current returns the current engine or observer; both are nil during a change.
+// current returns the active engine or observer. Both are nil during a role change.
 func (m *Member) current() (*Engine, *Observer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.engine, m.observer
 }
 
-// journal returns the current engine or observer, or nil during a change.
+// journal returns the active engine or observer, or nil during a role change.
 func (m *Member) journal() journal.Journal {
 	if e, o := m.current(); e != nil {
 		return e
@@ -90,7 +94,7 @@ func (m *Member) change(vote bool) {
 		return
 	}
 	if m.observer != nil && (m.observer.lacksSeenRecords.Load() || m.observer.lacksRemoval()) {
-		return // it asks again when it has caught up
+		return // The observer requests the change again when it has caught up.
 	}
 	old := journal.Journal(m.observer)
 	if m.engine != nil {
@@ -126,7 +130,9 @@ func (m *Member) reopen(old journal.Journal, vote bool) (e *Engine, o *Observer,
 		return nil, o, err
 	}
 	options := m.o.Options
-	options.Joining, options.NeverVoted = false, false // it followed so far, and has its own disk
+	// These options describe the log at process start. The node has since filled the log as an
+	// observer, and quorum-state records whether it must still join.
+	options.Joining, options.NeverVoted = false, false
 	if e, err = Open(options); err == nil {
 		err = e.Start(&m.relay)
 	}
@@ -165,7 +171,8 @@ func (m *Member) Resign(ctx context.Context) error {
 	return nil
 }
 
-// Save implements journal.Journal. It waits for a change to end.
+// Save implements journal.Journal. If a role change interrupts it, it waits for the change and
+// retries.
 func (m *Member) Save(ctx context.Context, s journal.Snapshot) error {
 	for {
 		j := m.journal()
@@ -215,11 +222,13 @@ func (m *Member) Close() error {
 	return nil
 }
 
-// doesNotVote ends the answer of an observer to a message for a voter.
+// doesNotVote is the suffix of the error text with which an observer refuses Raft messages.
 const doesNotVote = "does not vote"
 
-// Handle handles messages of a voter. If this node is an observer, they mean that it is a voter now: the change is committed
-// only after this node has it, so it cannot fetch it.
+// Handle processes Raft messages from a voter. If an observer receives a request addressed to its
+// directory id, it has been added to the quorum, and becomes a voter. It cannot wait to fetch that
+// change: observers fetch only committed batches, and the commit may need this node's
+// acknowledgement.
 func (m *Member) Handle(r *MessageRequest) *MessageResponse {
 	e, o := m.current()
 	if e != nil {
@@ -241,7 +250,7 @@ func (m *Member) Handle(r *MessageRequest) *MessageResponse {
 	return resp
 }
 
-// RunsApache reports whether another voter runs Apache Kafka. Then its fetches are for AnswerApache.
+// RunsApache is like [Engine.RunsApache], but returns false while this node is not a voter.
 func (m *Member) RunsApache(id int32) bool {
 	e, _ := m.current()
 	return e != nil && e.RunsApache(id)
@@ -253,12 +262,12 @@ func (m *Member) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Respon
 		return e.AnswerApache(ctx, req)
 	}
 	if q, err := parseApacheRequest(&m.o.Options, req); err == nil && q.toDirectory == m.o.DirectoryID {
-		m.change(true) // as in Handle
+		m.change(true) // A request for this directory id shows that the node was added as a voter.
 	}
 	return refusal(req, kerr.BrokerNotAvailable)
 }
 
-// PeerGone reports that a voter's process has ended.
+// PeerGone is like [Engine.PeerGone], but does nothing while this node is not a voter.
 func (m *Member) PeerGone(id int32) {
 	if e, _ := m.current(); e != nil {
 		e.PeerGone(id)
@@ -341,10 +350,11 @@ func (m *Member) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 	return fmt.Errorf("%w: this node does not vote", journal.ErrNotLeader)
 }
 
-// relay passes events to the handler, without those that the previous journal has already passed on.
+// relay forwards events to the handler. After a role change the new journal replays the log, so
+// relay skips the snapshots and batches that the handler already has.
 type relay struct {
 	journal.Handler
-	end int64 // offset after the last batch that was passed on
+	end int64 // end is the offset after the last record that the handler has.
 }
 
 func (r *relay) Load(s journal.Snapshot) error {

@@ -9,34 +9,45 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// MessageKey is the key of the request with Raft's messages between voters. It is the only request of a quorum that is not
-// Kafka's: Kafka's followers fetch, Raft's leader sends.
+// MessageKey is the API key of MessageRequest, a gregor extension that carries Raft messages
+// between voters. Kafka's own requests do not fit, because in KRaft the followers pull entries,
+// whereas in the Raft library the leader pushes them.
 const MessageKey = 26482
 
 const (
-	maxMessageText = 1 << 10 // bytes of a string in a message
-	maxMessages    = 1 << 10 // in one request
+	maxMessageText = 1 << 10 // maxMessageText limits the length of a string field, in bytes.
+	maxMessages    = 1 << 10 // maxMessages limits the number of messages in one request.
 )
 
-// MessageRequest contains messages from one voter to another. The receiver checks that they are for it.
+// MessageRequest carries Raft messages from one voter to another, with the ids that let the
+// receiver verify that it is the addressee.
 type MessageRequest struct {
-	Version       int16
-	ClusterID     string
-	From, To      int32
-	FromDirectory [16]byte // of the sender's log
-	FromHost      string   // address of the sender, for a receiver whose log does not have it yet
-	FromPort      uint16
-	ToDirectory   [16]byte  // of the receiver, as the sender knows it; zero while kraft.version is 0
-	Messages      [][]byte  // raftpb.Message each, in order
-	Offsets       []Offsets // one for each message; none from a voter of format version 1
+	Version   int16
+	ClusterID string
+	From, To  int32
+	// FromDirectory is the sender's directory id.
+	FromDirectory [16]byte
+	// FromHost and FromPort are the sender's address, which the receiver's log may not contain yet.
+	FromHost string
+	FromPort uint16
+	// ToDirectory is the directory id that the sender expects the receiver to have, or zero if the
+	// sender knows none.
+	ToDirectory [16]byte
+	// Messages contains encoded raftpb.Message values, in order.
+	Messages [][]byte
+	// Offsets has one element for each message. It is empty if the sender is an old gregor of
+	// format version 1.
+	Offsets []Offsets
 }
 
-// MessageResponse says whether the messages were accepted. The receiver answers them with messages of its own.
+// MessageResponse reports whether a MessageRequest was accepted. Raft's replies to the messages
+// travel in separate requests.
 type MessageResponse struct {
 	Version   int16
 	ErrorCode int16
-	Text      string // what is wrong, for the sender's log
-	// VotersOffset is the offset of the change of the voters that removed the sender; -1 if it is a voter.
+	Text      string // Text describes the error, for the sender's log.
+	// VotersOffset is the offset of the receiver's voter set if that set is committed and excludes
+	// the request's sender. Otherwise it is -1.
 	VotersOffset int64
 }
 
@@ -60,8 +71,9 @@ func (r *MessageResponse) RequestKind() kmsg.Request  { return &MessageRequest{V
 
 var errMessage = errors.New("not a Raft message request of this version")
 
-// AppendTo writes the fields in their order: a string as INT16 length and bytes, messages as INT32 count, and INT32 length
-// and bytes each. Two INT64 for each of Offsets follow, and then their reports.
+// AppendTo appends the encoded request to b. A string has an INT16 length prefix. The messages have
+// an INT32 count, and an INT32 length prefix each. Two INT64 values for each element of Offsets
+// follow, and finally the reports.
 func (r *MessageRequest) AppendTo(b []byte) []byte {
 	b = appendText(b, r.ClusterID)
 	b = binary.BigEndian.AppendUint32(b, uint32(r.From))
@@ -85,7 +97,8 @@ func (r *MessageRequest) AppendTo(b []byte) []byte {
 	return b
 }
 
-// ReadFrom decodes the request, which uses parts of b. It ignores additional bytes of a later version.
+// ReadFrom decodes the request. Messages points into b afterwards. Trailing bytes are ignored, so
+// that later releases can add fields.
 func (r *MessageRequest) ReadFrom(b []byte) error {
 	var ok bool
 	if r.ClusterID, b, ok = readText(b); !ok || len(b) < 4+4+16+16 {
@@ -127,13 +140,13 @@ func (r *MessageRequest) ReadFrom(b []byte) error {
 	return nil
 }
 
-// AppendTo writes the fields in their order.
+// AppendTo appends the encoded response to b.
 func (r *MessageResponse) AppendTo(b []byte) []byte {
 	b = appendText(binary.BigEndian.AppendUint16(b, uint16(r.ErrorCode)), r.Text)
 	return binary.BigEndian.AppendUint64(b, uint64(r.VotersOffset))
 }
 
-// ReadFrom decodes the response. It ignores additional bytes of a later version.
+// ReadFrom decodes the response. Trailing bytes are ignored, so that later releases can add fields.
 func (r *MessageResponse) ReadFrom(b []byte) error {
 	if len(b) < 2 {
 		return errMessage

@@ -20,62 +20,79 @@ import (
 
 // ObserverOptions are the options of OpenObserver.
 type ObserverOptions struct {
-	Options                  // Joining has no meaning
-	Bootstrap       []string // "host:port" of controllers (controller.quorum.bootstrap.servers), beside Voters
-	FetchWait       time.Duration
-	committed       int64         // after a change from voter to observer: the known committed offset
-	removalEnd      int64         // the same: where the change ends that has removed this node; 0 if that is not known
-	added           func()        // called when the log of an Apache Kafka leader names this node as a voter
-	FetchTimeout    time.Duration // a voter that is silent for longer has stopped (controller.quorum.fetch.timeout.ms); 0: two seconds
-	ResponseTimeout time.Duration // longest time without an answer of the leader, beyond FetchWait; 0: FetchLimit
+	Options // An observer ignores Options.Joining.
+	// Bootstrap lists controller addresses to try in addition to Voters
+	// (controller.quorum.bootstrap.servers).
+	Bootstrap []string
+	// FetchWait is how long the leader may hold a fetch that has no records. The default is 500 ms.
+	FetchWait time.Duration
+	// committed is the high watermark that a Member had when it changed from voter to observer.
+	committed int64
+	// removalEnd is the offset after the change that removed a Member from the voters, or 0 if it
+	// is unknown.
+	removalEnd int64
+	// added, if not nil, is called when the fetched log shows that this node is a voter.
+	added func()
+	// FetchTimeout is how long a voter may be silent before it counts as stopped
+	// (controller.quorum.fetch.timeout.ms). The default is two seconds.
+	FetchTimeout time.Duration
+	// ResponseTimeout is how long to wait for the leader's response, in addition to FetchWait. The
+	// default is FetchTimeout.
+	ResponseTimeout time.Duration
 }
 
-// Observer is a node's part of the metadata log when it does not vote. Like Apache Kafka's brokers it fetches committed records
-// from the active controller (KIP-595). It stores them as a voter does. Everything in its log is committed, so it can start
-// without a controller. A log that it takes over from a voter is first compared with a leader's, see takeover.
+// Observer is the journal.Journal of a node that does not vote. Like Apache Kafka's brokers, it
+// fetches records from the active controller (KIP-595). It stores only committed batches, so after
+// a restart it can replay its log without a controller. A log that the node wrote as a voter is
+// first compared with the leader's log; see takeover.
 //
-// One goroutine owns the log. Connections and answers reach it through a queue.
+// One goroutine, the event loop, owns the log. New connections and responses reach it through a
+// queue.
 type Observer struct {
 	o    ObserverOptions
 	dir  string
-	wake chan struct{} // has room for one signal
-	done chan struct{} // closed when the goroutine has ended; nil before Start
+	wake chan struct{} // wake signals the event loop that queue has work.
+	done chan struct{} // Start creates done, and the event loop closes it on exit.
 	ctx  context.Context
 	stop context.CancelFunc
-	wg   sync.WaitGroup // dials
+	wg   sync.WaitGroup // wg tracks the goroutines of dials and timers.
 
-	problems health.Board // Options.Problems shows them while the goroutine runs
+	problems health.Board // problems appear in Options.Problems while the event loop runs.
 
-	mu      sync.Mutex // guards what follows
-	queue   []task
-	status  journal.Status
-	voters  []journal.Voter
-	learned map[int32]journal.Endpoint // addresses of controllers that are not in a set of voters
-	closed  bool                       // accepts no more tasks
+	// mu guards the fields from queue to stalledSince.
+	mu     sync.Mutex
+	queue  []task
+	status journal.Status
+	voters []journal.Voter
+	// learned stores the controller addresses that fetch responses have revealed.
+	learned map[int32]journal.Endpoint
+	closed  bool // closed is true once no more tasks are accepted.
 	failed  error
 
-	finished     bool      // Close was called
-	stalledSince time.Time // see stallWatch
+	finished     bool      // finished is true once Close was called.
+	stalledSince time.Time // stalledSince is zero unless the event loop is blocked on the disk.
 
-	// lacksSeenRecords says that the log has lacked Options.Seen, and has not caught up since. Such a controller must not vote.
+	// lacksSeenRecords is true if the log lacked the batch Options.Seen at startup, and has not
+	// caught up since. The node must not become a voter meanwhile.
 	lacksSeenRecords atomic.Bool
 
-	// What follows belongs to the goroutine, and to OpenObserver before it runs.
+	// Only the event loop uses the remaining fields, once OpenObserver has initialized them.
 	handler journal.Handler
 	log     *metalog.Log
-	leader  int32 // -1 while it is not known
+	leader  int32 // leader is -1 if no leader is known.
 	epoch   int32
-	applied uint64 // Raft index of the last batch that was handed over
+	applied uint64 // applied is the Raft index of the handler's last batch.
 	route   route
-	fetch   *download // a snapshot on its way
+	fetch   *download // fetch is the running snapshot download, or nil.
 
 	check    leaderCheck
 	aside    asideCopier
-	takeover *takeover // nil if the whole log is known to be committed
+	takeover *takeover // takeover is nil if the whole log is known to be committed.
 }
 
-// task is work for the goroutine. An error of do stops the observer. If it has already stopped, drop is called instead, unless
-// it is nil.
+// task is a unit of work for the observer's event loop. An error from do stops the observer. If the
+// observer stops before the task runs, it calls the optional drop function to release the task's
+// resources.
 type task struct {
 	do   func() error
 	drop func()
@@ -112,12 +129,13 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 	return e, nil
 }
 
-// configured returns the voters until the log names others.
+// configured returns controller.quorum.voters, which applies until the log contains a voter set.
 func (e *Observer) configured() metalog.VoterSet {
 	return metalog.VoterSet{Voters: metalog.SortVoters(slices.Clone(e.o.Voters))}
 }
 
-// Start implements journal.Journal. The handler gets the log on disk before the first fetch, unless that lacks Options.Seen.
+// Start implements journal.Journal. It replays the local log to the handler before the first fetch,
+// unless the log lacks the batch Options.Seen.
 func (e *Observer) Start(h journal.Handler) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -238,7 +256,7 @@ func (e *Observer) setStatus() {
 	e.mu.Unlock()
 }
 
-// follow stores who leads.
+// follow records a new leader or epoch, and notifies the handler. It ignores an older epoch.
 func (e *Observer) follow(epoch, leader int32) {
 	if epoch < e.epoch || epoch == e.epoch && leader == e.leader {
 		return
@@ -275,7 +293,7 @@ func (e *Observer) Save(ctx context.Context, s journal.Snapshot) error {
 	}
 	return e.do(ctx, func() error {
 		if c.End <= e.log.Snapshot().End {
-			return nil // a snapshot of the leader came meanwhile
+			return nil // A newer snapshot has arrived from the leader meanwhile.
 		}
 		if err := e.log.Compact(c); err != nil {
 			return err
@@ -349,7 +367,8 @@ func (e *Observer) addTask(it task) bool {
 	return true
 }
 
-// do runs f on the goroutine and waits for it. An error of f is returned, and does not stop the observer.
+// do runs f on the event loop and waits for it. An error from f is returned to the caller, and does
+// not stop the observer.
 func (e *Observer) do(ctx context.Context, f func() error) error {
 	ran := make(chan error, 1)
 	if !e.enqueue(func() error { ran <- f(); return nil }) {

@@ -14,42 +14,61 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leaderCheck keeps an observer out of another history, see history.go. On each new connection the observer first fetches the last
-// batch that it knows to be committed, and compares it with its own. Until a leader has passed, the observer stores nothing and
-// names no leader to the node. If a leader fails, the observer goes on to the other controllers: the right one may come back.
+// leaderCheck keeps an observer from following a leader of another history; see metalog.BatchID. On
+// each new connection the observer first probes the leader: it fetches the last batch that it knows
+// to be committed, and compares the result with its own copy. Until a leader has passed this check,
+// the observer stores nothing and reports no leader to the handler. If a leader fails the check,
+// the observer keeps trying all controllers, because a correct leader may return.
 //
-// The observer's own log may be the wrong one. That is the case if it lacks Options.Seen, and a leader that has Seen has other
-// batches. So a log that lacks Seen is withheld from the handler until a leader has confirmed it, and is set aside if the leader does
-// not.
+// The local log may itself be the wrong log, if it lacks the batch Options.Seen. Such a log is
+// withheld from the handler until a leader has shown that it has that batch. If that leader's log
+// differs from the local log, the local log is set aside.
 type leaderCheck struct {
-	seen            journal.Mark // the newest batch with records that is known to be committed
-	withheld        bool
-	leaderCommitted int64 // Status.LeaderCommitted
+	// seen is the newest batch of metadata records that is known to be committed.
+	seen journal.Mark
+	// withheld is true while the handler must not see the local log, because the log lacks the
+	// batch seen.
+	withheld bool
+	// leaderCommitted is the value of Status.LeaderCommitted.
+	leaderCommitted int64
 
-	// About the current connection.
-	probes  []metalog.BatchID // that the leader must still show
-	hasSeen bool              // it has passed the probe for seen
-	shared  bool              // it has shown a batch of this log, and not only its offset and epoch
-	passed  bool
+	// probes lists the batches that the leader on the current connection must still prove to have.
+	probes []metalog.BatchID
+	// hasSeen is true if the log is withheld and the current leader has passed the probe for the
+	// batch seen.
+	hasSeen bool
+	// shared is true if a batch of the current leader has matched a local batch by timestamp or
+	// checksum, and not merely by offset and epoch.
+	shared bool
+	passed bool
 
-	// About the time since a leader has last passed.
-	round            int // counts those times
-	reminding        bool
-	differs          string // how a leader's log differs
-	differsIn        int32  // the epoch of that leader
+	// round counts how often a leader has passed the check, so that outdated reminders stop. The
+	// fields below are reset with each round.
+	round     int
+	reminding bool
+	// differs describes how the log of the last rejected leader differed, and differsIn is that
+	// leader's epoch.
+	differs          string
+	differsIn        int32
 	warnedOfSnapshot bool
-	behind           int  // answers of leaders that lack what this node has
-	answered         bool // a controller of this cluster has answered
+	// behind counts the responses from leaders whose log is older than the local log.
+	behind int
+	// answered is true once any controller of this cluster has responded.
+	answered bool
 }
 
 const (
-	firstReminder    = 2 * time.Second  // before the first warning that the observer waits
-	reminderInterval = 30 * time.Second // between warnings
-	// behindAnswers is how often a leader must be behind before a warning says so. A leader that was just deposed is also behind for a moment.
+	// firstReminder is how long an observer is without a leader before it logs the first warning.
+	// reminderInterval is the longest time between such warnings.
+	firstReminder    = 2 * time.Second
+	reminderInterval = 30 * time.Second
+	// behindAnswers is the number of responses from leaders with an older log that triggers a
+	// warning. One response is not enough, because a newly deposed leader is briefly behind too.
 	behindAnswers = 3
 )
 
-// ownCommitted returns the offset before which no leader may differ from the log.
+// ownCommitted returns the offset up to which every valid leader must have the same batches as the
+// local log.
 func (e *Observer) ownCommitted() int64 {
 	if e.takeover != nil {
 		return max(e.committedEnd(), e.takeover.proven)
@@ -57,7 +76,7 @@ func (e *Observer) ownCommitted() int64 {
 	return e.log.EndOffset()
 }
 
-// lowestEpoch returns the lowest epoch of a leader that can have what this node knows.
+// lowestEpoch returns the lowest leader epoch that is consistent with the batches this node knows.
 func (e *Observer) lowestEpoch() int32 {
 	if e.check.withheld {
 		return e.check.seen.Epoch
@@ -65,11 +84,13 @@ func (e *Observer) lowestEpoch() int32 {
 	return max(e.log.LastEpoch(), e.check.seen.Epoch)
 }
 
-// beginCheck decides what the leader on a new connection must show.
+// beginCheck selects the batches with which to probe the leader on a new connection.
 func (e *Observer) beginCheck() {
 	c, end := &e.check, e.ownCommitted()
 	c.probes, c.hasSeen, c.shared = nil, false, false
-	// A leader with the last batch of the log has all before it. But a snapshot does not say which batch was its last.
+	// Probing the last committed batch of the log normally suffices, because a leader that has it
+	// also has all earlier batches. Probe the batch seen as well if the log lacks it, or if the
+	// last batch is in a snapshot, where only its offset and epoch can be compared.
 	if !c.seen.IsZero() && (c.withheld || c.seen.Offset >= end || end <= e.log.Snapshot().End) {
 		c.probes = append(c.probes, metalog.IDOfMark(c.seen))
 	}
@@ -82,8 +103,8 @@ func (e *Observer) beginCheck() {
 	}
 }
 
-// probeRequest asks for the one batch that contains the last record of the next probe. It is a client's request, because the
-// offset of a replica's request would say how much it has.
+// probeRequest builds a Fetch for the single batch of the next probe. It uses the replica id -1, so
+// that the leader does not record the offset as this observer's progress.
 func (e *Observer) probeRequest() *kmsg.FetchRequest {
 	probe := e.check.probes[0]
 	req := fetchRequest(&e.o.Options, e.epoch, journal.FetchPosition{Offset: probe.End - 1, LastEpoch: min(probe.Epoch, e.epoch)}, 0)
@@ -102,7 +123,8 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		return e.handleOtherHistory(to, lacksMark(journal.Mark{Offset: probe.End - 1, Epoch: probe.Epoch}))
 	case p.SnapshotID.EndOffset >= 0:
 		got = metalog.IDOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
-		// A snapshot proves little. It must not clear a history whose batches have differed until retention removed them.
+		// A snapshot can be compared only by offset and epoch. A leader whose batches differed
+		// earlier must not pass just because retention has since deleted these batches.
 		if c.differs != "" && !c.hasSeen && got.End > probe.End && (e.epoch == c.differsIn || got.Epoch == c.differsIn) {
 			e.warnOfSnapshot()
 			e.rejectLeader(to)
@@ -119,7 +141,7 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		}
 		got = metalog.IDOfBatch(b)
 	case p.HighWatermark < 0:
-		e.sendFetchLater(conn, minRetryPause) // a new leader does not know yet what is committed
+		e.sendFetchLater(conn, minRetryPause) // A new leader does not know its high watermark yet.
 		return nil
 	case c.withheld && c.hasSeen:
 		return e.startOver(to, fmt.Sprintf("it ends before offset %d", probe.End))
@@ -134,6 +156,8 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	c.probes = c.probes[1:]
 	if c.withheld && !c.hasSeen {
 		c.hasSeen = true
+		// The leader has the batch that the local log lacks. If the local log has other records in
+		// its place, or a later epoch before it, the local log belongs to another history.
 		if e.log.EndOffset() > c.seen.Offset || e.log.IDAt(probe.End).Excludes(probe) {
 			return e.startOver(to, differsAt(probe))
 		}
@@ -149,11 +173,14 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	return nil
 }
 
-// acceptLeader accepts the leader on the current connection, which has told a high watermark, or -1.
+// acceptLeader marks the leader on the current connection as checked, and records its high
+// watermark, which may be -1. The first call for a connection also delivers the log and the leader
+// to the handler.
 func (e *Observer) acceptLeader(highWatermark int64) error {
 	c := &e.check
-	// Before it has committed a batch of its own epoch, an early version of gregor tells a high watermark that may be too low. All
-	// others tell -1.
+	// A new leader's high watermark may be stale until it has committed a batch of its own epoch.
+	// Leaders send -1 in that phase, but early gregor releases sent the stale value. So use the
+	// value only if it is ahead of the local log, or if the log has reached the leader's epoch.
 	if highWatermark > e.log.EndOffset() || e.log.LastEpoch() == e.epoch {
 		c.leaderCommitted = max(c.leaderCommitted, highWatermark)
 	}
@@ -179,7 +206,7 @@ func (e *Observer) acceptLeader(highWatermark int64) error {
 	return nil
 }
 
-// endCheck stops naming the leader, because its connection has ended.
+// endCheck invalidates a passed check, and notifies the handler that no leader is known.
 func (e *Observer) endCheck() {
 	if e.check.passed {
 		e.check.passed = false
@@ -188,7 +215,8 @@ func (e *Observer) endCheck() {
 	}
 }
 
-// handleOtherHistory handles a leader whose log cannot be in one history with this node's.
+// handleOtherHistory handles a leader whose log contradicts the local log. It rejects the leader,
+// unless the probes have shown that the local log is wrong.
 func (e *Observer) handleOtherHistory(to target, how string) error {
 	if e.check.withheld && e.check.hasSeen {
 		return e.startOver(to, how)
@@ -207,8 +235,10 @@ func (e *Observer) warnOfOtherLog(how string) {
 		"directory", e.dir, "cause", "the leader's log is older or different: "+how, "action", e.waitAction())
 }
 
-// warnOfSnapshot is for a leader that cannot be told from the wrong one. The right controllers often come back in the same epoch,
-// because both histories count on from one backup. Only the operator knows, and a restart forgets the wrong leader.
+// warnOfSnapshot warns once that the leader cannot be distinguished from a leader that was rejected
+// earlier. The correct controllers often return in the same epoch as the wrong controllers, because
+// both continued from the same backup. Only the operator can decide, by restarting this node, which
+// clears the rejection.
 func (e *Observer) warnOfSnapshot() {
 	if e.check.warnedOfSnapshot {
 		return
@@ -225,7 +255,8 @@ func (e *Observer) waitAction() string {
 	return e.o.withResetAdvice(otherHistoryAction)
 }
 
-// rejectLeader leaves a leader, and forgets its epoch: the right controllers may have a lower one.
+// rejectLeader disconnects from a leader and forgets its epoch, because the correct controllers may
+// be in a lower epoch.
 func (e *Observer) rejectLeader(to target) {
 	e.endCheck()
 	e.epoch, e.leader = e.lowestEpoch(), -1
@@ -233,8 +264,8 @@ func (e *Observer) rejectLeader(to target) {
 	e.reconnect(to)
 }
 
-// retryInOlderEpoch handles a controller that knows a leader of an older epoch than this node has asked for. It reports whether it has
-// asked that controller again.
+// retryInOlderEpoch handles a controller that leads an older epoch than this node requested. If the
+// local log allows that epoch, it restarts the check in that epoch and returns true.
 func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 	if leader < 0 || to.id >= 0 && leader != to.id || epoch >= e.epoch {
 		return false
@@ -243,7 +274,8 @@ func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 		e.check.behind++
 		return false
 	}
-	// The later epoch is not in the log. It may be that of controllers with another history.
+	// The local log has no batch of the newer epoch, so this node may have learned that epoch from
+	// controllers of another history.
 	e.endCheck()
 	e.epoch, e.leader = epoch, -1
 	e.beginCheck()
@@ -251,7 +283,8 @@ func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 	return true
 }
 
-// startOver sets a withheld log aside, and begins an empty one. The handler has seen nothing of it.
+// startOver sets a withheld log aside, and continues with an empty log. This is safe only because
+// the handler has received nothing from the old log.
 func (e *Observer) startOver(to target, how string) error {
 	name := metalog.AsideName(e.dir) + "-stray"
 	if err := e.o.FS.Rename(e.dir, name); err != nil {
@@ -278,11 +311,13 @@ func (e *Observer) startOver(to target, how string) error {
 	return nil
 }
 
-// startReminding makes the observer say what it waits for, after a time and then repeatedly, until a leader has passed.
+// startReminding schedules periodic warnings that explain what the observer is waiting for, until a
+// leader passes the check.
 func (e *Observer) startReminding() {
 	if !e.check.reminding && !e.check.passed {
 		e.check.reminding = true
-		if len(e.route.logged) == 0 { // otherwise the problem has a cause already
+		// Do not overwrite a more specific cause that logOnce has reported.
+		if len(e.route.logged) == 0 {
 			e.problems.Set(health.NoMetadataLeader, "", "no controller has shown that it leads, and has the metadata log of this node")
 		}
 		e.remind(e.check.round, 0)
@@ -320,12 +355,14 @@ func (e *Observer) remind(round, times int) {
 	})
 }
 
-// lacksRemoval reports whether this node was told of its removal, and has not fetched that change yet. Until then its log still names
-// it as a voter, and so do those of the others that a recovery has left out. They must not make each other voters again.
+// lacksRemoval reports whether this node has been notified of its removal, but has not fetched that
+// change yet. It must not become a voter meanwhile: the voters that a recovery has left out still
+// list each other in their old logs, and their messages would turn each other back into voters.
 func (e *Observer) lacksRemoval() bool { return e.Status().EndOffset < e.o.removalEnd }
 
-// returnToVoters makes a controller a voter again that has caught up as an observer, although it was not removed: its log lacked
-// Options.Seen, or a node of another history has said that it was removed. It may have forgotten votes, so it joins.
+// returnToVoters turns a Member's observer into a voter once it has caught up and is in the current
+// voter set. Such a node was an observer because its log lacked the batch Options.Seen, because a
+// node of another history reported its removal, or because it was only just added.
 func (e *Observer) returnToVoters(highWatermark int64) error {
 	if e.o.added == nil || highWatermark < 0 || e.log.EndOffset() < highWatermark || e.log.LastEpoch() != e.epoch || e.lacksRemoval() {
 		return nil
@@ -336,13 +373,18 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 		return nil
 	}
 	if set.Version > 0 && !e.lacksSeenRecords.Load() {
-		e.o.added() // it was added, but has got no message of the leader: it may have moved since
+		// The node was added to the voters, but the leader's messages have not reached it, perhaps
+		// because its address has changed.
+		e.o.added()
 		return nil
 	}
 	state, _, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil {
 		return err
 	}
+	// A node that has lost records may have lost its vote too, which catching up does not restore.
+	// Store the joining state before the role change, so that the node cannot vote twice in one
+	// epoch.
 	state.Joining = new(int32)
 	if err := state.Write(e.o.FS, e.dir); err != nil {
 		return err

@@ -19,27 +19,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// errAnswer: the answer is not valid for a fetch of the metadata log.
+// errAnswer reports an invalid response to a fetch of the metadata log.
 var errAnswer = errors.New("not an answer to a fetch of the metadata log")
 
-// request returns the next fetch, for everything after the end of the log (KIP-595). The leader uses the epoch of the last
-// record to detect a different log.
+// request builds the next Fetch: a probe, the next step of a takeover, or a request for the records
+// after the end of the log (KIP-595).
 func (e *Observer) request() *kmsg.FetchRequest {
 	if len(e.check.probes) > 0 {
 		return e.probeRequest()
 	}
 	wait := e.o.FetchWait
 	if !e.check.passed {
-		wait = 0 // the answer names the leader, which a starting node needs
+		wait = 0 // Do not long-poll: the node is waiting to learn the leader.
 	}
 	from := journal.FetchPosition{Offset: e.log.EndOffset(), LastEpoch: e.log.LastEpoch()}
 	if e.takeover != nil {
-		from, wait = e.takeover.from, 0 // the node waits for the comparison, also if there are no records to send
+		// Do not long-poll: the node is waiting for the comparison, which needs a response even if
+		// there are no records.
+		from, wait = e.takeover.from, 0
 	}
 	return fetchRequest(&e.o.Options, e.epoch, from, wait)
 }
 
-// fetchRequest is a fetch from the leader of an epoch.
+// fetchRequest builds a Fetch of the metadata log for the leader of the given epoch.
 func fetchRequest(o *Options, epoch int32, from journal.FetchPosition, wait time.Duration) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.ClusterID = new(o.ClusterID)
@@ -56,8 +58,8 @@ func fetchRequest(o *Options, epoch int32, from journal.FetchPosition, wait time
 	return req
 }
 
-// handleFetch handles the answer to a fetch. An error stops the observer. A mistake of one controller only closes its
-// connection.
+// handleFetch processes a Fetch response. It returns an error, which stops the observer, only for a
+// local failure. After an invalid response it reconnects instead.
 func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err error) error {
 	if f != nil {
 		defer f.Release()
@@ -81,14 +83,14 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	p := &f.Topics[0].Partitions[0]
 	for _, b := range f.Brokers {
-		e.learn(b.NodeID, strings.Clone(b.Host), int(b.Port)) // the buffer of the answer is reused
+		e.learn(b.NodeID, strings.Clone(b.Host), int(b.Port)) // The response's buffer will be reused.
 	}
 	e.check.answered = true
 	switch p.ErrorCode {
 	case 0:
 	case kerr.NotLeaderForPartition.Code, kerr.FencedLeaderEpoch.Code, kerr.UnknownLeaderEpoch.Code:
 		if p.CurrentLeader.LeaderID == to.id && to.id >= 0 && p.ErrorCode == kerr.FencedLeaderEpoch.Code && p.CurrentLeader.LeaderEpoch > e.epoch {
-			e.follow(p.CurrentLeader.LeaderEpoch, to.id) // it leads in a later epoch
+			e.follow(p.CurrentLeader.LeaderEpoch, to.id) // The same controller now leads a later epoch.
 			e.sendFetch()
 			return nil
 		}
@@ -114,7 +116,8 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	case p.SnapshotID.EndOffset >= 0:
 		return e.startSnapshot(conn, to, metalog.Checkpoint{End: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch}, p.HighWatermark)
 	}
-	batches, err := batchesAfter(bytes.Clone(p.RecordBatches), e.log.EndOffset(), e.log.LastEpoch()) // the buffer is reused
+	// Copy the records, because the response's buffer will be reused.
+	batches, err := batchesAfter(bytes.Clone(p.RecordBatches), e.log.EndOffset(), e.log.LastEpoch())
 	if err != nil {
 		e.abandon("a controller sent an invalid answer", to, err)
 		return nil
@@ -122,6 +125,9 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	if conn.IsApacheController() && e.o.added != nil && !e.lacksSeenRecords.Load() && e.isAdded(batches) {
 		defer e.o.added()
 	}
+	// Apache Kafka also sends uncommitted batches to observers. Drop them: a restarted observer
+	// applies its whole log without asking a leader, and could not undo a batch that a later leader
+	// has replaced.
 	batches = slices.DeleteFunc(batches, func(b record.Batch) bool { return b.NextOffset() > p.HighWatermark })
 	if len(batches) > 0 {
 		if err := e.log.Append(batches); err != nil {
@@ -138,7 +144,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 		return err
 	}
 	if len(batches) == 0 && len(p.RecordBatches) > 0 {
-		e.sendFetchLater(conn, minRetryPause) // the records are not yet committed
+		e.sendFetchLater(conn, minRetryPause) // Pause, because the same uncommitted batches would return at once.
 		return nil
 	}
 	e.sendFetch()
@@ -154,7 +160,8 @@ func (e *Observer) sendFetchLater(conn *peer.Conn, pause time.Duration) {
 	})
 }
 
-// noteLeader stores that a controller answers as the leader.
+// noteLeader records the id, epoch and address of a controller that has served a fetch as the
+// leader.
 func (e *Observer) noteLeader(to target, p *kmsg.FetchResponseTopicPartition) {
 	leader, epoch := p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch
 	if leader < 0 {
@@ -174,24 +181,25 @@ func (e *Observer) noteLeader(to target, p *kmsg.FetchResponseTopicPartition) {
 	}
 }
 
-// isAdded reports whether this node is a voter after the next batches, committed or not. A leader that runs Apache Kafka does not
-// tell it in any other way.
+// isAdded reports whether this node is a voter after the batches in next, whether or not they are
+// committed. An Apache Kafka leader notifies a new voter only through the log.
 func (e *Observer) isAdded(next []record.Batch) bool {
 	set := e.log.Voters()
 	for _, b := range next {
-		set, _, _ = metalog.VotersAfter(b, set) // following has checked them
+		set, _, _ = metalog.VotersAfter(b, set) // batchesAfter has validated the batch.
 	}
 	v := set.Find(e.o.NodeID)
 	return v != nil && v.DirectoryID == e.o.DirectoryID
 }
 
-// batchesAfter returns the batches of an answer that follow a log with this end and last epoch.
+// batchesAfter splits fetched records into batches. It checks that they are valid, and that they
+// continue a log with the given end offset and last epoch.
 func batchesAfter(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 	var batches []record.Batch
 	for rest := records; len(rest) > 0; {
 		b, next, err := record.Next(rest)
 		if errors.Is(err, record.ErrTruncated) && len(batches) > 0 {
-			break // the size limit cut the last one
+			break // The fetch size limit has cut off the last batch.
 		}
 		if err == nil {
 			err = b.CheckCRC()
@@ -204,7 +212,7 @@ func batchesAfter(records []byte, end int64, epoch int32) ([]record.Batch, error
 		}
 		rest = next
 		if b.NextOffset() <= end {
-			continue // Kafka returns the whole batch that contains the offset
+			continue // Skip batches that the log already contains.
 		}
 		if b.BaseOffset() != end || b.LeaderEpoch() < epoch || b.LeaderEpoch() > metalog.MaxEpoch {
 			return nil, fmt.Errorf("%w: batch at offset %d of epoch %d after offset %d of epoch %d", errAnswer, b.BaseOffset(), b.LeaderEpoch(), end, epoch)
@@ -218,7 +226,8 @@ func batchesAfter(records []byte, end int64, epoch int32) ([]record.Batch, error
 	return batches, nil
 }
 
-// startSnapshot starts to fetch a snapshot of the leader, whose log begins after the end of this one (KIP-630).
+// startSnapshot starts to download a snapshot from a leader that no longer serves the records that
+// this node needs (KIP-630).
 func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoint, highWatermark int64) error {
 	if c.End <= e.log.EndOffset() && c.Epoch > e.log.LastEpoch() {
 		return e.handleOtherHistory(to, differsAt(metalog.IDOfEnd(c.End, c.Epoch)))
@@ -243,7 +252,7 @@ func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoin
 	return nil
 }
 
-// handlePart handles a part of a snapshot.
+// handlePart processes a FetchSnapshot response.
 func (e *Observer) handlePart(conn *peer.Conn, to target, kresp kmsg.Response, err error) error {
 	f := e.fetch
 	if conn != e.route.conn || f == nil {
@@ -255,7 +264,8 @@ func (e *Observer) handlePart(conn *peer.Conn, to target, kresp kmsg.Response, e
 		data, size, err = partOf(kresp.(*kmsg.FetchSnapshotResponse), f.pos)
 	}
 	if err != nil {
-		e.abandon("cannot fetch a metadata snapshot", to, err) // if the leader has a newer snapshot, its next answer names that
+		// If the leader has replaced the snapshot, the next Fetch response names the new snapshot.
+		e.abandon("cannot fetch a metadata snapshot", to, err)
 		return nil
 	}
 	done, err := f.writePart(data, size)
@@ -272,13 +282,15 @@ func (e *Observer) handlePart(conn *peer.Conn, to target, kresp kmsg.Response, e
 	return nil
 }
 
-// installSnapshot replaces the log with a complete snapshot.
+// installSnapshot verifies a completely downloaded snapshot, replaces the log with it, and passes
+// it to the handler.
 func (e *Observer) installSnapshot(to target) error {
 	f := e.fetch
 	e.fetch = nil
 	if err := f.file.Close(); err != nil {
 		return err
 	}
+	// Verify the whole file first, because Replace deletes the log.
 	index, err := metalog.VerifyCheckpoint(e.o.FS, f.path)
 	f.c.Index = cmp.Or(index, uint64(f.c.End))
 	if errors.Is(err, journal.ErrCorrupt) {

@@ -18,31 +18,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// route finds the leader for an observer: it asks all known controllers until one leads or names the leader.
+// route is the state of an observer's search for the leader. The observer tries the known
+// controllers in turn, until a controller leads or names the leader.
 type route struct {
-	conn    *peer.Conn // nil: no connection yet
-	to      target
-	last    int32           // the previous leader, which is asked first
-	next    int             // in the list of candidates
-	tried   int             // attempts since the last leader
-	slow    string          // address that did not answer in time; "" for none
-	slowAt  time.Time       // when that was
-	avoided int             // attempts since then
-	logged  map[string]bool // failures that were logged since the last leader
+	conn  *peer.Conn // conn is nil while the observer is not connected.
+	to    target
+	last  int32 // last is the previous leader, which is tried first, or -1.
+	next  int   // next selects the next element of Observer.candidates.
+	tried int   // tried counts the attempts since a leader last responded.
+	// slow is the address of a controller that timed out at slowAt and is skipped for now, or "".
+	// avoided counts the connection attempts since that timeout.
+	slow    string
+	slowAt  time.Time
+	avoided int
+	// logged contains the failures that were logged since a leader last responded.
+	logged map[string]bool
 }
 
-// target is a controller that is asked.
+// target is a controller to connect to.
 type target struct {
-	id   int32 // -1: not known
+	id   int32 // id is -1 for a bootstrap address whose node id is unknown.
 	addr string
 }
 
 const (
 	observerDialTimeout = 2 * time.Second
-	minRetryPause       = 20 * time.Millisecond // between two attempts
-	maxRetryPause       = 500 * time.Millisecond
-	maxAvoidance        = 2 * time.Second // of a slow controller
-	maxLogged           = 100
+	// minRetryPause and maxRetryPause bound the pause between attempts to reach the leader.
+	minRetryPause = 20 * time.Millisecond
+	maxRetryPause = 500 * time.Millisecond
+	// maxAvoidance is how long a controller is skipped after a timeout.
+	maxAvoidance = 2 * time.Second
+	maxLogged    = 100
 )
 
 // connect connects to the leader, or to the next candidate.
@@ -69,8 +75,9 @@ func (e *Observer) connect() {
 	})
 }
 
-// countAttempt soon gives a slow controller another chance: it may work again, and may be the leader that the others name. The time
-// counts too, because after a long outage the attempts are far apart.
+// countAttempt counts a connection attempt, and stops skipping the slow controller after a few
+// rounds: it may have recovered, and may be the leader. There is also a time limit, because after a
+// long outage the attempts are far apart.
 func (r *route) countAttempt(candidates int) {
 	r.avoided++
 	if r.avoided > 4*candidates || time.Since(r.slowAt) >= maxAvoidance {
@@ -98,7 +105,8 @@ func (e *Observer) nextTarget() (target, bool) {
 	to := list[e.route.next%len(list)]
 	e.route.next++
 	if to.addr == e.route.slow && len(list) > 1 {
-		// It would cost a timeout each time, while another one may already lead.
+		// Skip the slow controller. Each attempt would cost a timeout, while another controller may
+		// already lead.
 		to = list[e.route.next%len(list)]
 		e.route.next++
 	}
@@ -151,7 +159,8 @@ func (e *Observer) connected(to target, conn *peer.Conn, err error) error {
 	return nil
 }
 
-// noteSlow stores the address of a controller that does not answer: the process hangs, or packets are lost.
+// noteSlow marks a controller as slow if err is a timeout, which suggests a hung process or lost
+// packets.
 func (e *Observer) noteSlow(to target, err error) {
 	if errors.Is(err, peer.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
 		e.route.slow, e.route.avoided = to.addr, 0
@@ -175,26 +184,27 @@ func (e *Observer) abandon(why string, to target, err error) {
 	e.reconnect(to)
 }
 
-// reconnect closes a connection, and looks for the leader.
+// reconnect closes the connection to a controller, and schedules the next attempt to find the
+// leader.
 func (e *Observer) reconnect(to target) {
 	e.disconnect()
 	delay := time.Duration(0)
 	if to.id >= 0 && to.id == e.leader {
 		if e.route.tried == 0 {
-			e.route.last = e.leader // it had answered before the connection broke
+			e.route.last = e.leader // The leader worked until now, so retry it first.
 		}
 		e.follow(e.epoch, -1)
 	}
 	e.route.tried++
 	if e.route.tried > 1 {
-		// All controllers are asked in turn, at first quickly, then less often.
+		// Double the pause after each round through all controllers.
 		rounds := e.route.tried / max(len(e.candidates()), 1)
 		delay = backoff.Doubled(minRetryPause, maxRetryPause, rounds)
 	}
 	e.later(delay, e.connect)
 }
 
-// later runs f on the goroutine after a time.
+// later runs f on the event loop after the delay d.
 func (e *Observer) later(d time.Duration, f func()) {
 	if d == 0 {
 		e.enqueue(func() error { f(); return nil })
@@ -212,12 +222,13 @@ func (e *Observer) redirect(epoch, leader int32) {
 	e.disconnect()
 	from := e.route.to
 	if addr, ok := e.Address(leader); ok && addr == e.route.slow {
-		leader = -1 // the controller does not know yet that this leader hangs
+		leader = -1 // The named leader has just timed out, so ignore the hint.
 	}
 	if epoch >= e.epoch && leader >= 0 && leader != from.id {
 		e.follow(epoch, leader)
 		e.route.tried++
-		if e.route.tried > 8 { // two controllers name each other
+		// Slow down, in case two controllers keep redirecting to each other.
+		if e.route.tried > 8 {
 			e.later(minRetryPause, e.connect)
 			return
 		}
@@ -230,7 +241,8 @@ func (e *Observer) redirect(epoch, leader int32) {
 	e.reconnect(from)
 }
 
-// logOnce logs a failure to reach a leader, once. It is the cause of a problem until a leader answers.
+// logOnce logs a failure to reach the leader, unless the same failure was already logged in this
+// outage. It also reports the failure as a health problem, which lasts until a leader responds.
 func (e *Observer) logOnce(what string, to target, err error) {
 	text, detail := what+to.addr, what
 	if err != nil {
@@ -256,7 +268,7 @@ func (e *Observer) logOnce(what string, to target, err error) {
 func (e *Observer) sendFetch() {
 	conn, to := e.route.conn, e.route.to
 	if conn == nil {
-		return // the connection was lost meanwhile
+		return // The connection was lost meanwhile.
 	}
 	if e.fetch != nil {
 		req := partRequest(e.o.NodeID, e.epoch, e.fetch.c.ID(), e.fetch.pos)

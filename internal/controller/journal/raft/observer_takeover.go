@@ -11,30 +11,38 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// takeover is the state of an observer whose log was written by a voter, or by Apache Kafka. Such a log may end with records that
-// were never committed, which an observer must not have. But it may also be the only copy of the cluster's metadata: a wrong
-// process.roles or a missing controller.quorum.voters is enough to start a voter as an observer. So the observer keeps all batches
-// and quorum-state as they are until a leader of this cluster has shown what is committed.
+// takeover is the state of an observer whose log was written by a voter or by Apache Kafka. Such a
+// log may end with uncommitted records, which an observer must not keep. But it may also be the
+// only copy of the cluster's metadata: a wrong process.roles or a missing controller.quorum.voters
+// is enough to start a voter as an observer. So the observer leaves the log and quorum-state
+// unchanged until a leader of this cluster has shown which batches are committed.
 //
-// A leader first shows the last batch that is known to be committed, see leaderCheck. Then the observer fetches the leader's
-// committed batches from there on, and compares them with its own:
+// After the leader has passed the probes of leaderCheck, the observer fetches the leader's
+// remaining committed batches, and compares them with the local batches. There are four outcomes:
 //
-//   - The leader has all of them. Nothing is removed.
-//   - The leader has fewer. The observer waits. A true leader soon commits the rest, or a batch of its own epoch in their place.
-//   - A batch differs in a way that Raft rules out. The observer leaves that leader, and the log stays as it is.
-//   - A later leader has replaced the end of the log, or has only a snapshot in its place. The observer removes that end. A
-//     controller that was restored from an old copy can look the same, so it first sets a copy of the log aside.
+//   - The leader has committed all local batches. Nothing is removed.
+//   - The leader has committed only some of them. The observer waits, because a valid leader soon
+//     commits either the rest or a batch of its own epoch in their place.
+//   - A batch differs in a way that Raft rules out. The observer rejects the leader and keeps its
+//     log.
+//   - A later leader has replaced the tail of the log, or has only a snapshot for these offsets.
+//     The observer truncates the tail. It first sets a copy of the log aside, because a controller
+//     that was restored from a backup can look the same.
 //
-// Until then the observer names no leader to the rest of the node. Otherwise a broker could register with the controllers of
-// another history, and mistake its own old snapshot for the current metadata.
+// During a takeover the observer reports no leader to the handler. Otherwise the broker could
+// register with the controllers of another history, and mistake its own old snapshot for the
+// current metadata.
 type takeover struct {
-	proven int64                 // the log was committed before this offset at the start
-	from   journal.FetchPosition // the log agrees with that of the current leader before it
+	// proven is the offset before which the log was known to be committed at startup.
+	proven int64
+	// from is the position up to which the local log is known to match the current leader's log.
+	from journal.FetchPosition
 }
 
 const comparePause = 100 * time.Millisecond
 
-// openTakeover finds out whether an observer has written the log. A new log belongs to the observer at once.
+// openTakeover starts a takeover, unless the log is new or quorum-state shows that an observer
+// wrote it.
 func (e *Observer) openTakeover() error {
 	state, found, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil || state.Observer {
@@ -47,8 +55,8 @@ func (e *Observer) openTakeover() error {
 	return nil
 }
 
-// markObserver notes in quorum-state that the whole log is committed. The note also says that this node has not lost its votes,
-// if it becomes a voter later.
+// markObserver records in quorum-state that the whole log is committed. If the node later becomes a
+// voter, the existence of that file also shows that it has not lost any vote.
 func (e *Observer) markObserver() error {
 	state, found, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil {
@@ -69,7 +77,8 @@ func (e *Observer) committedEnd() int64 {
 	return e.log.EndOffset()
 }
 
-// visibleLeader returns the leader for the handler and the status.
+// visibleLeader returns the leader to report to the handler and in Status, or -1 if the leader has
+// not passed the check.
 func (e *Observer) visibleLeader() int32 {
 	if !e.check.passed {
 		return -1
@@ -77,7 +86,8 @@ func (e *Observer) visibleLeader() int32 {
 	return e.leader
 }
 
-// compare handles a leader's answer during a takeover.
+// compare compares the batches in a Fetch response with the local log, and ends the takeover once
+// all local batches are confirmed.
 func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopicPartition) error {
 	t := e.takeover
 	if p.SnapshotID.EndOffset >= 0 {
@@ -90,6 +100,8 @@ func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopi
 	}
 	before := t.from.Offset
 	for _, b := range batches {
+		// Only committed batches count. A match above the high watermark proves nothing, because a
+		// later leader may still replace the batch on both nodes.
 		if b.NextOffset() > p.HighWatermark || t.from.Offset >= e.log.EndOffset() {
 			break
 		}
@@ -110,7 +122,8 @@ func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopi
 	return nil
 }
 
-// compareSnapshot handles a leader that has a snapshot in place of the batches to compare.
+// compareSnapshot is like compare, but for a leader that offers a snapshot instead of the requested
+// batches.
 func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpoint) error {
 	t, id := e.takeover, metalog.IDOfEnd(c.End, c.Epoch)
 	switch {
@@ -120,7 +133,9 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	case c.End <= t.from.Offset || c.Epoch < t.from.LastEpoch:
 		return e.handleOtherHistory(to, differsAt(id))
 	case c.End <= e.log.EndOffset() && !e.log.IDAt(c.End).Excludes(id):
-		t.from, e.check.shared = journal.FetchPosition{Offset: c.End, LastEpoch: c.Epoch}, false // the batches before it cannot be compared
+		// The snapshot's end matches the local log, so continue from that offset. The skipped
+		// batches remain uncompared.
+		t.from, e.check.shared = journal.FetchPosition{Offset: c.End, LastEpoch: c.Epoch}, false
 		e.sendFetch()
 		return nil
 	case c.End <= e.log.EndOffset():
@@ -131,19 +146,26 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	return e.endTakeover(conn, -1)
 }
 
-// replaceEnd handles a batch of the leader that differs from this log's. Raft replaces only batches that are not committed. Only a
-// leader of a later epoch does that, and never with a batch of the same epoch.
+// replaceEnd handles a batch of the leader that conflicts with the local log. It ends the takeover
+// if Raft can explain the conflict, and rejects the leader otherwise.
 func (e *Observer) replaceEnd(conn *peer.Conn, to target, b metalog.BatchID) error {
+	// In Raft, only a leader of a later epoch replaces batches. It never replaces a committed
+	// batch, and never with a batch of the same epoch. Any other conflict means that the leader has
+	// another history, and truncating could destroy the last copy of committed records.
 	if e.epoch <= e.log.LastEpoch() || e.log.Contradicts(b, e.ownCommitted()) {
 		return e.handleOtherHistory(to, differsAt(b))
 	}
 	return e.endTakeover(conn, -1)
 }
 
-// endTakeover removes what the leader has not confirmed, and makes this an ordinary observer. It first sets a copy of the log aside
-// if that has records, or if only offsets and epochs could be compared: the leader's batches are going to be added to the log.
+// endTakeover truncates the batches that the leader has not confirmed, and makes this node an
+// ordinary observer.
 func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 	end := max(e.takeover.from.Offset, e.committedEnd())
+	// Copy the log first if the truncation removes metadata records. Also copy it if only offsets
+	// and epochs could be compared, because the batches appended next might belong to another
+	// history. The second case does not apply if this process was following the quorum as a voter
+	// just before.
 	unconfirmed := e.log.HasRecords(end, e.log.EndOffset()) || !e.check.shared && e.o.committed == 0 && e.log.HasMetadata()
 	if unconfirmed && !e.setAside(conn, "the leader could not confirm all of it") {
 		return nil
@@ -153,8 +175,11 @@ func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 		return err
 	}
 	if copied {
-		e.aside.copied = e.log.IDAt(end) // the copy has the rest too
+		e.aside.copied = e.log.IDAt(end) // The copy also covers the truncated log.
 	}
+	// Mark the log as committed only after the truncation is synced. In the opposite order, a crash
+	// would leave uncommitted batches that the next start applies. In this order, a crash only
+	// repeats the takeover.
 	if err := e.markObserver(); err != nil {
 		return err
 	}
@@ -167,7 +192,8 @@ func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 	return nil
 }
 
-// setAside reports whether there is a copy of the log as it is now. If not, it repeats the last fetch later.
+// setAside makes sure that a copy of the current log exists. If the copy fails, it schedules a
+// retry of the last fetch and returns false.
 func (e *Observer) setAside(conn *peer.Conn, why string) bool {
 	if e.aside.ensure(&e.o.Options, e.log, why) {
 		return true

@@ -7,42 +7,50 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Raft counts batches, and a snapshot of Apache Kafka does not say how many it contains. So two voters that began with Apache
-// Kafka's files have different indexes for the same batch. Only offsets are the same everywhere. Each message is sent with the
-// offsets that its indexes stand for, and the receiver puts in its own indexes.
+// A Raft index counts batches, but a snapshot written by Apache Kafka does not record how many
+// batches it covers. Two voters that started from Apache Kafka's files may therefore have different
+// indexes for the same batch; only offsets agree on all nodes. So the sender of a message
+// translates its indexes to offsets, and the receiver translates the offsets to its own indexes.
 
-// Offsets are the positions in a message, each as the offset after the batch.
+// Offsets contains the log positions of one Raft message. Each is the offset after the batch that
+// an index in the message refers to.
 type Offsets struct {
-	End    int64 // of Index; in a rejection, of RejectHint
+	// End corresponds to the message's Index, or to RejectHint in a rejection.
+	End int64
+	// Commit corresponds to the message's commit index.
 	Commit int64
-	Report *Report // nil from an older version
+	// Report is nil in messages from older releases.
+	Report *Report
 }
 
-// unmatched is added to the index of an append that does not fit this log. Raft then rejects it, and the rejection returns the
-// leader's own index.
+// unmatched is a bit that numberAppend sets in the index of an append that does not continue the
+// local log. The huge index makes Raft reject the append. offsetsOf clears the bit in the
+// rejection, so that the leader gets back the index that it sent.
 const unmatched = 1 << 63
 
-// unsaved are the batches that step is about to store.
+// unsaved holds the batches that step is about to store, so that messages sent before the write can
+// refer to them.
 type unsaved struct {
-	first   uint64 // index
+	first   uint64 // first is the Raft index of batches[0].
 	batches []record.Batch
 }
 
-// appended is the end of the last append that Raft has accepted since the last step. The next one can follow it without a sync
-// between them.
+// appended is the end of the last append that was passed to Raft since the last step. An append
+// that continues from this position can be numbered without first syncing the log.
 type appended struct {
 	term, index uint64
 	offset      int64
 }
 
-// offsetsOf returns the offsets for a message of this node. ok is false if the log has changed since Raft made the message. Then it
-// is not sent.
+// offsetsOf translates the indexes of an outgoing message to offsets. ok is false if the term or
+// the log has changed since Raft created the message. The message must then be dropped, because its
+// indexes may now refer to different batches.
 func (e *eventLoop) offsetsOf(m *pb.Message) (at Offsets, ok bool) {
 	current := m.GetTerm() >= e.node.BasicStatus().GetTerm()
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgVote, pb.MsgPreVote:
 		if m.GetIndex() == 0 && m.GetType() == pb.MsgPreVote {
-			return at, true // an empty log, or a joining voter that asks for epochs
+			return at, true // The log is empty, or a joining voter is asking for epochs.
 		}
 		var epoch int32
 		at.End, epoch, ok = e.endOf(m.GetIndex())
@@ -62,7 +70,8 @@ func (e *eventLoop) offsetsOf(m *pb.Message) (at Offsets, ok bool) {
 	return at, true
 }
 
-// endOf returns the offset after the batch with an index, and its epoch. They are 0 if the log does not have it.
+// endOf returns the end offset and the epoch of the batch at a Raft index. It returns zeros and
+// false if that batch is unknown.
 func (e *eventLoop) endOf(index uint64) (offset int64, epoch int32, ok bool) {
 	if u := e.unsaved; len(u.batches) > 0 && index >= u.first {
 		if index-u.first >= uint64(len(u.batches)) {
@@ -81,26 +90,30 @@ func (e *eventLoop) endOf(index uint64) (offset int64, epoch int32, ok bool) {
 	}
 }
 
-// matching returns the index of the batch that ends at an offset, if it has this epoch.
+// matching returns the Raft index of the batch that ends at offset. ok is false unless that batch
+// exists and has the given epoch.
 func (e *eventLoop) matching(offset int64, epoch int32) (index uint64, ok bool) {
 	index = e.log.IndexUpTo(offset)
 	end, has, ok := e.endOf(index)
 	return index, ok && end == offset && has == epoch
 }
 
-// handleAt is handle for a message with offsets.
+// handleAt checks a message with the guard, replaces its indexes with the local indexes for the
+// offsets in at, and passes it to handle.
 func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	if ok, err := e.admits(m, at); !ok || err != nil {
 		return err
 	}
 	claimed := func(offset int64) *uint64 {
 		if offset > e.log.EndOffset() {
-			return new(e.log.LastIndex() + 1) // handle knows what that means
+			return new(e.log.LastIndex() + 1) // Any index beyond the local log will do.
 		}
 		return new(e.log.IndexUpTo(offset))
 	}
 	switch m.GetType() {
 	case pb.MsgVote, pb.MsgPreVote:
+		// Raft compares the candidate's index with its own last index, which includes entries that
+		// are not stored yet. Store them first, so that the translation sees the same log as Raft.
 		if err := e.drain(); err != nil {
 			return err
 		}
@@ -108,7 +121,9 @@ func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	case pb.MsgHeartbeat:
 		m.Commit = claimed(at.Commit)
 		if b := subject(m, at); b.End > e.log.Snapshot().End && e.log.IDAt(b.End).Excludes(b) {
-			m.Commit = new(e.log.LastIndex() + 1) // this voter has acknowledged other batches than it has now
+			// This voter once acknowledged a different batch than it has now. An index beyond the
+			// log makes handle treat that as lost records.
+			m.Commit = new(e.log.LastIndex() + 1)
 		}
 	case pb.MsgAppResp:
 		if m.GetReject() {
@@ -124,7 +139,8 @@ func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	return e.handle(m)
 }
 
-// handleUnnumbered is handle for a message without offsets. Its sender has the same indexes as this node, or the message has none.
+// handleUnnumbered is like handleAt, but for a message that came without offsets. Either the sender
+// uses the same indexes as this node, or the message needs no translation.
 func (e *eventLoop) handleUnnumbered(m *pb.Message) error {
 	offset := func(index uint64) int64 {
 		if index == 0 {
@@ -137,10 +153,10 @@ func (e *eventLoop) handleUnnumbered(m *pb.Message) error {
 	}
 	at := Offsets{End: offset(m.GetIndex()), Commit: offset(m.GetCommit())}
 	if _, epoch, _ := e.endOf(m.GetIndex()); m.GetIndex() > e.log.IndexUpTo(e.committedEnd()) && uint64(epoch) != m.GetLogTerm() {
-		at.End = -1 // the batches before the index may have other sizes there
+		at.End = -1 // The sender's log differs, so its offset for this index is unknown.
 	}
 	if _, epoch, _ := e.endOf(m.GetCommit()); uint64(epoch) != m.GetTerm() {
-		at.Commit = -1 // the leader may be about to replace the batch with that index
+		at.Commit = -1 // The leader may be about to replace the batch at this index.
 	}
 	if entries := m.GetEntries(); len(entries) > 0 {
 		first, err := batchOf(entries[0])
@@ -155,15 +171,18 @@ func (e *eventLoop) handleUnnumbered(m *pb.Message) error {
 	return e.handle(m)
 }
 
-// numberAppend gives an append the indexes of this log.
+// numberAppend rewrites the indexes in a leader's append to the indexes of the local log.
 func (e *eventLoop) numberAppend(m *pb.Message, at Offsets) error {
 	index, commit := e.appended.index, uint64(0)
 	if e.appended.term != m.GetTerm() || e.appended.offset != at.End {
-		if err := e.drain(); err != nil { // so that the table has all that Raft has
+		// Store Raft's pending entries, so that the lookups below find them in the log.
+		if err := e.drain(); err != nil {
 			return err
 		}
 		if at.End < e.log.OffsetAfter(e.applied) {
-			m.Index, m.Entries = new(uint64(0)), nil // Raft answers with what is committed
+			// The append starts before the commit index. Index 0 makes Raft reply with its commit
+			// index.
+			m.Index, m.Entries = new(uint64(0)), nil
 			return nil
 		}
 		var ok bool
@@ -196,8 +215,9 @@ func (e *eventLoop) numberAppend(m *pb.Message, at Offsets) error {
 	return nil
 }
 
-// numberSnapshot returns the index of a leader's snapshot in this log, and whether the log already has its records. The leader's
-// index is kept if it can be: voters of format version 1 send no offsets, and need the same indexes everywhere.
+// numberSnapshot returns the local Raft index for a leader's snapshot, and whether the log already
+// contains the snapshot's records. It keeps the leader's index where possible, because old voters
+// of format version 1 send no offsets and need equal indexes on all nodes.
 func (e *eventLoop) numberSnapshot(c metalog.Checkpoint) (index uint64, have bool) {
 	if c.End <= e.log.OffsetAfter(e.applied) {
 		return e.applied, true

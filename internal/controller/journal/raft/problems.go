@@ -11,7 +11,7 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// notVoting is the subject of the problem that this controller does not vote.
+// notVoting is the subject of the health problem that is reported while this controller is joining.
 const notVoting = "this controller"
 
 func (e *Engine) reportProblems(report health.Report) {
@@ -19,7 +19,7 @@ func (e *Engine) reportProblems(report health.Report) {
 	e.failures.Report(report)
 }
 
-// tickProblems updates the problems that follow from the state of the engine.
+// tickProblems updates the health problems from the engine's current state.
 func (e *eventLoop) tickProblems() {
 	if e.o.Problems == nil {
 		return
@@ -44,11 +44,12 @@ func (e *eventLoop) tickProblems() {
 	}
 }
 
-// leftOut is the subject of the problem that the other voters do not count this one. It outlasts the engine, because the node goes
-// on as an observer. So it is on the node's board, and the next engine ends it.
+// leftOut is the subject of the health problem that is reported when the other voters do not count
+// this node as a voter. The problem must outlive the engine, because the node continues as an
+// observer. So it is set directly in Options.Problems, and the next engine clears it.
 const leftOut = "this controller is left out"
 
-// noteProblem sets a problem, or ends it if detail is "".
+// noteProblem sets a health problem, or clears it if detail is empty.
 func (e *eventLoop) noteProblem(kind health.Kind, subject, detail string) {
 	if detail == "" {
 		e.problems.Clear(kind, subject)
@@ -57,7 +58,8 @@ func (e *eventLoop) noteProblem(kind health.Kind, subject, detail string) {
 	e.problems.Set(kind, subject, detail)
 }
 
-// otherHistory says which node is known to have another metadata log than this one, or returns "".
+// otherHistory describes a node whose metadata log is known to conflict with the local log, or
+// returns "" if there is no such node.
 func (e *eventLoop) otherHistory() string {
 	g := &e.guard
 	if len(g.refused) > 0 {
@@ -78,7 +80,7 @@ func (e *eventLoop) otherHistory() string {
 	return ""
 }
 
-// noteCheck updates the problems that follow from the check of the leader.
+// noteCheck updates the health problem MetadataLogDiffers from the result of the leader check.
 func (e *Observer) noteCheck() {
 	c := &e.check
 	switch {
@@ -91,7 +93,8 @@ func (e *Observer) noteCheck() {
 	}
 }
 
-// reachedLeader notes that a leader which has passed the check answers.
+// reachedLeader resets the retry state and clears the health problems after a response from an
+// accepted leader.
 func (e *Observer) reachedLeader() {
 	e.route.tried = 0
 	e.route.logged = nil
@@ -99,15 +102,17 @@ func (e *Observer) reachedLeader() {
 	e.problems.Clear(health.MetadataLogDiffers, "")
 }
 
-// ErrOlderLog is wrapped if the log of the only voter lacks Options.Seen. There is nobody to fetch it from.
+// ErrOlderLog is wrapped by the error of Open if the only voter's log lacks the batch Options.Seen.
+// No other voter can supply the missing records.
 var ErrOlderLog = errors.New("the metadata log lacks records that this node has used")
 
-// otherHistoryAction is the advice if the controllers lack what this node knows to be committed.
+// otherHistoryAction advises the operator when the controllers lack batches that are known to be
+// committed.
 const otherHistoryAction = "if controllers were formatted again or restored from an old copy, stop them and put their newest directories back; " +
 	"if those are gone, stop all controllers and run gregor recover --config FILE on the one with the newest metadata log, " +
 	"with --from for the log directories of other nodes"
 
-// withResetAdvice adds to an advice how to get an empty cluster.
+// withResetAdvice appends Self.ResetAdvice to the advice in a warning.
 func (o *Options) withResetAdvice(action string) string {
 	if o.Self.ResetAdvice == "" {
 		return action
@@ -115,12 +120,12 @@ func (o *Options) withResetAdvice(action string) string {
 	return action + "; " + o.Self.ResetAdvice
 }
 
-// differsAt says where a leader's log differs from this node's, for a message.
+// differsAt describes, for a warning, where a leader's log differs from the local log.
 func differsAt(b metalog.BatchID) string {
 	return fmt.Sprintf("it has other records than this node at or before offset %d", b.End-1)
 }
 
-// lacksMark says which batch a leader lacks, for a message.
+// lacksMark describes, for a warning, which committed batch a leader lacks.
 func lacksMark(m journal.Mark) string {
 	return fmt.Sprintf("it lacks the committed record at offset %d of epoch %d", m.Offset, m.Epoch)
 }

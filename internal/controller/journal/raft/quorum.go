@@ -12,19 +12,20 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// replica is the leader's state of another node. Each new leader starts without it.
+// replica is the leader's record of the progress of another voter or an observer. It is not
+// replicated to other nodes.
 type replica struct {
-	offset         int64 // the next offset that it needs
+	offset         int64 // offset is the next offset that the replica needs.
 	lastFetchMs    int64
 	lastCaughtUpMs int64
-	end            int64 // this node's log end at its last fetch
-	followsIn      int32 // the last epoch in which it has accepted entries as a voter
+	end            int64 // end is the high watermark at the observer's last fetch.
+	followsIn      int32 // followsIn is the last epoch in which the voter accepted entries.
 }
 
 // observerMs is how long a silent observer is still listed, as in Kafka.
 const observerMs = 5 * 60 * 1000
 
-// noteProgress stores that a voter follows this leader.
+// noteProgress updates a follower's progress if m responds to this leader's append or heartbeat.
 func (e *eventLoop) noteProgress(m *pb.Message) {
 	if !e.isLeader || m.GetTerm() != uint64(e.quorum.LeaderEpoch) || m.GetType() != pb.MsgAppResp && m.GetType() != pb.MsgHeartbeatResp {
 		return
@@ -110,7 +111,8 @@ func (e *Engine) Voters() []journal.Voter {
 	return slices.Clone(e.shared.voters.Voters)
 }
 
-// ReadLog implements journal.Quorum. Readers before the newest snapshot are told to fetch that.
+// ReadLog implements journal.Quorum. A reader whose position is before the end of the newest
+// snapshot is referred to that snapshot.
 func (e *Engine) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogRead, error) {
 	s := e.Status()
 	r, err := e.reader.Fetch(s, from, s.Committed, min(maxBytes, e.observerShare()))
@@ -122,18 +124,21 @@ func (e *Engine) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogR
 	return r, err
 }
 
-// observersBytes is the memory for one answer to each observer. After a large change they all ask at once.
+// observersBytes limits the combined size of one response to each observer. After a large change
+// all observers fetch at once.
 const observersBytes = 64 << 20
 
-// observerShare returns the size of an answer to one observer. Its first batch may exceed it.
+// observerShare returns the size limit for a response to one observer. The response's first batch
+// may exceed the limit.
 func (e *Engine) observerShare() int {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
 	return observersBytes / max(len(e.shared.observers), 1)
 }
 
-// oneBatch is the size that a reader asks for to compare one batch with its own. It gets that batch also from before the newest
-// snapshot, as long as a segment has it.
+// oneBatch is the fetch size with which an observer requests a single batch to compare with its own
+// log. ReadLog serves such a request even before the newest snapshot, as long as a segment still
+// contains the batch.
 const oneBatch = 1
 
 // ReadSnapshot implements journal.Quorum.
@@ -165,7 +170,8 @@ func (e *Engine) ObserverFetched(id int32, dir journal.DirectoryID, offset, nowM
 		o = &replica{lastCaughtUpMs: -1}
 		e.shared.observers[key] = o
 	}
-	// If it asks for the next records, it had everything at its previous fetch (KIP-595).
+	// An observer that has reached the high watermark of its previous fetch counts as caught up at
+	// the time of that fetch (KIP-595).
 	switch {
 	case offset >= e.shared.status.Committed:
 		o.lastCaughtUpMs = nowMs
@@ -175,11 +181,13 @@ func (e *Engine) ObserverFetched(id int32, dir journal.DirectoryID, offset, nowM
 	o.offset, o.lastFetchMs, o.end = offset, nowMs, e.shared.status.Committed
 	isAwaited := e.shared.awaited[key] > 0
 	e.shared.mu.Unlock()
-	// notify also wakes the long polls of all other observers. A caller that begins to wait after this check sees the new offset.
+	// Notify only if ChangeVoters waits for this observer, because notify also wakes the long polls
+	// of all other observers. No wake-up is lost: a caller that starts to wait later sees the new
+	// offset.
 	if isAwaited {
 		e.notify()
 	}
 }
 
-// maxObservers limits the list of observers, because anybody can claim any id.
+// maxObservers bounds the number of tracked observers, because a client can claim any node id.
 const maxObservers = 10_000

@@ -15,8 +15,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Receive accepts messages of another voter. An error says why they are not for this node, and wraps the code for the sender.
-// Stale messages are dropped without an error. Receive does not wait, and may be called on any goroutine.
+// Receive validates the messages of another voter, and queues them for the event loop. An error
+// wraps the Kafka error code for the sender. Messages that are stale or do not fit into the queue
+// are dropped without an error. Receive does not block.
 func (e *Engine) Receive(r *MessageRequest) error {
 	if err := e.checkRequest(r); err != nil {
 		return err
@@ -31,7 +32,9 @@ func (e *Engine) Receive(r *MessageRequest) error {
 			return fmt.Errorf("%w: message %d of node %d: %w", kerr.InvalidRequest, i, r.From, err)
 		}
 		if otherDisk && etcd.IsResponseMsg(m.GetType()) {
-			continue // a response counts only if the voter itself sent it
+			// A vote or acknowledgement counts only if it comes from the disk that the voter set
+			// names. A replacement disk knows nothing of that voter's earlier votes.
+			continue
 		}
 		messages = append(messages, m)
 		if len(r.Offsets) == len(r.Messages) {
@@ -65,7 +68,7 @@ func (e *Engine) Receive(r *MessageRequest) error {
 	return nil
 }
 
-// Handle is Receive with the answer as a response.
+// Handle is like Receive, but returns the result as a MessageResponse.
 func (e *Engine) Handle(r *MessageRequest) *MessageResponse {
 	resp := &MessageResponse{Version: r.Version, VotersOffset: e.removalOffset(r.From, r.FromDirectory)}
 	if err := e.Receive(r); err != nil {
@@ -90,8 +93,9 @@ func (e *Engine) checkRequest(r *MessageRequest) error {
 	votes := e.shared.voters.Find(r.To) != nil || e.shared.voters.MayStillVote(r.To, e.shared.status.Committed)
 	e.shared.mu.Unlock()
 	if !votes && r.ToDirectory == (journal.DirectoryID{}) {
-		// The sender knows a voter of this id from its configuration. The disk of that voter is gone: this log does not name
-		// it.
+		// The sender knows this node id only from its configuration, and the local log does not
+		// list this node as a voter. So the sender is addressing an earlier voter whose disk is
+		// gone.
 		return fmt.Errorf("%w: the log of node %d does not say that it votes, and node %d does not know it by its directory id",
 			kerr.InconsistentVoterSet, r.To, r.From)
 	}
@@ -116,8 +120,8 @@ func checkAddressee(o *Options, r *MessageRequest) error {
 	return nil
 }
 
-// fromOtherDisk reports whether this log has another directory id for the sender: the sender, or the voter in this log, is no
-// longer a voter. Its requests are handled, because this log may be stale.
+// fromOtherDisk reports whether the voter set lists the sender's node id with a different directory
+// id. Requests from such a sender are still handled, because the local voter set may be stale.
 func (e *Engine) fromOtherDisk(r *MessageRequest) bool {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
@@ -125,8 +129,8 @@ func (e *Engine) fromOtherDisk(r *MessageRequest) bool {
 	return v != nil && v.DirectoryID != (journal.DirectoryID{}) && r.FromDirectory != v.DirectoryID
 }
 
-// removalOffset returns the offset of the committed change of the voters that does not contain a node with its disk; -1 if there is
-// none.
+// removalOffset returns the offset of the current voter set if that set is committed and excludes
+// the given node and directory. Otherwise it returns -1.
 func (e *Engine) removalOffset(id int32, dir journal.DirectoryID) int64 {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
@@ -139,7 +143,8 @@ func (e *Engine) removalOffset(id int32, dir journal.DirectoryID) int64 {
 
 var errBadMessage = errors.New("not a message of a voter")
 
-// decode decodes a message, and checks what the Raft library expects.
+// decode unmarshals a Raft message, and validates the fields that the Raft library would trust
+// without checking.
 func (e *Engine) decode(from int32, data []byte) (*pb.Message, error) {
 	m := &pb.Message{}
 	if err := proto.Unmarshal(data, m); err != nil {
@@ -199,7 +204,8 @@ func checkEntries(m *pb.Message) error {
 	return nil
 }
 
-// checkBatch checks a batch that will be written unchanged. offset is where it must begin, unless it is negative.
+// checkBatch validates a leader's batch before it is stored. The batch must have the epoch term,
+// and must start at offset unless offset is negative.
 func checkBatch(b record.Batch, term uint64, offset int64) error {
 	first, rest, err := record.Next(b)
 	switch {
@@ -226,12 +232,13 @@ func (e *eventLoop) handle(m *pb.Message) error {
 	switch m.GetType() {
 	case pb.MsgHeartbeat:
 		if m.GetTerm() >= now.GetTerm() && m.GetCommit() > e.log.LastIndex() {
-			// The leader knows that this node had acknowledged this index. The library would panic.
+			// A heartbeat's commit index never exceeds what this node has acknowledged, so this
+			// node has lost entries. The Raft library would panic.
 			return e.joinAgain(m)
 		}
 	case pb.MsgAppResp:
 		if !m.GetReject() && m.GetTerm() == now.GetTerm() && m.GetIndex() > e.log.LastIndex() {
-			return nil // a follower cannot have more than this leader
+			return nil // A follower cannot acknowledge entries that its leader lacks.
 		}
 	case pb.MsgSnap:
 		return e.handleOffer(m)

@@ -9,11 +9,12 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A voter may have its own removal in its log before that is committed: a leader that runs Apache Kafka sends it. The change can
-// still fail. Example with the voters 1, 2 and 3: leader 1 sends the removal of 3 to 3 alone, and stops. 2 still counts three
-// voters, and once it leads, it replaces the removal in the log of 3. If 3 had become an observer, the quorum would lack a voter
-// that nobody has removed, and later elections could need its vote. So 3 remains a voter, which votes and accepts entries but
-// starts no election, until it knows that the removal is committed.
+// A voter can receive its own removal before the removal is committed, because an Apache Kafka
+// leader replicates it to the removed voter. The change can still fail. For example, with voters 1,
+// 2 and 3, leader 1 sends the removal of voter 3 only to voter 3, and crashes. Voter 2 still counts
+// three voters, and once it leads, it overwrites the removal. If voter 3 had become an observer,
+// the quorum would lack a voter that later elections may need. So until it knows that its removal
+// is committed, a voter keeps voting and accepting entries, but does not campaign.
 
 // removalPending reports whether the newest change in the log removes this node, and is not known to be committed.
 func (e *eventLoop) removalPending() bool {
@@ -30,14 +31,19 @@ func opensAsVoter(o *Options, l *metalog.Log) bool {
 		return false
 	}
 	state, _, err := metalog.ReadQuorumState(o.FS, o.logDir())
-	return err == nil && !state.Observer // an observer has only committed batches, and reports the error
+	// In an observer's log the removal is committed. A read error is left for OpenObserver to
+	// report.
+	return err == nil && !state.Observer
 }
 
-// isRemovedAt reports whether this node is no longer a voter, given that another voter has a committed set without it at an offset.
-// An older set than the newest one of this log proves nothing: it may be from before this node was added.
+// isRemovedAt reports whether a committed voter set at the given offset, which excludes this node,
+// proves that this node is no longer a voter. A set older than the local voter set proves nothing,
+// because it may predate this node's addition.
 func (e *eventLoop) isRemovedAt(offset int64) bool {
 	switch {
-	case e.removalPending(), e.voters.Find(e.o.NodeID) != nil && !e.voters.Has(e.o.NodeID, e.o.DirectoryID): // or the log names its old disk
+	case e.removalPending(), e.voters.Find(e.o.NodeID) != nil && !e.voters.Has(e.o.NodeID, e.o.DirectoryID):
+		// The local voter set removes this node or names its former disk, so the commit of that
+		// same set is proof enough.
 		return offset >= e.voters.Offset
 	case e.voters.Find(e.o.NodeID) == nil, e.voters.Version == 0:
 		return true
@@ -45,8 +51,9 @@ func (e *eventLoop) isRemovedAt(offset int64) bool {
 	return offset > e.voters.Offset
 }
 
-// checkRemoval is a tick of a node that is not in its newest set of voters, and has not heard of a leader for a while. A leader
-// sends nothing to a voter that it has removed, so the node asks the others whether its removal is committed.
+// checkRemoval runs on each tick while this node is outside its voter set and hears from no leader.
+// A leader sends nothing to a removed voter, so the node must ask the other voters whether its
+// removal is committed.
 func (e *eventLoop) checkRemoval() {
 	if !e.removalPending() {
 		e.noteRemoved(-1)
@@ -64,7 +71,9 @@ func (e *eventLoop) askWhetherLeftOut() {
 	}
 	for _, v := range e.voters.Voters {
 		conn := e.links.conn(v.ID)
-		if conn == nil || conn.IsApacheController() { // its answers to fetches have the high watermark
+		// Apache Kafka need not be asked, because the high watermark in its Fetch responses shows
+		// the commit.
+		if conn == nil || conn.IsApacheController() {
 			continue
 		}
 		conn.Send(e.emptyRequest(v), func(resp kmsg.Response, err error) {
@@ -75,8 +84,9 @@ func (e *eventLoop) askWhetherLeftOut() {
 	}
 }
 
-// hasOnlyResponses reports whether all messages answer earlier ones of the receiver. An answer names the directory of whoever has
-// asked, and may arrive when that node has become an observer. So it does not show that the sender counts the node as a voter.
+// hasOnlyResponses reports whether the request contains only Raft responses. A response echoes the
+// requester's directory id, and may arrive after the requester has become an observer. Unlike other
+// messages, it therefore does not show that the sender counts the receiver as a voter.
 func (r *MessageRequest) hasOnlyResponses() bool {
 	for _, data := range r.Messages {
 		var m pb.Message

@@ -11,27 +11,32 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// Report is what a voter says about its log beside a message of Raft, so that the receiver can tell whether they have the same
-// history. Older versions neither send nor read it.
+// Report accompanies a Raft message and describes the sender's log, so that the receiver can check
+// that both nodes have the same history. Older releases neither send nor read reports.
 type Report struct {
 	Flags uint8
-	// Epoch, TimestampMs and CRC are those of the batch that the message is about: the one before Offsets.End in an append or a
-	// request for a vote, and the one before Offsets.Commit in a heartbeat. Flags says which are known.
+	// Epoch, TimestampMs and CRC describe the batch that ends at Offsets.End in an append or vote
+	// request, or at Offsets.Commit in a heartbeat. Flags indicates which of these fields are set.
 	Epoch       int32
 	TimestampMs int64
 	CRC         uint32
 
-	Committed     journal.Mark // the newest batch with records that the sender knows to be committed
-	Lacks         journal.Mark // from a leader: the receiver's Committed, if the leader does not have that batch
-	HighWatermark int64        // from a leader that has committed a batch of its epoch; otherwise -1
+	// Committed is the newest batch of metadata records that the sender knows to be committed.
+	Committed journal.Mark
+	// Lacks echoes the receiver's Committed if the sender is the leader and does not have that
+	// batch.
+	Lacks journal.Mark
+	// HighWatermark is -1 unless the sender is a leader that has committed a batch of its own
+	// epoch.
+	HighWatermark int64
 }
 
 // The bits of Report.Flags.
 const (
-	reportsEpoch    = 1 << iota
-	reportsChecksum // and timestamp
-	reportsLog      // the sender has metadata records
-	reportsJoining  // the sender does not vote until it has caught up
+	reportsEpoch    = 1 << iota // Report.Epoch is set.
+	reportsChecksum             // Report.CRC and Report.TimestampMs are set.
+	reportsLog                  // The sender has metadata records.
+	reportsJoining              // The sender does not vote until it has caught up.
 )
 
 const (
@@ -77,7 +82,9 @@ func readMark(b []byte) journal.Mark {
 
 func (r *Report) has(flag uint8) bool { return r != nil && r.Flags&flag != 0 }
 
-// subject returns the batch that a message is about. Its end is 0 if the message does not tell enough.
+// subject returns the batch in the sender's log that a message refers to: the batch before an
+// append's entries, a heartbeat's commit position, or the last batch of a candidate or snapshot.
+// Its End is 0 if the message identifies no batch.
 func subject(m *pb.Message, at Offsets) metalog.BatchID {
 	var id metalog.BatchID
 	switch m.GetType() {
@@ -97,17 +104,20 @@ func subject(m *pb.Message, at Offsets) metalog.BatchID {
 	return id
 }
 
-// voterReport is what this node keeps of another voter's last report.
+// voterReport stores the relevant parts of another voter's latest Report.
 type voterReport struct {
 	committed journal.Mark
 	hasLog    bool
 	joining   bool
 
-	checkedIn uint64 // the term in which this leader has looked for committed in its log; 0: it has not
-	lacking   bool   // it has not found it
+	// checkedIn is the term in which this node, as the leader, searched its log for the batch
+	// committed, or 0. lacking is true if the batch was missing.
+	checkedIn uint64
+	lacking   bool
 }
 
-// noteReport keeps what a message says about its sender.
+// noteReport records the state of a message's sender. r is nil if the message came without a
+// report.
 func (e *eventLoop) noteReport(m *pb.Message, r *Report) {
 	from := nodeID(m.GetFrom())
 	if e.voters.Find(from) == nil {
@@ -129,7 +139,7 @@ func (e *eventLoop) noteReport(m *pb.Message, r *Report) {
 	e.guard.reports[from] = next
 }
 
-// reportFor returns the report for a message of this node.
+// reportFor builds the Report for an outgoing message.
 func (e *eventLoop) reportFor(m *pb.Message, at Offsets) *Report {
 	r := &Report{Committed: e.guard.seen, HighWatermark: -1}
 	if e.log.HasMetadata() {
@@ -153,7 +163,8 @@ func (e *eventLoop) reportFor(m *pb.Message, at Offsets) *Report {
 	return r
 }
 
-// describeBatch enters the batch with an index, which ends at an offset.
+// describeBatch stores in r the epoch, timestamp and checksum of the batch with the given Raft
+// index and end offset.
 func (e *eventLoop) describeBatch(r *Report, index uint64, end int64) {
 	if end == 0 {
 		return
@@ -169,8 +180,10 @@ func (e *eventLoop) describeBatch(r *Report, index uint64, end int64) {
 	}
 }
 
-// missingMark returns the committed batch of a voter if this leader does not have it. The voter cannot find that out by itself if the
-// leader has a snapshot in place of the batch. The search may read a file, so it is made only for voters that do not follow yet.
+// missingMark returns the batch that a voter has reported as committed if this leader lacks it, and
+// the zero Mark otherwise. The voter cannot detect this itself if the leader's snapshot covers the
+// batch's offset. The search may read a file, so it runs only for voters that are not replicating
+// yet.
 func (e *eventLoop) missingMark(id int32, term uint64) journal.Mark {
 	r := e.guard.reports[id]
 	if r.checkedIn != term && !r.committed.IsZero() && !e.replicatesTo(id) {

@@ -8,26 +8,30 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// A recovered node asks the former voters at its start whether one of them was recovered too. If the network was cut then, both lead.
-// But each keeps looking for its former voters, see takeBack, and so finds the other when the network is back.
+// At startup, a recovered node asks the former voters whether one of them was recovered too. If the
+// network is partitioned at that time, two recovered nodes can both become leaders. Each keeps
+// looking for its former voters in takeBack, and so discovers its rival when the partition heals.
 
 var (
 	errTwoLeaders = errors.New("the cluster has two leaders")
 	errRivalWins  = fmt.Errorf("this node stops, because %w", errTwoLeaders)
 )
 
-// TwoLeadersAdvice says what to do about two quorums of one cluster. logDir is this node's metadata log.
+// TwoLeadersAdvice returns the operator's instructions for a cluster that has split into two
+// quorums. logDir is the directory of this node's metadata log.
 func TwoLeadersAdvice(logDir string) string {
 	return fmt.Sprintf("keep only one metadata log: to keep the other node's, move %s out of this node's directories and start this node again; "+
 		"to keep this node's, stop the other node and do the same there; if both have served clients, first stop all nodes, "+
 		"and run gregor recover --config FILE on the one that you keep, with --from for the other", logDir)
 }
 
-// checkRival returns errTwoLeaders if a former voter leads a quorum without this node, and errGivesWay if this node must stop for that.
+// checkRival returns errTwoLeaders if a former voter leads a quorum without this node, and
+// errRivalWins if this node must stop as a result.
 //
-// An only voter gives way to several. Of two only voters that were recovered, the one with the higher id gives way. So one side goes on,
-// and the start of the other is refused from then on. Neither log is changed. A quorum that was never recovered stops nobody: its
-// voters may have been formatted again, and have nothing.
+// A single voter yields to a quorum of several voters. Of two single voters, the node with the
+// higher id yields. The other side continues, the stopped node is refused at its next start, and
+// neither log is changed. A node never yields to a quorum that was not recovered, because that
+// quorum's voters may have been reformatted and have no metadata.
 func (e *Engine) checkRival(who identity) error {
 	if !who.Leads || slices.Contains(who.Quorum, e.o.NodeID) {
 		return nil

@@ -9,12 +9,14 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// needsSync reports whether a message depends on a sync of this node: a vote, or an acknowledgement of entries.
+// needsSync reports whether messages of a type may be sent only after the local sync. These are
+// votes and acknowledgements of entries.
 func needsSync(t pb.MessageType) bool {
 	return t == pb.MsgAppResp || t == pb.MsgVoteResp || t == pb.MsgPreVoteResp
 }
 
-// send sends the messages of one kind: those that depend on a sync, or the others.
+// send sends the messages that need a sync if promising is true, and all other messages if it is
+// false.
 func (e *eventLoop) send(messages []*pb.Message, promising bool) error {
 	for _, m := range messages {
 		if needsSync(m.GetType()) != promising {
@@ -51,12 +53,14 @@ func (e *eventLoop) sendOne(m *pb.Message) error {
 		Messages: [][]byte{data}, Offsets: []Offsets{at},
 	}
 	if etcd.IsResponseMsg(m.GetType()) {
-		// The answer is for the sender of the request. This log may name an older voter with that id.
+		// Address a response to the directory that sent the request. The voter set may still list
+		// an older directory for that node id.
 		e.shared.mu.Lock()
 		r.ToDirectory = e.shared.directoryIDs[r.To]
 		e.shared.mu.Unlock()
 	} else if v := cmp.Or(e.voters.Find(r.To), e.config.Find(r.To)); v != nil {
-		// The first message to a new voter leaves before the change is in this log. The receiver would reject it without the directory id.
+		// The first message to a new voter is sent before the change is stored, when only e.config
+		// has the voter. The receiver would reject a message without its directory id.
 		r.ToDirectory = v.DirectoryID
 	}
 	e.addReturnAddress(r, e.voters)
@@ -73,9 +77,9 @@ func (e *Engine) unreachable(id int32) {
 	e.enqueue(func(loop *eventLoop) error { loop.node.ReportUnreachable(raftID(id)); return nil })
 }
 
-// fillEmpty replaces the empty entry of a new leader with its LeaderChange batch, so that all voters store the same bytes.
-// meant is false if this node was deposed in the same turn in which it was elected: then the entry is not in the log, and the
-// message must not be sent.
+// fillEmpty replaces a new leader's empty entry in an append with the LeaderChange batch, so that
+// all voters store the same bytes. It returns false if the message must be dropped, because this
+// node was deposed before it could store the entry.
 func (e *eventLoop) fillEmpty(m *pb.Message) (meant bool, err error) {
 	cloned := false
 	for i, entry := range m.GetEntries() {
@@ -97,7 +101,7 @@ func (e *eventLoop) fillEmpty(m *pb.Message) (meant bool, err error) {
 			return false, err
 		}
 		if !cloned {
-			m.Entries, cloned = slices.Clone(m.Entries), true // Raft's own
+			m.Entries, cloned = slices.Clone(m.Entries), true // The original slice belongs to Raft.
 		}
 		m.Entries[i] = filled
 	}

@@ -15,11 +15,12 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// A voter that needs entries which the leader no longer has gets the leader's snapshot. Raft's message only names the snapshot.
-// The voter fetches the file like an observer (FetchSnapshot, KIP-630), under a temporary name, and then passes the message to
-// Raft as if it had just come. The leader repeats the offer, so a failed fetch needs no report.
+// A voter that needs entries which the leader has compacted receives the leader's snapshot. Raft's
+// MsgSnap, called an offer here, only names the snapshot. The voter holds the offer back, downloads
+// the file with FetchSnapshot (KIP-630) under a temporary name, and then passes the offer to Raft.
+// The leader repeats its offer periodically, so a failed download need not be reported to it.
 
-// download is a running fetch of a snapshot. It is a state machine: it returns the next request, and takes the answers.
+// download is the state of a snapshot transfer from the leader into a temporary file.
 type download struct {
 	leader int32
 	c      metalog.Checkpoint
@@ -29,7 +30,8 @@ type download struct {
 	pos    int64
 }
 
-// fetchName is the temporary name of a leader's snapshot. openLog removes such files.
+// fetchName returns the temporary file name for a snapshot download. metalog.Open removes leftover
+// files with such names.
 func fetchName(c metalog.Checkpoint) string { return c.Name() + ".fetch.tmp" }
 
 // startDownload creates the temporary file for a leader's snapshot.
@@ -40,21 +42,24 @@ func startDownload(o *Options, leader int32, c metalog.Checkpoint) (*download, e
 	return &download{leader: leader, c: c, path: path, file: file}, err
 }
 
-// handleOffer handles a leader's offer of a snapshot.
+// handleOffer processes a leader's MsgSnap. It starts a download, unless the snapshot is
+// unnecessary or already available.
 func (e *eventLoop) handleOffer(m *pb.Message) error {
-	if err := e.drain(); err != nil { // Raft must know everything that is synced
+	// Store Raft's pending entries first, so that numberSnapshot sees the same log as Raft.
+	if err := e.drain(); err != nil {
 		return err
 	}
-	c, _ := snapshotOf(m.GetSnapshot()) // decode has checked it
+	c, _ := snapshotOf(m.GetSnapshot()) // The offer was validated on arrival.
 	now := e.node.BasicStatus()
 	_, have := e.numberSnapshot(c)
 	switch {
 	case m.GetTerm() < now.GetTerm() || have:
-		return e.stepOffer(m) // Raft needs no snapshot to answer
+		return e.stepOffer(m) // Raft answers a stale or redundant offer without the file.
 	case e.fetched != nil && e.fetched.ID() == c.ID():
 		return e.stepOffer(m)
 	case m.GetTerm() > now.GetTerm() || now.Lead != m.GetFrom():
-		// The offer still comes from a leader. A heartbeat tells Raft so.
+		// The offer is held back during the download, so pass Raft a heartbeat to make it follow
+		// the sender.
 		hello := &pb.Message{Type: new(pb.MsgHeartbeat), From: m.From, To: m.To, Term: m.Term, Commit: new(uint64(0))}
 		if err := e.node.Step(hello); err != nil {
 			return nil
@@ -64,7 +69,7 @@ func (e *eventLoop) handleOffer(m *pb.Message) error {
 		if e.fetch.c.ID() == c.ID() {
 			e.fetch.offer = m
 		}
-		return nil // one at a time: an older snapshot helps too
+		return nil // Let the running download finish, even if its snapshot is older.
 	}
 	e.dropFetch()
 	f, err := startDownload(&e.o, nodeID(m.GetFrom()), c)
@@ -79,8 +84,9 @@ func (e *eventLoop) handleOffer(m *pb.Message) error {
 	return nil
 }
 
-// stepOffer passes an offer to Raft. Raft accepts a snapshot only if it lists this node. A new voter may get one from before
-// the change that adds it, so this node is added as a learner.
+// stepOffer passes a snapshot offer to Raft. Raft accepts only a snapshot that lists this node, but
+// a new voter may receive a snapshot from before its addition. In that case the node is temporarily
+// listed as a learner.
 func (e *eventLoop) stepOffer(m *pb.Message) error {
 	if err := e.drain(); err != nil {
 		return err
@@ -88,7 +94,7 @@ func (e *eventLoop) stepOffer(m *pb.Message) error {
 	c, _ := snapshotOf(m.GetSnapshot())
 	index, have := e.numberSnapshot(c)
 	if !have && m.GetTerm() >= e.node.BasicStatus().GetTerm() && !e.admitsSnapshot(c) {
-		return nil // the leader repeats the offer
+		return nil // The leader will repeat the offer.
 	}
 	m.Snapshot.Metadata.Index = &index
 	cs := m.GetSnapshot().GetMetadata().GetConfState()
@@ -103,10 +109,11 @@ func (e *eventLoop) stepOffer(m *pb.Message) error {
 	if err := e.node.Step(m); err != nil {
 		e.o.Logger.Debug("ignored the offer of a snapshot", "error", err)
 	}
-	return e.drain() // the next message needs the new indexes
+	return e.drain() // Install the snapshot before the next message is numbered.
 }
 
-// writePart writes a part to the file.
+// writePart appends downloaded bytes to the file. sizeBytes is the size of the whole snapshot, and
+// done is true once the file is complete.
 func (f *download) writePart(data []byte, sizeBytes int64) (done bool, err error) {
 	if len(data) == 0 || f.pos+int64(len(data)) > sizeBytes {
 		return false, fmt.Errorf("%w: %d bytes at position %d of %d", errBadMessage, len(data), f.pos, sizeBytes)
@@ -118,10 +125,14 @@ func (f *download) writePart(data []byte, sizeBytes int64) (done bool, err error
 	if f.pos < sizeBytes {
 		return false, nil
 	}
+	// Sync the file before Log.Replace renames it and deletes the log. Otherwise a power failure
+	// could leave an incomplete snapshot as the only copy of records that this node has
+	// acknowledged.
 	return true, f.file.Sync()
 }
 
-// endFetch uses a complete file, or discards the file after an error: the leader's next offer starts again.
+// endFetch verifies a finished download, and passes its offer to Raft. After a failure it discards
+// the file, and the leader's next offer restarts the download.
 func (e *eventLoop) endFetch(f *download, err error) error {
 	if e.fetch != f {
 		return nil
@@ -146,12 +157,12 @@ func (e *eventLoop) endFetch(f *download, err error) error {
 	}
 	e.fetched = &f.c
 	if f.offer.GetTerm() != e.node.BasicStatus().GetTerm() {
-		return nil // the next leader repeats the offer
+		return nil // The term has changed, so wait for the new leader's offer.
 	}
 	return e.stepOffer(f.offer)
 }
 
-// dropFetch cancels the running fetch.
+// dropFetch cancels the running snapshot download, and removes its file.
 func (e *eventLoop) dropFetch() {
 	f := e.fetch
 	if f == nil {
@@ -165,7 +176,8 @@ func (e *eventLoop) dropFetch() {
 	_ = e.o.FS.Remove(f.path)
 }
 
-// install replaces the log with a snapshot when Raft says so, and passes it to the handler.
+// install replaces the log with the downloaded snapshot that Raft has accepted, if any, and passes
+// the snapshot to the handler.
 func (e *eventLoop) install(s *pb.Snapshot) error {
 	if etcd.IsEmptySnap(s) {
 		return nil
@@ -178,6 +190,9 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 	if err := e.log.Replace(filepath.Join(e.dir, fetchName(c)), c); err != nil {
 		return err
 	}
+	// Raft now uses the voters in the offer, but this node must use the voters in its log, as it
+	// would after a restart. Record Raft's set, drop the learner that stepOffer added, and let
+	// adoptVoters apply the difference.
 	e.config = metalog.VoterSet{}
 	for _, id := range s.GetMetadata().GetConfState().GetVoters() {
 		e.config.Voters = append(e.config.Voters, journal.Voter{ID: nodeID(id)})
@@ -194,8 +209,9 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 	return e.log.LoadSnapshot(e.handler)
 }
 
-// offerAgain makes Raft repeat the offer of a snapshot to voters that have not confirmed it: the offer may be lost, or the
-// fetch may have failed. A running fetch continues.
+// offerAgain makes Raft repeat its unacknowledged snapshot offers once per election timeout,
+// because an offer may be lost or a download may fail. A repeated offer does not interrupt a
+// running download.
 func (e *eventLoop) offerAgain() {
 	e.offerTicks++
 	if e.offerTicks < electionTicks || !e.isLeader {

@@ -8,16 +8,21 @@ import (
 )
 
 const (
-	maxObserverWait      = time.Second // for each snapshot, so that a slow observer cannot make the log grow
+	// maxObserverWait limits how long a snapshot waits for observers, so that a slow observer
+	// cannot prevent compaction.
+	maxObserverWait      = time.Second
 	observerWaitInterval = 5 * time.Millisecond
-	observerSilence      = 2 * time.Second // after which an observer is not waited for
+	// observerSilence is how long after its last fetch an observer still delays snapshots.
+	observerSilence = 2 * time.Second
 )
 
-// awaitObservers gives running observers the time to fetch the log up to the end of a coming snapshot. Afterwards they could get only
-// the whole snapshot, even if they lack a single batch. And a broker of an older release does not learn from a snapshot that a topic
-// was deleted, so it would keep the topic's logs as strays.
+// awaitObservers gives active observers time to fetch the log up to end, before a snapshot is taken
+// at that offset. Afterwards an observer would have to download the whole snapshot, even if it
+// lacked only one batch. Also, a broker of an older release does not notice topic deletions in a
+// snapshot, and would keep the topic's logs as strays.
 //
-// It polls, because await would need a notify for each fetch, which wakes the long polls of all other observers.
+// It polls instead of using await, because a notify for each fetch would wake the long polls of all
+// observers.
 func (e *Engine) awaitObservers(ctx context.Context, end int64) {
 	if e.isStepped() {
 		return

@@ -13,31 +13,39 @@ import (
 )
 
 const (
-	// stepDownTimeouts is after how many election timeouts a stalled leader gives way although it has heard of no other.
+	// stepDownTimeouts is the number of election timeouts after which a stalled leader steps down
+	// even if it has not heard from a new leader.
 	stepDownTimeouts = 5
-	// maxStalledQueue limits the messages that a stalled voter keeps. Raft repeats the dropped ones.
+	// maxStalledQueue limits the queue of a stalled voter. Further messages are dropped, and Raft
+	// resends them.
 	maxStalledQueue = 1000
-	// probeInterval is how often a voter tries its disk, and how long the disk may take for that.
+	// probeInterval is the time between disk probes, and therefore also the time that one probe may
+	// take.
 	probeInterval = 5 * time.Second
 )
 
-// stallWatch notices that the goroutine of a journal does not come back from its work, because the disk hangs or is full.
+// stallWatch detects that a journal's event loop is blocked, typically because its disk hangs or is
+// full.
 //
-// Among the voters that needs no care: the goroutine also sends Raft's messages, so the others take the node for dead. But other
-// goroutines of the node go on answering from its last status. A stalled leader would keep the observers and their heartbeats for
-// itself, and the new leader would fence them all. And the node's broker would never learn that it has lost or won partitions.
+// Raft needs no help with a stall: the blocked loop sends no heartbeats, so the other voters treat
+// the node as dead. But the node's other goroutines keep serving requests from the last published
+// status. A stalled leader would keep attracting the brokers' fetches and heartbeats, and the new
+// leader would fence all these brokers. The node's own broker would also never learn of partition
+// leadership changes.
 type stallWatch struct {
 	period time.Duration
-	// report is called after each period of a stall with its beginning, and with the zero time at its end. The calls do not overlap.
+	// report is called once per period during a stall, with the stall's start time, and with the
+	// zero time when the stall ends. The calls do not overlap.
 	report func(since time.Time)
 
 	mu      sync.Mutex
 	timer   *time.Timer
-	began   time.Time // zero between two pieces of work
+	began   time.Time // began is when the current work started, or zero while idle.
 	stalled bool
 }
 
-// run does a piece of the goroutine's work.
+// run calls work, and reports a stall if it takes longer than the period. A nil stallWatch only
+// calls work.
 func (w *stallWatch) run(work func() error) error {
 	if w == nil {
 		return work()
@@ -65,22 +73,29 @@ func (w *stallWatch) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.began.IsZero() || time.Since(w.began) < w.period {
-		return // the timer was that of earlier work
+		return // The timer was set for work that has already finished.
 	}
 	w.stalled = true
 	w.report(w.began)
 	w.timer.Reset(w.period)
 }
 
-// voterStall is what a voter knows without its goroutine. Engine.mu guards it.
+// voterStall is the state that keeps a voter's Status accurate while its event loop is blocked.
+// sharedState.mu guards it.
 type voterStall struct {
-	since       time.Time // zero: the goroutine works
-	hidesLeader bool      // the status names a leader that must not be shown any more
-	heardEpoch  int32     // the latest in which a leader has sent a message
+	// since is when the stall began, or zero if there is no stall.
+	since time.Time
+	// hidesLeader is true if the leader in the published status is outdated, and must not be
+	// reported.
+	hidesLeader bool
+	// heardEpoch and heardLeader identify the newest leader from which a message has arrived, even
+	// if the message is still queued.
+	heardEpoch  int32
 	heardLeader int32
 }
 
-// noteLeader notes the leader that has sent some messages.
+// noteLeader records the sender as the newest leader if the messages include an append or heartbeat
+// of the highest epoch so far.
 func (s *voterStall) noteLeader(from int32, messages []*pb.Message) {
 	for _, m := range messages {
 		if t := m.GetType(); (t == pb.MsgHeartbeat || t == pb.MsgApp) && int32(m.GetTerm()) >= s.heardEpoch {
@@ -89,7 +104,8 @@ func (s *voterStall) noteLeader(from int32, messages []*pb.Message) {
 	}
 }
 
-// adjust returns the status that a voter shows in place of the goroutine's last one.
+// adjust amends the last published status to reflect a stall. Without a stall it returns the status
+// unchanged.
 func (s *voterStall) adjust(status journal.Status) journal.Status {
 	if s.since.IsZero() {
 		return status
@@ -106,11 +122,9 @@ func (s *voterStall) adjust(status journal.Status) journal.Status {
 	return status
 }
 
-// noteStall is the report of a voter's stallWatch. A leader does not give way at once: if all voters have slow disks, they elect no
-// other, and its changes are committed in the end.
-//
-// The call of Follow may overlap with one of the goroutine, in any order. That is safe, because Follow only takes the right to append
-// away. The goroutine resigns after it, and so tells the handler the truth last; if it still leads, Lead follows.
+// noteStall is the callback of a voter's stallWatch. A stalled leader steps down when it hears from
+// a newer leader, or after stepDownTimeouts. It does not step down at once, because if all voters
+// have slow disks, no other leader is elected and its changes eventually commit.
 func (e *Engine) noteStall(since time.Time) {
 	e.shared.mu.Lock()
 	status, s := e.shared.status, &e.shared.stall
@@ -124,6 +138,9 @@ func (e *Engine) noteStall(since time.Time) {
 		return
 	}
 	e.o.Logger.Info("this node gives up the leadership of the metadata log, because it waits for its disk", "directory", e.dir, "epoch", status.Epoch)
+	// This call may race with the event loop's own calls of the handler. Any order is safe, because
+	// Follow only withdraws the right to append. The revokeLead queued below runs afterwards, so
+	// the handler's last notification comes from the loop; if this node still leads, Lead follows.
 	e.handler.Follow(status.Epoch, -1)
 	e.enqueue(func(loop *eventLoop) error {
 		loop.revokeLead()
@@ -131,18 +148,20 @@ func (e *Engine) noteStall(since time.Time) {
 	})
 }
 
-// noteStall is the report of an observer's stallWatch.
+// noteStall is the callback of an observer's stallWatch.
 func (e *Observer) noteStall(since time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.stalledSince = since
 }
 
-// diskProbe finds a hung disk in a quorum that writes nothing. Otherwise the voter would count as sound until a change needs it. The
-// probe has a goroutine of its own, so that a sync that is merely slow causes no election.
+// diskProbe detects a hung disk while the quorum is idle. Without it, the voter would appear
+// healthy until a commit needs it. The probe runs on its own goroutine, so that a merely slow sync
+// causes no election. Unlike vfs.Watchdog it creates no file, and it signals a hang by blocking the
+// event loop.
 type diskProbe struct {
 	last time.Time
-	done chan struct{} // nil before the first probe
+	done chan struct{} // done is closed when the latest probe ends, and is nil before the first.
 }
 
 func (p *diskProbe) wait() {
@@ -151,7 +170,8 @@ func (p *diskProbe) wait() {
 	}
 }
 
-// probeDisk starts a probe when one is due. It first waits for the previous one, and so stalls the voter if that hangs.
+// probeDisk starts a disk probe if one is due. It first waits for the previous probe, so a hung
+// disk blocks the event loop and triggers the stallWatch.
 func (e *eventLoop) probeDisk() error {
 	p := &e.probe
 	if time.Since(p.last) < probeInterval || e.isOnlyVoter() {
@@ -162,7 +182,8 @@ func (e *eventLoop) probeDisk() error {
 	p.last, p.done = time.Now(), done
 	go func() {
 		defer close(done)
-		// This file never changes, so its first byte can be written again at any time. Errors are left to the log's own writes.
+		// The probe rewrites the file's first byte, which is safe because the content never
+		// changes. Disk errors are ignored here; the log's next write reports them.
 		vfs.Probe(metalog.WithoutRetries(e.o.FS), filepath.Join(e.dir, "partition.metadata"))
 	}()
 	return nil

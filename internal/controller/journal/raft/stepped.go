@@ -27,7 +27,7 @@ func OpenStepped(o Options) (*Stepped, error) {
 
 func (e *Engine) isStepped() bool { return e.stepLoop != nil }
 
-// Step runs one turn if there is work, and reports whether there was.
+// Step runs the queued work of the event loop. It returns false if there was no work.
 func (e *Stepped) Step() bool {
 	select {
 	case <-e.wake:
@@ -40,10 +40,10 @@ func (e *Stepped) Step() bool {
 	}
 }
 
-// Tick reports that a tenth of the election timeout has passed.
+// Tick advances the engine's timers by a tenth of the election timeout.
 func (e *Stepped) Tick() { e.enqueue((*eventLoop).tick) }
 
-// Outgoing returns the messages to other voters.
+// Outgoing removes and returns the pending messages to other voters.
 func (e *Stepped) Outgoing() []*MessageRequest {
 	out := e.out
 	e.out = nil
@@ -53,7 +53,8 @@ func (e *Stepped) Outgoing() []*MessageRequest {
 // Joining reports whether this voter must catch up before it votes.
 func (e *Stepped) Joining() bool { return e.join != nil }
 
-// WantedPart returns the next part to fetch: the snapshot, the position, and the leader to ask. ok is false if there is none.
+// WantedPart returns the leader, snapshot and file position for the next request of a snapshot
+// download. ok is false if no download is running.
 func (e *Stepped) WantedPart() (leader int32, id journal.SnapshotID, position int64, ok bool) {
 	if e.fetch == nil {
 		return -1, id, 0, false
@@ -61,7 +62,7 @@ func (e *Stepped) WantedPart() (leader int32, id journal.SnapshotID, position in
 	return e.fetch.leader, e.fetch.c.ID(), e.fetch.pos, true
 }
 
-// TakePart handles the answer for a part that WantedPart returned.
+// TakePart delivers the leader's response to the request that WantedPart described.
 func (e *Stepped) TakePart(id journal.SnapshotID, position int64, data []byte, sizeBytes int64, err error) {
 	f := e.fetch
 	if f == nil || f.c.ID() != id || f.pos != position {

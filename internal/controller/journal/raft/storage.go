@@ -12,23 +12,25 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// storage gives the Raft library access to the metadata log. Raft counts batches, the log counts records.
+// storage implements the Raft library's Storage interface on the metadata log.
 type storage struct {
 	log    *metalog.Log
 	hard   *pb.HardState
-	failed error // the first error of a read
+	failed error // failed is the read error that made the library panic, if any.
 }
 
-// raftID returns a node's id for the Raft library, where 0 means nobody.
+// raftID converts a node id to an id for the Raft library, which reserves 0 for "no node".
 func raftID(node int32) uint64 { return uint64(node) + 1 }
 
-func nodeID(raft uint64) int32 { return int32(raft) - 1 } // -1 is nobody
+// nodeID is the inverse of raftID. It returns -1 for "no node".
+func nodeID(raft uint64) int32 { return int32(raft) - 1 }
 
 func (s *storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return s.hard, s.confState(), nil
 }
 
-// confState returns the voters of the newest change in the log, see voterSet.
+// confState returns the newest voter set in the log, whether committed or not; see
+// metalog.VoterSet.
 func (s *storage) confState() *pb.ConfState {
 	return pb.EnsureConfState(&pb.ConfState{Voters: raftIDs(s.log.Voters())})
 }
@@ -78,8 +80,9 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	return entries, nil
 }
 
-// raftEntry returns a batch as an entry for the Raft library. A LeaderChange keeps its bytes, though its leader had an empty
-// entry, so that all voters have the same bytes. For a change of the voters, the batch is the context of a ConfChangeV2.
+// raftEntry wraps a batch in a Raft entry. A batch that changes the voters becomes the context of a
+// ConfChangeV2. A LeaderChange batch is not turned back into an empty entry, so that all voters
+// store the same bytes.
 func raftEntry(index uint64, b record.Batch, voters bool) (*pb.Entry, error) {
 	e := &pb.Entry{Index: new(index), Term: new(uint64(b.LeaderEpoch())), Type: new(pb.EntryNormal), Data: b}
 	if voters {
@@ -107,8 +110,9 @@ func batchOf(e *pb.Entry) (record.Batch, error) {
 	return nil, fmt.Errorf("type %s", e.GetType())
 }
 
-// Snapshot names the newest snapshot; the receiver fetches the file. It lists the current voters, because the receiver must be
-// one of them. The file has the voters at its offset.
+// Snapshot returns a reference to the newest snapshot; the receiver downloads the file separately.
+// The reference lists the current voters rather than the voters in the file, because Raft ignores a
+// snapshot that does not list its receiver.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	c := s.log.Snapshot()
 	if c.Index == 0 {

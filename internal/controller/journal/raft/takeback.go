@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// takeBack adds the voters that a recovery has left out, each when it runs and has caught up as an observer. A voter leaves the
-// list as soon as a committed set has it. So it does not return if an operator removes it later.
+// takeBack adds the voters that a recovery has left out to the quorum again, each as soon as it
+// runs and has caught up as an observer. A voter is deleted from the list of former voters once a
+// committed voter set contains it, so a later removal by the operator is not undone.
 func (s *links) takeBack(ctx context.Context) {
 	e := s.e
 	const byHand = "add it with kafka-metadata-quorum --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"
@@ -72,7 +73,8 @@ func (s *links) takeBack(ctx context.Context) {
 	}
 }
 
-// missingVoter is the subject of the problem that a voter has not come back.
+// missingVoter returns the subject of the health problem that is reported until a former voter is
+// back.
 func missingVoter(v journal.Voter) string {
 	return fmt.Sprintf("former voter %d is missing since the recovery", v.ID)
 }
@@ -96,8 +98,9 @@ func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Vote
 	return kerr.ErrorForCode(resp.(*kmsg.AddRaftVoterResponse).ErrorCode)
 }
 
-// findFormerVoter returns a former voter with its present directory id. It is at its old address, at the one that
-// controller.quorum.voters has now, or at one of controller.quorum.bootstrap.servers.
+// findFormerVoter locates a former voter, and returns it with its current address and directory id.
+// It tries the voter's old address, its address in controller.quorum.voters, and
+// controller.quorum.bootstrap.servers.
 func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (journal.Voter, error) {
 	places := []journal.Voter{former}
 	if now := configured(&e.o).Find(former.ID); now != nil && now.Addr(e.o.Listener) != former.Addr(e.o.Listener) {
@@ -110,7 +113,7 @@ func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (jou
 			places = append(places, journal.Voter{ID: former.ID, Endpoints: []journal.Endpoint{{Name: e.o.Listener, Host: host, Port: uint16(port)}}})
 		}
 	}
-	var problem error // at the last address that is meant for this voter
+	var problem error // problem is the last error from an address other than a bootstrap server.
 	for i, v := range places {
 		who, err := e.o.identify(ctx, v.Addr(e.o.Listener))
 		if err == nil && who.Controller && e.o.isVoter(who, v) && who.DirectoryID != (journal.DirectoryID{}) {

@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
+// configured returns the voter set that applies until the log contains a voter set.
 func configured(o *Options) metalog.VoterSet {
 	if len(o.Voters) == 0 && !o.Follow {
 		return metalog.VoterSet{Voters: []journal.Voter{{ID: o.NodeID}}}
@@ -26,8 +27,8 @@ func raftIDs(s metalog.VoterSet) []uint64 {
 	return ids
 }
 
-// confChanges returns the changes from s to another set for the Raft library, one voter each. All additions come before the
-// removals.
+// confChanges returns the single-voter steps that take the Raft library from the voter set s to the
+// set to. Additions come first, so that the set is never empty.
 func confChanges(s metalog.VoterSet, to metalog.VoterSet) (steps []*pb.ConfChangeSingle) {
 	for _, v := range to.Voters {
 		if s.Find(v.ID) == nil {
@@ -42,7 +43,7 @@ func confChanges(s metalog.VoterSet, to metalog.VoterSet) (steps []*pb.ConfChang
 	return steps
 }
 
-// applyChange returns the set after a change.
+// applyChange validates a change, and returns the resulting voter set. It does not modify s.
 func applyChange(s metalog.VoterSet, change journal.VoterChange) (metalog.VoterSet, error) {
 	next := metalog.VoterSet{Version: s.Version, Voters: slices.Clone(s.Voters)}
 	at := func(key journal.VoterKey) (int, error) {
@@ -91,8 +92,9 @@ func sameEndpoints(a, b []journal.Endpoint) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(e journal.Endpoint) bool { return !slices.Contains(b, e) })
 }
 
-// warnOfOtherVoters compares the configured voters with those of the last run. Nodes with different lists can elect two leaders. It is
-// no error: people may have changed the list on all nodes while they were stopped.
+// warnOfOtherVoters warns if controller.quorum.voters differs from the previous run, because nodes
+// with different lists can elect two leaders. A difference is not an error, since the operator may
+// have changed the list on all nodes while they were stopped.
 func (e *eventLoop) warnOfOtherVoters() {
 	before := e.quorum.VoterIDs()
 	if now := e.voters.IDs(); e.voters.Version == 0 && before != nil && !slices.Equal(before, now) {

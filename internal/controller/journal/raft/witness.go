@@ -8,24 +8,29 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// A voter that was restored from a backup has forgotten what it has acknowledged since, and its disk does not show that. Together with
-// a voter that is behind it is a majority, which would elect a leader without committed records while the third voter is down. The two
-// cannot know. But each broker knows a committed batch, and tells the controllers while it has no leader.
+// A voter that was restored from a backup has forgotten its later acknowledgements, and nothing on
+// its disk shows the loss. In a quorum of three, it forms a majority with a lagging voter. While
+// the third voter is down, these two would elect a leader that lacks committed records. Brokers can
+// prevent that as witnesses: a broker without a leader keeps reporting its newest committed batch
+// to the controllers.
 //
-// So until it has had a leader, a voter that has started helps no candidate, itself included, that lacks the batch of a witness. That
-// never stops voters which have forgotten nothing: each of their majorities has a member with all committed batches, and Raft would
-// elect no other. The voter still asks for pre-votes, because the answers tell it of a removal or a recovery.
+// From its start until it first has a leader, a voter supports no candidate, including itself, that
+// lacks a witness's batch. This rule never blocks voters that have forgotten nothing: every
+// majority of them contains a voter with all committed batches, and Raft elects only such a voter.
+// A blocked voter still requests pre-votes, because the responses reveal a removal or a recovery.
 //
-// Only a silent voter can bring the batch. When all voters have been heard for a while and none has won, the witness no longer counts.
-// It may be a forgotten node of an earlier cluster with the same id, and it refuses the leader anyway.
+// Waiting helps only while an absent voter may still bring the batch. So witnesses are ignored once
+// all voters have been present for deferTicks without electing a leader. The witness may be left
+// over from an earlier cluster with the same id, and it refuses a leader without its batch anyway.
 
-// Witness is a node of this cluster that this one has heard in the last seconds.
+// Witness is another node of this cluster that has been in contact within the last few seconds.
 type Witness struct {
 	NodeID int32
-	Seen   journal.Mark // a batch that the node knows to be committed; zero if there is none
+	Seen   journal.Mark // Seen is a batch that the node knows to be committed, or zero.
 }
 
-// ListenForCallers is how long a node that has started listens for others. Nodes without a leader call at least every half second.
+// ListenForCallers is how long a starting node waits for other nodes to contact it. A node without
+// a leader makes an attempt at least every half second.
 const ListenForCallers = 700 * time.Millisecond
 
 // heedsWitnesses reports whether witnesses can keep this voter from electing a leader.
@@ -33,7 +38,7 @@ func (e *eventLoop) heedsWitnesses() bool {
 	return e.o.Self.Witnesses != nil && e.guard.leaderCommitted < 0 && e.guard.allHeardTicks < deferTicks && e.log.HasMetadata()
 }
 
-// hasHeardAllVoters reports whether no other voter is silent.
+// hasHeardAllVoters reports whether every other voter has been in contact with this node.
 func (e *eventLoop) hasHeardAllVoters() bool {
 	witnesses := e.o.Self.Witnesses()
 	return !slices.ContainsFunc(e.voters.Others(e.o.NodeID), func(v journal.Voter) bool {
@@ -42,12 +47,14 @@ func (e *eventLoop) hasHeardAllVoters() bool {
 	})
 }
 
-// witnessesAllow reports whether a candidate may be elected whose log ends in an epoch at an offset. That is -1 if it is not known.
+// witnessesAllow reports whether the witnesses permit the election of a candidate whose log has the
+// given last epoch and end offset. end is -1 if it is unknown.
 func (e *eventLoop) witnessesAllow(epoch int32, end int64) bool {
 	if !e.heedsWitnesses() {
 		return true
 	}
 	running := time.Duration(e.guard.ticks) * e.o.ElectionTimeout / electionTicks
+	// Shortly after the start, the witnesses may not have reported yet.
 	if running < ListenForCallers && !e.hasHeardAllVoters() {
 		return false
 	}
@@ -55,7 +62,8 @@ func (e *eventLoop) witnessesAllow(epoch int32, end int64) bool {
 	return !found
 }
 
-// witnessAgainst returns a witness whose batch is not in a log with that end. One of another history says nothing about this one.
+// witnessAgainst returns a witness whose batch cannot be in a log with the given last epoch and end
+// offset. It ignores witnesses from another history.
 func (e *eventLoop) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 	for _, w := range e.o.Self.Witnesses() {
 		lacks := epoch < w.Seen.Epoch || end >= 0 && end <= w.Seen.Offset
@@ -66,16 +74,19 @@ func (e *eventLoop) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 	return Witness{}, false
 }
 
-// maxClockDifference is by how much the clocks of two leaders may differ without making a witness look stale.
+// maxClockDifference is the clock skew between successive leaders that isOfEarlierCluster
+// tolerates.
 const maxClockDifference = time.Minute
 
-// isOfEarlierCluster reports whether the batch of a witness is too old to follow those of this voter.
+// isOfEarlierCluster reports whether a witness's batch has a much older timestamp than this voter's
+// newest committed batch, and so cannot come later in the same log.
 func (e *eventLoop) isOfEarlierCluster(w Witness) bool {
 	own := e.guard.seen
 	return !own.IsZero() && w.Seen.TimestampMs != 0 && w.Seen.TimestampMs < own.TimestampMs-maxClockDifference.Milliseconds()
 }
 
-// tickWitnesses counts the time for which all voters are heard, and says what this voter waits for.
+// tickWitnesses counts the ticks during which all voters are present, and periodically warns if a
+// witness blocks this voter's election.
 func (e *eventLoop) tickWitnesses() {
 	if !e.heedsWitnesses() {
 		return
@@ -93,7 +104,8 @@ func (e *eventLoop) tickWitnesses() {
 	}
 }
 
-// noteFollower notes that a voter has accepted entries of this leader.
+// noteFollower records that a voter has accepted entries in this leader's epoch, and sets
+// followedByAllIn once all voters have done so.
 func (e *eventLoop) noteFollower(r *replica) {
 	epoch := e.quorum.LeaderEpoch
 	r.followsIn = epoch
@@ -105,9 +117,10 @@ func (e *eventLoop) noteFollower(r *replica) {
 	e.followedByAllIn.Store(epoch)
 }
 
-// MayLackRecords reports whether some voter has not followed this leader yet. Such a voter may have committed records that the leader
-// lacks, if the leader was elected with the vote of a restored voter and there was no witness. A voter that was empty at that
-// election follows any leader, and so proves nothing.
+// MayLackRecords reports whether this leader might lack committed records. That can happen if a
+// restored voter helped to elect it and no witness objected. The doubt ends when every voter has
+// accepted the leader's entries. It remains if a voter had an empty log at the election, because
+// such a voter accepts any leader.
 func (m *Member) MayLackRecords() bool {
 	e, _ := m.current()
 	if e == nil {

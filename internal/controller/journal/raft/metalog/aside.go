@@ -13,24 +13,27 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// ReportAside says that a log was set aside, in the server's log and in the copy.
+// ReportAside logs a warning that the metadata log was set aside as name, and stores the reason in
+// that directory.
 func ReportAside(fsys vfs.FS, logger *slog.Logger, name, why string) {
-	_ = logfile.WriteSetAsideReason(fsys, name, why) // the copy is listed without it too
+	_ = logfile.WriteSetAsideReason(fsys, name, why) // Tools list the copy even without a reason.
 	logger.Warn("set a copy of the metadata log aside", "copy", name, "cause", why,
 		"action", "if the cluster has all its topics, remove the copy with "+logfile.RemoveSetAsideCommand+"; "+
 			"otherwise stop the controllers, and give it to gregor recover --config FILE with --from")
 }
 
-// AsideName returns a new name for a log that is set aside, without its suffix. With -stray it is that of a stray partition: Apache
-// Kafka and gregor both start with such a directory, and neither deletes it.
+// AsideName returns a unique path for setting the log in dir aside. The caller appends the suffix
+// "-stray", so that both Apache Kafka and gregor treat the directory as a stray partition, which
+// they neither open nor delete.
 func AsideName(dir string) string {
 	var id [16]byte
-	_, _ = rand.Read(id[:]) // it never fails
+	_, _ = rand.Read(id[:]) // rand.Read never fails.
 	return fmt.Sprintf("%s.%x", dir, id)
 }
 
-// CopyAside copies the directory of a log, and returns the name of the copy. Until it is complete it is named like a deleted
-// partition, so that a crash cannot leave an incomplete copy under the final name.
+// CopyAside durably copies the directory of a log, and returns the path of the copy. The copy has
+// the suffix of a deleted partition until it is complete, so a crash cannot leave an incomplete
+// copy under the final name.
 func CopyAside(fsys vfs.FS, dir string) (string, error) {
 	removeIncompleteCopies(fsys, filepath.Dir(dir))
 	name := AsideName(dir)
@@ -48,8 +51,9 @@ func CopyAside(fsys vfs.FS, dir string) (string, error) {
 	return complete, nil
 }
 
-// removeIncompleteCopies removes what a crash during copyAside has left. Nothing else does that on a controller, or in a
-// metadata.log.dir outside log.dirs. A failure costs only space.
+// removeIncompleteCopies removes the directories that an interrupted CopyAside has left. The
+// broker's cleanup of deleted partitions does not run on a controller, or outside log.dirs. Errors
+// are ignored, because leftovers only waste space.
 func removeIncompleteCopies(fsys vfs.FS, parent string) {
 	entries, _ := fsys.ReadDir(parent)
 	for _, entry := range entries {

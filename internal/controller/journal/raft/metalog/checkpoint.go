@@ -12,15 +12,18 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// Checkpoint identifies a snapshot: the state before offset end, and the epoch of the last record.
+// Checkpoint identifies a snapshot by its end offset and the epoch of the last record that it
+// includes.
 type Checkpoint struct {
 	End   int64
 	Epoch int32
-	Index uint64 // Raft index of its last batch; not part of the name
+	Index uint64 // Index is the Raft index of the last included batch.
 }
 
+// ID returns the id by which other nodes request the snapshot.
 func (c Checkpoint) ID() journal.SnapshotID { return journal.SnapshotID{End: c.End, Epoch: c.Epoch} }
 
+// Name returns the name of the snapshot's file.
 func (c Checkpoint) Name() string { return fmt.Sprintf("%020d-%010d.checkpoint", c.End, c.Epoch) }
 
 func parseCheckpointName(name string) (c Checkpoint, ok bool) {

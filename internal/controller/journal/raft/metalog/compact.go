@@ -23,7 +23,8 @@ func (l *Log) CheckpointFor(s journal.Snapshot, applied uint64) (Checkpoint, Vot
 	return c, l.votersUpTo(c.Index), nil
 }
 
-// Compact makes a snapshot the start of the table. clean removes the files.
+// Compact makes c the newest snapshot, and drops the entries that it covers from the table. The
+// snapshot's file must already be synced. Compact deletes no files; see Clean.
 func (l *Log) Compact(c Checkpoint) error {
 	if c.Index < l.first {
 		return nil
@@ -49,9 +50,14 @@ func (l *Log) Compact(c Checkpoint) error {
 	return nil
 }
 
-// Replace makes another node's snapshot the start of the log, which is then empty.
+// Replace installs the snapshot file at path, which came from another node, and discards the whole
+// log. The caller must have synced and verified the file.
 func (l *Log) Replace(path string, c Checkpoint) error {
-	// After the rename, openLog uses the snapshot, see otherHistory.
+	// The rename is the commit point, and is synced before any segment is deleted. A crash before
+	// it leaves the old log intact. After it, Open starts from the new snapshot, and discards old
+	// segments that end before the snapshot or conflict with it (see otherHistory). Deleting the
+	// segments first could leave a voter with neither the snapshot nor the entries that it has
+	// acknowledged.
 	if err := l.fs.Rename(path, filepath.Join(l.dir, c.Name())); err != nil {
 		return err
 	}
@@ -63,12 +69,12 @@ func (l *Log) Replace(path string, c Checkpoint) error {
 	if err := l.adopt(c); err != nil {
 		return err
 	}
-	l.snapshot, l.first = c, c.Index+1 // the file has the index of another node
+	l.snapshot, l.first = c, c.Index+1 // Use the caller's index, not the index in the file's header.
 	return l.resetToSnapshot()
 }
 
-// Clean removes the oldest snapshots, and the log before the oldest remaining one, while they exceed the retention
-// configuration. The newest snapshot always stays.
+// Clean deletes the oldest snapshots, and the segments before the oldest remaining snapshot, until
+// the retention limits are met. It never deletes the newest snapshot or the records after it.
 func (l *Log) Clean(retentionBytes, retentionMs, nowMs int64) error {
 	kept, err := ListCheckpoints(l.fs, l.dir)
 	if err != nil {

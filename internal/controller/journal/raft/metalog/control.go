@@ -13,7 +13,8 @@ import (
 // varint. Kafka skips unknown tags. See docs/decisions/0002-raft-index-and-offset.md.
 const indexTag = 0x6772
 
-// LeaderChangeBatch is the batch for Raft's empty entry at the start of a term: a LeaderChange record of version 0 (KIP-595).
+// LeaderChangeBatch builds the batch that stands for Raft's empty entry at the start of a term. It
+// contains a LeaderChange record of version 0 (KIP-595).
 func LeaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int32, voters []int32) record.Batch {
 	m := record.LeaderChangeMessage{LeaderID: leader, GrantingVoters: []record.Voter{{ID: leader}}}
 	for _, id := range voters {
@@ -24,7 +25,8 @@ func LeaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int3
 	return b.Build()
 }
 
-// VotersBatch is the batch for a change of the voters (KIP-853). withVersion puts kraft.version before them.
+// VotersBatch builds the control batch that changes the voters to set (KIP-853). If withVersion is
+// true, the batch starts with a KRaftVersion record.
 func VotersBatch(offset int64, epoch int32, timestampMs int64, set VoterSet, withVersion bool) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{BaseOffset: offset, LeaderEpoch: epoch, Control: true})
 	set.appendRecords(b, timestampMs, withVersion)
@@ -40,7 +42,8 @@ func (s VoterSet) appendRecords(b *record.Builder, timestampMs int64, withVersio
 	b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVoters), s.record().AppendTo(nil))
 }
 
-// VotersAfter returns the voters after a batch of the log. ok is false if the batch does not change them.
+// VotersAfter returns the voter set that results from applying the batch b to the set before. ok is
+// false if the batch contains neither voters nor a kraft.version.
 func VotersAfter(b record.Batch, before VoterSet) (set VoterSet, ok bool, err error) {
 	if !b.IsControl() {
 		return before, false, nil
@@ -69,11 +72,15 @@ func VotersAfter(b record.Batch, before VoterSet) (set VoterSet, ok bool, err er
 	return set, ok, nil
 }
 
-// snapshotHeader is the first record of a snapshot.
+// snapshotHeader is the content of a snapshot's first batch.
 type snapshotHeader struct {
-	lastContainedMs int64    // timestamp of the last record that the snapshot holds
-	raftIndex       uint64   // 0 if Apache Kafka wrote the snapshot
-	voters          VoterSet // of the records after the header; empty if there are none
+	// lastContainedMs is the timestamp of the last log record that the snapshot includes.
+	lastContainedMs int64
+	// raftIndex is the Raft index of the last included batch, or 0 if Apache Kafka wrote the
+	// snapshot.
+	raftIndex uint64
+	// voters is the voter set at the snapshot's end. It is empty with kraft.version 0.
+	voters VoterSet
 	// epoch is the epoch of the batch that contains the header. Only readCheckpointHeader sets it.
 	epoch int32
 }

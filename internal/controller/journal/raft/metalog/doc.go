@@ -28,6 +28,6 @@
 //
 // One goroutine owns a Log. Other goroutines may call only Fetch, OlderBatch and ReadSnapshot. The
 // Log does not know what is committed, so the owner must never truncate committed entries or
-// snapshot uncommitted entries. After a failed change the table may disagree with the files, and
-// the owner must close the Log and open it again.
+// snapshot uncommitted entries. If Append, Truncate or Replace fails, the table may disagree with
+// the files, and the owner must close the Log and open it again.
 package metalog

@@ -10,14 +10,15 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// oldBootstrap is where Kafka's storage tool kept the first records of a cluster before it had them in the first snapshot. It is in
-// metadata.log.dir itself.
+// oldBootstrap is the file, directly in metadata.log.dir, in which older versions of Kafka's
+// storage tool keep a cluster's bootstrap records. Newer versions put them into the snapshot at
+// offset 0.
 const oldBootstrap = "bootstrap.checkpoint"
 
-// Format writes the snapshot of an empty log, as Kafka's storage tool does: 00000000000000000000-0000000000.checkpoint. It has the
-// first voters of a quorum that keeps them in the log (KIP-853, kraft.version 1), none for another quorum; and the records that a new
-// cluster begins with. dir is metadata.log.dir; its metadata log must be empty. All nodes must be formatted with the same voters
-// and records.
+// Format writes the snapshot at offset 0, as Kafka's storage tool does. The snapshot contains the
+// bootstrap records of a new cluster and, for a dynamic quorum (KIP-853), the initial voters. For a
+// static quorum, voters is empty. dir is metadata.log.dir, and its metadata log must be empty. All
+// nodes must be formatted with the same voters and records.
 func Format(fsys vfs.FS, dir string, voters []journal.Voter, records [][]byte, nowMs int64) error {
 	dir = filepath.Join(dir, TopicDir)
 	if err := fsys.MkdirAll(dir); err != nil {
@@ -37,8 +38,9 @@ func Format(fsys vfs.FS, dir string, voters []journal.Voter, records [][]byte, n
 	return WriteCheckpoint(fsys, dir, Checkpoint{}, set, first, nowMs)
 }
 
-// FirstRecords returns the records that a new cluster begins with, as the storage tool left them in metadata.log.dir; none if it did
-// not. They are not part of the state: the first leader writes them to the log.
+// FirstRecords returns the bootstrap records that the storage tool has left in dir
+// (metadata.log.dir), or nil. They become part of the metadata only when the first leader appends
+// them to the log.
 func FirstRecords(fsys vfs.FS, dir string) ([][]byte, error) {
 	for _, file := range []string{filepath.Join(dir, TopicDir, Checkpoint{}.Name()), filepath.Join(dir, oldBootstrap)} {
 		var records [][]byte

@@ -12,12 +12,13 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// FormerVotersFile is in the directory of the metadata log, so that it is set aside with the log. Apache Kafka ignores it.
+// FormerVotersFile lists the voters that a recovery has left out. It is stored in the directory of
+// the metadata log, so that it is set aside together with the log. Apache Kafka ignores it.
 const FormerVotersFile = "gregor-former-voters.json"
 
 const formerVotersVersion = 1
 
-// formerVoters is the content of that file.
+// formerVoters is the JSON content of FormerVotersFile.
 type formerVoters struct {
 	Version int           `json:"version"`
 	Voters  []formerVoter `json:"voters"`
@@ -28,9 +29,10 @@ type formerVoter struct {
 	Endpoints []journal.Endpoint `json:"endpoints"`
 }
 
-// WriteFormerVoters stores the voters that a recovery has left out, so that this node adds them to the quorum again when they
-// follow the recovered log, see takeBack. logDir is the directory of the log itself, which is or will be __cluster_metadata-0.
-// Directory ids are not stored, because a voter may come back with a new disk. An empty list removes the file.
+// WriteFormerVoters stores the voters that a recovery has left out, so that the engine can add them
+// again once they have fetched the recovered log. logDir is the directory of the log itself.
+// Directory ids are not stored, because a voter may return with a new disk. An empty list removes
+// the file.
 func WriteFormerVoters(fsys vfs.FS, logDir string, voters []journal.Voter) error {
 	path := filepath.Join(logDir, FormerVotersFile)
 	if len(voters) == 0 {
@@ -46,7 +48,8 @@ func WriteFormerVoters(fsys vfs.FS, logDir string, voters []journal.Voter) error
 	return jsonfile.Write(fsys, path, file)
 }
 
-// ReadFormerVoters returns the voters that are still to be added again; none if there is no such file.
+// ReadFormerVoters returns the voters that WriteFormerVoters has stored, or nil if the file does
+// not exist. A file of an unknown version is an error.
 func ReadFormerVoters(fsys vfs.FS, logDir string) ([]journal.Voter, error) {
 	path := filepath.Join(logDir, FormerVotersFile)
 	text, err := vfs.ReadFile(fsys, path, math.MaxInt64)

@@ -15,18 +15,20 @@ import (
 
 const (
 	spaceRetry = 200 * time.Millisecond
-	// maxUnsyncedBytes limits what is kept of one file to repeat a sync. It is more than the log writes between two syncs.
+	// maxUnsyncedBytes limits the unsynced data that a retryingFile keeps in memory. It exceeds the
+	// amount that the log writes between two syncs.
 	maxUnsyncedBytes = 32 << 20
-	// unsyncedOverhead is what a kept write costs beside its bytes.
+	// unsyncedOverhead estimates the memory that a remembered write needs in addition to its data.
 	unsyncedOverhead = 64
 )
 
-// RetryingDisk is the file system for Options.FS of a node that outlasts a full disk. An operation that finds no space is repeated
-// until there is some.
+// RetryingDisk is a file system that lets a journal survive a full disk. It retries an operation
+// that fails for lack of space until the operation succeeds.
 //
-// So to Raft a full disk is a slow one, which it must survive anyway: nothing is promised before it is written, and no step is left
-// half done. The node steps back as for a disk that hangs, see stallWatch. Each operation can be repeated, because each write names
-// its position. Only a sync needs more, see retryingFile.
+// To Raft, a full disk then looks like a slow disk, which it must tolerate anyway: nothing is
+// acknowledged before it is written, and no step is left half done. Meanwhile the engine reports a
+// stall, as it does for a hung disk. Retries are safe because every write specifies its position.
+// Only a failed sync needs more care; see retryingFile.
 type RetryingDisk struct {
 	vfs.FS
 	logger  *slog.Logger
@@ -35,7 +37,7 @@ type RetryingDisk struct {
 	stop    context.CancelFunc
 
 	mu      sync.Mutex
-	waiting int // operations
+	waiting int // waiting is the number of operations that wait for space.
 	since   time.Time
 	cause   error
 }
@@ -47,20 +49,24 @@ func NewRetryingDisk(fsys vfs.FS, logger *slog.Logger) *RetryingDisk {
 	return d
 }
 
-// Start must be called when the log is open. Nothing could interrupt a wait before that.
+// Start enables retries. Call it only after the log is open, because nothing could interrupt an
+// Open that waits for space.
 func (d *RetryingDisk) Start() { d.started.Store(true) }
 
-// Stop lets the operations fail that wait, so that the journal can be closed. The files are then as after a crash.
+// Stop makes waiting operations fail, so that the journal can be closed. The files are left as they
+// would be after a crash.
 func (d *RetryingDisk) Stop() { d.stop() }
 
-// Full returns since when operations wait for space, and the error of the first. The error is nil if none waits.
+// Full returns when the current wait for space began, and the error that started it. The error is
+// nil if no operation is waiting.
 func (d *RetryingDisk) Full() (since time.Time, cause error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.since, d.cause
 }
 
-// WithoutRetries returns the file system for files that the log can do without. Half of such a file must not keep the disk full.
+// WithoutRetries returns the file system underneath a RetryingDisk. Use it for optional files, such
+// as snapshots and copies, which should fail and be removed rather than keep the disk full.
 func WithoutRetries(fsys vfs.FS) vfs.FS {
 	if d, ok := fsys.(*RetryingDisk); ok {
 		return d.FS
@@ -70,7 +76,7 @@ func WithoutRetries(fsys vfs.FS) vfs.FS {
 
 func (d *RetryingDisk) do(op func() error) error { return d.retry(op(), op) }
 
-// retry calls again for as long as the error says that the disk is full.
+// retry repeats the function again while the latest error, initially err, reports a full disk.
 func (d *RetryingDisk) retry(err error, again func() error) error {
 	if !logio.IsDiskFull(err) || !d.started.Load() {
 		return err
@@ -131,7 +137,7 @@ func (d *RetryingDisk) Reopen(name string) (vfs.File, error) { return d.open(nam
 // Create implements vfs.FS.
 func (d *RetryingDisk) Create(name string) (vfs.File, error) { return d.open(name, d.FS.Create) }
 
-// Remove implements vfs.FS. A file system that copies on write needs space for it.
+// Remove implements vfs.FS. On a copy-on-write file system even a removal needs space.
 func (d *RetryingDisk) Remove(name string) error {
 	return d.do(func() error { return d.FS.Remove(name) })
 }
@@ -151,15 +157,16 @@ func (d *RetryingDisk) SyncDir(name string) error {
 	return d.do(func() error { return d.FS.SyncDir(name) })
 }
 
-// retryingFile is a file of a RetryingDisk, which one goroutine at a time may write.
+// retryingFile is a file of a RetryingDisk. Only one goroutine at a time may write to it.
 //
-// Some file systems, such as NFS, notice only at a sync that they are full. Linux may then drop the written pages, and the next sync
-// succeeds without them. So the file keeps what was written since the last sync, and writes that again before it repeats one. If it
-// could not keep everything, the sync fails.
+// Some file systems, such as NFS, report a full disk only at a sync. Linux may then drop the dirty
+// pages, and a second sync would succeed without writing them. So the file remembers all changes
+// since the last successful sync, and replays them before it retries a sync. If the changes exceed
+// maxUnsyncedBytes, the sync is not retried.
 type retryingFile struct {
 	vfs.File
 	disk          *RetryingDisk
-	unsynced      []func() error // repeat the changes since the last sync
+	unsynced      []func() error // unsynced replays the changes since the last sync.
 	unsyncedBytes int
 }
 

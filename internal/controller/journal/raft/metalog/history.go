@@ -10,42 +10,53 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Raft assumes that no node forgets. Then an offset and an epoch name one batch, and every leader has all that is committed. An
-// operator breaks both: controllers that are formatted again, or restored from an old copy, elect a leader that lacks committed
-// batches, and that writes others under the same offsets and epochs. This file tells such a history from the node's own.
-//
-// It rests on three facts about one history. A leader writes each offset of its epoch once, and all nodes store its bytes, also
-// those of control batches. A committed batch is in the log of every later leader. Epochs never decrease along a log.
-
-// RecoveryEpochGap is the least number of epochs between a recovered log and all earlier ones. A snapshot so far ahead of a log was
-// not made from it, so a node sets its log aside before it takes that snapshot.
+// RecoveryEpochGap is the minimum distance between the epoch of a log built by gregor recover and
+// all earlier epochs. A leader's snapshot that is this far ahead does not continue the local log,
+// so a node sets its log aside before it installs that snapshot.
 const RecoveryEpochGap = 1000
 
-// BatchID is what is known about one batch of some log.
+// BatchID identifies a batch precisely enough to detect that two nodes have different histories.
+//
+// In Raft, an offset and an epoch identify a batch, and every leader has all committed batches.
+// Both hold only if no node forgets. Controllers that were reformatted or restored from a backup
+// can elect a leader that lacks committed batches, and that writes different batches at the same
+// offsets and epochs. The checks for this case rest on three facts about a single history:
+//
+//   - A leader writes each offset of its epoch once, and all nodes store the same bytes, even for
+//     control batches.
+//   - A committed batch is in the log of every later leader.
+//   - Epochs never decrease along a log.
+//
+// The checks report only a violation of these facts, so they never reject a correct leader. They
+// can miss another history if only offsets and epochs are available for comparison.
 type BatchID struct {
-	Start, End  int64 // offsets of its first record, and after its last; start is end-1 if it is not known
+	// Start is the offset of the batch's first record, or End-1 if that offset is unknown. End is
+	// the offset after its last record.
+	Start, End  int64
 	Epoch       int32
 	TimestampMs int64
 	CRC         uint32
 	Detail      Detail
 }
 
-// Detail says which fields of a batchID are known.
+// Detail indicates which optional fields of a BatchID are known.
 type Detail uint8
 
 const (
-	EpochOnly Detail = iota
-	WithTimestamp
-	WithChecksum // and timestamp
+	EpochOnly     Detail = iota // Only the offsets and the epoch are known.
+	WithTimestamp               // TimestampMs is known too.
+	WithChecksum                // TimestampMs and CRC are known too.
 )
 
+// IDOfEnd returns the id of a batch of which only the end offset and the epoch are known.
 func IDOfEnd(end int64, epoch int32) BatchID { return BatchID{Start: end - 1, End: end, Epoch: epoch} }
 
+// IDOfMark returns the id of the batch that a mark names.
 func IDOfMark(m journal.Mark) BatchID {
 	return BatchID{Start: m.Offset, End: m.Offset + 1, Epoch: m.Epoch, TimestampMs: m.TimestampMs, Detail: WithTimestamp}
 }
 
-// IDOfBatch needs only the header of b.
+// IDOfBatch returns the complete id of b. It reads only the batch header.
 func IDOfBatch(b record.Batch) BatchID {
 	return BatchID{b.BaseOffset(), b.NextOffset(), b.LeaderEpoch(), b.MaxTimestamp(), b.CRC(), WithChecksum}
 }
@@ -54,7 +65,8 @@ func (e *Entry) id() BatchID {
 	return BatchID{e.Offset, e.End(), e.Epoch, e.timestampMs, e.crc, WithChecksum}
 }
 
-// Excludes reports whether no log can have both batches.
+// Excludes reports whether a and b cannot both be in one log: either the earlier batch has the
+// higher epoch, or the batches overlap but differ. An id with End 0 excludes nothing.
 func (a BatchID) Excludes(b BatchID) bool {
 	switch {
 	case a.End <= 0 || b.End <= 0:
@@ -68,8 +80,9 @@ func (a BatchID) Excludes(b BatchID) bool {
 	return a.End != b.End || a.Epoch != b.Epoch || known >= WithTimestamp && a.TimestampMs != b.TimestampMs || known == WithChecksum && a.CRC != b.CRC
 }
 
-// IDAt returns the batch that contains the record before an offset. For an offset in the snapshot that is the snapshot's last batch,
-// and for one after the end it is the last batch of the log.
+// IDAt returns the id of the batch that contains the offset end-1. If the snapshot covers that
+// offset, it returns the snapshot's last batch. If the offset is beyond the log, it returns the
+// log's last batch.
 func (l *Log) IDAt(end int64) BatchID {
 	if end <= l.snapshot.End || len(l.entries) == 0 {
 		return IDOfEnd(l.snapshot.End, l.snapshot.Epoch)
@@ -77,16 +90,21 @@ func (l *Log) IDAt(end int64) BatchID {
 	return l.At(min(l.IndexUpTo(end-1)+1, l.LastIndex())).id()
 }
 
-// Contradicts reports whether a batch cannot be in one history with this log, of which the part before an offset is committed. A
-// later leader may replace the rest, but not with batches of the same epoch.
+// Contradicts reports whether b, a batch of another node, must belong to another history, given
+// that this log is committed before the offset committed.
 func (l *Log) Contradicts(b BatchID, committed int64) bool {
+	// An epoch has one leader, which writes each offset once. So a conflict within one epoch proves
+	// another history, even in the uncommitted tail.
 	if own := l.IDAt(b.End); own.Epoch == b.Epoch && own.Excludes(b) {
 		return true
 	}
+	// A leader of another epoch may legitimately replace the uncommitted tail, so compare b only
+	// with the committed part.
 	return committed > 0 && l.IDAt(min(b.End, committed)).Excludes(b)
 }
 
-// Lacks reports whether the log certainly does not have a batch. It cannot tell if only a snapshot is left of it.
+// Lacks reports whether the log definitely does not contain the batch m. It returns false if the
+// snapshot may include the batch and no segment is left to check.
 func (l *Log) Lacks(m journal.Mark) bool {
 	if m.IsZero() {
 		return false
@@ -102,8 +120,8 @@ func (l *Log) Lacks(m journal.Mark) bool {
 	return b != nil && IDOfBatch(b).Excludes(id)
 }
 
-// ProvenEnd returns an offset before which the log is committed, as the log itself and a committed mark show. A leader writes
-// metadata records only after the first batch of its epoch is committed, in gregor and in Apache Kafka.
+// ProvenEnd returns an offset before which the log is certainly committed, without asking a leader.
+// The evidence is the snapshot, the committed batch seen, and the order of the entries.
 func (l *Log) ProvenEnd(seen journal.Mark) int64 {
 	end := l.snapshot.End
 	epoch, firstEnd := l.snapshot.Epoch, int64(0)
@@ -112,6 +130,8 @@ func (l *Log) ProvenEnd(seen journal.Mark) int64 {
 		case at.Epoch > epoch && at.control:
 			epoch, firstEnd = at.Epoch, at.End()
 		case !at.control:
+			// In both gregor and Apache Kafka, a leader writes metadata records only after the
+			// first batch of its epoch is committed. So this entry proves that commit.
 			end = max(end, firstEnd)
 		}
 	}
@@ -121,7 +141,8 @@ func (l *Log) ProvenEnd(seen journal.Mark) int64 {
 	return end
 }
 
-// HasRecords reports whether the table has a batch with metadata records between two offsets.
+// HasRecords reports whether a batch of metadata records starts in the offset range [from, to). It
+// ignores control batches and the snapshot.
 func (l *Log) HasRecords(from, to int64) bool {
 	for i := len(l.entries) - 1; i >= 0 && l.entries[i].Offset >= from; i-- {
 		if at := &l.entries[i]; !at.control && at.Offset < to {
@@ -131,16 +152,18 @@ func (l *Log) HasRecords(from, to int64) bool {
 	return false
 }
 
-// HasMetadata reports whether the log has more than control batches.
+// HasMetadata reports whether the log has metadata records, or a snapshot beyond offset 0.
 func (l *Log) HasMetadata() bool { return l.snapshot.End > 0 || l.HasRecords(0, l.EndOffset()) }
 
-// IsRecovered reports whether a leader's snapshot is the work of gregor recover, and so does not continue this log.
+// IsRecovered reports whether a leader's snapshot stems from a run of gregor recover, and so does
+// not continue this log.
 func (l *Log) IsRecovered(c Checkpoint) bool {
 	return int64(c.Epoch)-int64(l.LastEpoch()) >= RecoveryEpochGap
 }
 
-// OlderBatch returns the batch that contains an offset before the newest snapshot; nil if no segment has it any more, or if it
-// cannot be read. It uses only the files, so it may be called on any goroutine.
+// OlderBatch returns the batch that contains offset, even if the newest snapshot covers it. It
+// returns nil if the segment is deleted or unreadable. It reads only the files, so any goroutine
+// may call it.
 func (l *Log) OlderBatch(offset int64) record.Batch {
 	files, _ := l.fs.ReadDir(l.dir)
 	base := int64(-1)
@@ -167,14 +190,15 @@ func (l *Log) OlderBatch(offset int64) record.Batch {
 			if err != nil || b.CheckCRC() != nil {
 				return nil
 			}
-			return append(record.Batch(nil), b...) // the scanner reuses its buffer
+			return append(record.Batch(nil), b...) // Copy the batch, because the scanner reuses its buffer.
 		}
 		pos += batchSize
 	}
 	return nil
 }
 
-// indexedPosition returns a position in a segment at or before the batch with an offset.
+// indexedPosition uses a segment's offset index to find a file position at or before the batch that
+// contains offset. Without an index it returns 0.
 func (l *Log) indexedPosition(base, offset int64) (pos int64) {
 	index, _ := vfs.ReadFile(l.fs, filepath.Join(l.dir, segmentName(base, ".index")), math.MaxInt64)
 	for ; len(index) >= 8 && base+int64(binary.BigEndian.Uint32(index)) <= offset; index = index[8:] {

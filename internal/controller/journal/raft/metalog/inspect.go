@@ -10,37 +10,44 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Summary is what the metadata log of a directory holds.
+// Summary describes the metadata log in a directory.
 type Summary struct {
-	// Used says that the log has been part of a quorum: it has records or a snapshot of some, or has known an epoch. The
-	// snapshot that Format writes does not count.
+	// Used is true if the log has been part of a quorum: it contains records, a snapshot beyond
+	// offset 0, or an epoch in quorum-state. The snapshot that Format writes does not count.
 	Used bool
-	// Damaged says that a file cannot be understood, so the other fields are incomplete. Opening the log tells more.
+	// Damaged is true if a file is invalid, in which case the other fields are incomplete. Opening
+	// the log reports the details.
 	Damaged bool
 
 	EndOffset int64
 	LastEpoch int32
-	// Contradicts says that the log has another batch in the place of the mark that Inspect was given.
+	// Contradicts is true if the log has a different batch at the offset of the mark passed to
+	// Inspect.
 	Contradicts bool
 
-	// Voters are those that the log itself names (kraft.version 1), committed or not. A static quorum has none.
+	// Voters is the newest voter set in the log, whether committed or not. It is empty for a static
+	// quorum.
 	Voters []journal.Voter
-	// FormerVoters are those that a recovery has left out, and that are not back yet.
+	// FormerVoters lists the voters that a recovery has left out and that have not been added
+	// again.
 	FormerVoters []journal.Voter
 
-	// The rest is from quorum-state.
-	ClusterID  string  // empty unless an observer of gregor has written the file
-	LastVoters []int32 // sorted: the voters when this node last took part in an election
-	Observer   bool    // the node did not vote when it wrote the log
+	// ClusterID comes from quorum-state. It is empty unless a gregor observer created that file.
+	ClusterID string
+	// LastVoters contains the sorted ids of the voters at the time of this node's last election.
+	LastVoters []int32
+	// Observer is true if the node wrote the log as an observer.
+	Observer bool
 }
 
-// Inspect reads the metadata log in dir, which is metadata.log.dir, without a lock and without a change. It looks only at the headers
-// of the batches with metadata records. A directory without a log has the zero Summary. Errors are those of the disk.
+// Inspect summarizes the metadata log in dir, which is metadata.log.dir. It takes no lock, changes
+// nothing, and does not verify the checksums of metadata records. A directory without a log yields
+// the zero Summary. Only I/O failures are returned as errors; damage is reported in the Summary.
 func Inspect(fsys vfs.FS, dir string, mark journal.Mark) (Summary, error) {
 	i := inspection{fs: fsys, dir: filepath.Join(dir, TopicDir), mark: mark}
 	err := i.run()
 	i.Voters = i.voters.Voters
-	i.FormerVoters, _ = ReadFormerVoters(fsys, i.dir) // takeBack warns of an error
+	i.FormerVoters, _ = ReadFormerVoters(fsys, i.dir) // The engine warns about an unreadable list when it starts.
 	switch {
 	case errors.Is(err, journal.ErrCorrupt):
 		i.Used, i.Damaged = true, true
@@ -104,7 +111,8 @@ func (i *inspection) readSnapshot(c Checkpoint) error {
 	return nil
 }
 
-// readSegment reads up to the first batch that is invalid. Whether that is a torn write or damage is decided when the log is opened.
+// readSegment reads a segment up to its first invalid batch. It leaves it to Open to distinguish a
+// torn write from damage.
 func (i *inspection) readSegment(base int64) error {
 	s, err := openBatchFile(i.fs, filepath.Join(i.dir, segmentName(base, ".log")))
 	if err != nil {
@@ -121,7 +129,9 @@ func (i *inspection) readSegment(base int64) error {
 			return err
 		}
 		if err != nil || b.BaseOffset() != next || b.IsControl() && b.CheckCRC() != nil {
-			i.Damaged = i.Damaged || i.EndOffset <= i.mark.Offset && !i.mark.IsZero() // a committed batch is not torn
+			// The log is committed up to the mark, so an invalid batch before the mark cannot be a
+			// torn write.
+			i.Damaged = i.Damaged || i.EndOffset <= i.mark.Offset && !i.mark.IsZero()
 			return nil
 		}
 		i.add(b)
@@ -135,7 +145,7 @@ func (i *inspection) add(b record.Batch) {
 		i.Contradicts = i.mark != journal.Mark{Offset: b.LastOffset(), Epoch: b.LeaderEpoch(), TimestampMs: b.BaseTimestamp()}
 	}
 	if b.BaseOffset() < i.EndOffset {
-		return // the snapshot has it
+		return // The snapshot covers this batch.
 	}
 	i.EndOffset, i.LastEpoch = b.NextOffset(), b.LeaderEpoch()
 	voters, _, err := VotersAfter(b, i.voters)

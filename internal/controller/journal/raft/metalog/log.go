@@ -17,41 +17,50 @@ import (
 // TopicDir is the name of the metadata log's directory.
 const TopicDir = ident.MetadataTopic + "-0"
 
-// Entry is one batch of the log, which is one entry of the Raft log.
+// Entry describes one batch of the log, which is also one Raft entry.
 type Entry struct {
 	Epoch         int32
-	Offset        int64 // of the batch's first record
+	Offset        int64 // Offset is the offset of the batch's first record.
 	records       int32
-	ChangesVoters bool // it changes the voters
+	ChangesVoters bool
 	seg           *segment
 	pos           int64
 	Size          int32
-	data          []byte // the batch until the handler has it; nil: it is in the file only
+	data          []byte // data caches the bytes of a new batch until Release.
 
 	control     bool
 	timestampMs int64
 	crc         uint32
 }
 
+// End returns the offset after the entry's last record.
 func (e *Entry) End() int64 { return e.Offset + int64(e.records) }
 
-// Log is the metadata log on disk, with a table in memory of its batches since the newest snapshot. Entry i of the table
-// has Raft index first+i. One goroutine owns it. It holds mu for each change, but not during writes and syncs; others read
-// under mu.
+// Log is the metadata log on disk, with an in-memory table of the batches after the newest
+// snapshot. One goroutine owns a Log. Other goroutines may call only Fetch, OlderBatch and
+// ReadSnapshot.
 type Log struct {
+	// mu protects the table and the open segments from concurrent readers. The owner locks it to
+	// change them, and reads them without the lock. It is not held while appended batches are
+	// written and synced.
 	mu           sync.RWMutex
 	fs           vfs.FS
 	dir          string
 	segmentBytes int64
 
-	segments []*segment // by base offset, the last one is written to
-	old      []int64    // base offsets of the segments before the newest snapshot
-	first    uint64     // Raft index of entries[0]
-	entries  []Entry
-	snapshot Checkpoint // newest snapshot; its zero value is the empty state before offset 0
+	// segments contains the open segments, ordered by base offset. Appends go to the last segment.
+	segments []*segment
+	// old contains the base offsets of the closed segments, which the newest snapshot covers
+	// completely.
+	old []int64
+	// first is the Raft index of entries[0].
+	first   uint64
+	entries []Entry
+	// snapshot is the newest snapshot. Its zero value stands for the empty state before offset 0.
+	snapshot Checkpoint
 	epochs   []epochStart
-	base     VoterSet   // who voted before entries[0]
-	changes  []votersAt // changes of the voters in entries
+	base     VoterSet   // base is the voter set before entries[0].
+	changes  []votersAt // changes lists the entries that change the voter set.
 
 	lastRead sharedRead
 }
@@ -62,6 +71,7 @@ type epochStart struct {
 	offset int64
 }
 
+// EndOffset returns the offset of the next record to be appended.
 func (l *Log) EndOffset() int64 {
 	if n := len(l.entries); n > 0 {
 		return l.entries[n-1].End()
@@ -69,6 +79,7 @@ func (l *Log) EndOffset() int64 {
 	return l.snapshot.End
 }
 
+// StartOffset returns the base offset of the oldest segment on disk.
 func (l *Log) StartOffset() int64 {
 	if len(l.old) > 0 {
 		return l.old[0]
@@ -76,6 +87,7 @@ func (l *Log) StartOffset() int64 {
 	return l.segments[0].base
 }
 
+// LastEpoch returns the epoch of the last entry, or of the snapshot if there are no entries.
 func (l *Log) LastEpoch() int32 {
 	if n := len(l.entries); n > 0 {
 		return l.entries[n-1].Epoch
@@ -91,13 +103,15 @@ func (l *Log) Snapshot() Checkpoint { return l.snapshot }
 // FirstIndex returns the Raft index of the first entry after the newest snapshot.
 func (l *Log) FirstIndex() uint64 { return l.first }
 
-// LastIndex is the Raft index of the last entry.
+// LastIndex returns the Raft index of the last entry, or of the snapshot if there are no entries.
 func (l *Log) LastIndex() uint64 { return l.first + uint64(len(l.entries)) - 1 }
 
-// At returns the entry at a Raft index of the table.
+// At returns the entry at a Raft index, which must be between FirstIndex and LastIndex. The caller
+// must not modify the entry.
 func (l *Log) At(index uint64) *Entry { return &l.entries[index-l.first] }
 
-// IndexUpTo returns the index of the last batch that ends at or before an offset; 0 if that is inside the snapshot.
+// IndexUpTo returns the Raft index of the last batch that ends at or before offset. It returns 0 if
+// offset is before the end of the snapshot.
 func (l *Log) IndexUpTo(offset int64) uint64 {
 	if offset < l.snapshot.End {
 		return 0
@@ -105,7 +119,8 @@ func (l *Log) IndexUpTo(offset int64) uint64 {
 	return l.first - 1 + uint64(sort.Search(len(l.entries), func(i int) bool { return l.entries[i].End() > offset }))
 }
 
-// OffsetAfter returns the offset after the batch with a Raft index, within the limits of the table.
+// OffsetAfter returns the end offset of the batch at a Raft index. The result is clamped to the
+// range from the snapshot's end to the log's end.
 func (l *Log) OffsetAfter(index uint64) int64 {
 	switch {
 	case index < l.first:
@@ -116,11 +131,13 @@ func (l *Log) OffsetAfter(index uint64) int64 {
 	return l.At(index).End()
 }
 
-// WriteBytes is how much is written before a sync, plus one batch. The next start writes as much again, see syncLastWrite.
+// WriteBytes bounds the unsynced data in the log: all batches of one write begin within this many
+// bytes. Recovery relies on the bound; see cutTail and syncLastWrite.
 const WriteBytes = 1 << 20
 
-// Append writes batches and syncs them. First it removes everything from the first one's offset on: Raft replaces entries that
-// were never committed.
+// Append writes one or more consecutive batches, and syncs them. If the first batch starts before
+// the end of the log, Append first truncates the log at that offset, which is how a leader replaces
+// uncommitted entries.
 func (l *Log) Append(batches []record.Batch) error {
 	if err := l.Truncate(batches[0].BaseOffset()); err != nil {
 		return err
@@ -142,7 +159,7 @@ func (l *Log) Append(batches []record.Batch) error {
 	return nil
 }
 
-// write does one write and one sync of append.
+// write appends batches with a single write and a single sync.
 func (l *Log) write(batches []record.Batch) error {
 	seg := l.active()
 	buf, pos := []byte(batches[0]), seg.size
@@ -152,6 +169,8 @@ func (l *Log) write(batches []record.Batch) error {
 	if err := seg.write(buf); err != nil {
 		return err
 	}
+	// Sync before the batches enter the table, where readers and Raft treat them as durable.
+	// Syncing every write also ensures that a power failure can tear only the last write.
 	if err := seg.log.Sync(); err != nil {
 		return err
 	}
@@ -167,8 +186,9 @@ func (l *Log) write(batches []record.Batch) error {
 	return nil
 }
 
-// addEntry adds a written batch to the table, the indexes and the epochs. keep says that it is new. Otherwise b may be the header
-// alone, unless it is a control batch.
+// addEntry adds a stored batch to the table, the segment's indexes and the list of epochs. keep is
+// true for a newly appended batch, whose bytes are then cached. During recovery keep is false, and
+// b may be only the header, unless it is a control batch.
 func (l *Log) addEntry(b record.Batch, size int, seg *segment, pos int64, keep bool) error {
 	e := Entry{
 		Epoch: b.LeaderEpoch(), Offset: b.BaseOffset(), records: b.LastOffsetDelta() + 1,
@@ -198,7 +218,8 @@ func (l *Log) addEntry(b record.Batch, size int, seg *segment, pos int64, keep b
 	return seg.index.Add(b, size, pos)
 }
 
-// Release frees the bytes of entries that the handler has; the file has them.
+// Release drops the cached bytes of the entries up to and including the given Raft index. Later
+// reads use the file.
 func (l *Log) Release(through uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -207,7 +228,7 @@ func (l *Log) Release(through uint64) {
 	}
 }
 
-// Truncate removes the batches from an offset on, which must be the start of a batch.
+// Truncate durably removes the batches from offset on. offset must be the start of a batch.
 func (l *Log) Truncate(offset int64) error {
 	n := len(l.entries)
 	for n > 0 && l.entries[n-1].Offset >= offset {
@@ -216,6 +237,8 @@ func (l *Log) Truncate(offset int64) error {
 	if n == len(l.entries) {
 		return nil
 	}
+	// Hold the lock while the files shrink, so that no concurrent Fetch reads a closed segment or
+	// removed bytes.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	cut := l.entries[n]
@@ -227,7 +250,10 @@ func (l *Log) Truncate(offset int64) error {
 		if err := removeSegment(l.fs, l.dir, gone.base); err != nil {
 			return err
 		}
-		// If a power failure restored the segment, it would follow a gap, or replace new records.
+		// Remove the segments from the last to the first, and sync each removal before the next
+		// step, so that a crash always leaves a prefix of the old log. Otherwise a power failure
+		// could bring back a later segment. It would follow a gap, which Open refuses, or happen to
+		// continue the new records with batches that the leader has replaced.
 		if err := l.fs.SyncDir(l.dir); err != nil {
 			return err
 		}
@@ -263,10 +289,13 @@ func (l *Log) roll() error {
 	l.mu.Lock()
 	l.segments = append(l.segments, seg)
 	l.mu.Unlock()
+	// Sync the directory before the segment is used. Syncing the file alone would not keep a power
+	// failure from removing it together with acknowledged batches.
 	return l.fs.SyncDir(l.dir)
 }
 
-// noteEpoch stores where an epoch begins, and reports whether it is new.
+// noteEpoch records offset as the start of epoch if the epoch is new, and reports whether it was
+// new.
 func (l *Log) noteEpoch(epoch int32, offset int64) bool {
 	if n := len(l.epochs); n > 0 && l.epochs[n-1].epoch >= epoch {
 		return false
@@ -275,8 +304,9 @@ func (l *Log) noteEpoch(epoch int32, offset int64) bool {
 	return true
 }
 
-// writeEpochs writes leader-epoch-checkpoint for Kafka. gregor does not read the file, and knows only the epochs since the
-// snapshot that it started with. If the log begins earlier, the list is empty, and Kafka rebuilds it.
+// writeEpochs writes leader-epoch-checkpoint, which only Apache Kafka reads. The Log knows only the
+// epochs after the snapshot from which it was opened. If older segments exist, writeEpochs writes
+// an empty list, and Apache Kafka rebuilds the file.
 func (l *Log) writeEpochs() error {
 	var b strings.Builder
 	epochs := l.epochs
@@ -290,6 +320,7 @@ func (l *Log) writeEpochs() error {
 	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "leader-epoch-checkpoint"), []byte(b.String()), vfs.Unsynced)
 }
 
+// Close closes the files. It needs no sync, because every append was synced.
 func (l *Log) Close() {
 	for _, s := range l.segments {
 		s.close()

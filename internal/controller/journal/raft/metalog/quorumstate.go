@@ -13,8 +13,10 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// QuorumState is the file quorum-state in Kafka's format, version 0: the state that a voter must not lose. Kafka clears votedId
-// when it knows the leader; gregor keeps it, and Kafka can read that.
+// QuorumState is the content of the file quorum-state, in version 0 of Kafka's format. It contains
+// the epoch and the vote, which a voter must never lose. Apache Kafka clears votedId once it knows
+// the leader, but accepts that gregor keeps it. It ignores the fields whose JSON names start with
+// "gregor".
 type QuorumState struct {
 	ClusterID     string       `json:"clusterId"`
 	LeaderID      int32        `json:"leaderId"`
@@ -24,22 +26,28 @@ type QuorumState struct {
 	CurrentVoters []StateVoter `json:"currentVoters"`
 	DataVersion   int          `json:"data_version"`
 
-	// Joining is gregor's field, which Kafka ignores: this voter may have forgotten votes and acknowledgements, see joining. 0:
-	// it asks the others for their epochs. Above 0: it does not vote until it has an entry of a later epoch.
+	// Joining is set while this voter may have forgotten votes and acknowledgements. The value 0
+	// means that it is still asking the other voters for their epochs. Any other value is an epoch,
+	// and the voter does not vote until its log has an entry of a later epoch.
 	Joining *int32 `json:"gregorJoining,omitempty"`
-	// NewVoter is gregor's field: this voter has begun with Options.NeverVoted, and has not caught up with a leader yet.
+	// NewVoter is true if this voter started with raft.Options.NeverVoted, and has not caught up
+	// with a leader yet.
 	NewVoter bool `json:"gregorNewVoter,omitempty"`
-	// Observer is gregor's field: the whole log is committed, because this node did not vote when it wrote it.
+	// Observer is true if the node wrote the log as an observer, so that the whole log is
+	// committed.
 	Observer bool `json:"gregorObserver,omitempty"`
 }
 
+// StateVoter is an element of the voter list in quorum-state.
 type StateVoter struct {
 	VoterID int32 `json:"voterId"`
 }
 
+// QuorumStateFile is the name of the file that stores a QuorumState.
 const QuorumStateFile = "quorum-state"
 
-// MaxEpoch is far below the largest number, so that elections never exceed it.
+// MaxEpoch is the highest valid epoch. It leaves a wide margin below the limit of int32, so that
+// incrementing an epoch cannot overflow.
 const MaxEpoch = 1<<31 - 1<<20
 
 // ReadQuorumState returns the state in dir. If there is none, found is false, and the state has epoch 0 and no vote.
@@ -63,15 +71,18 @@ func ReadQuorumState(fsys vfs.FS, dir string) (state QuorumState, found bool, er
 	return state, true, nil
 }
 
+// Write atomically and durably replaces the file quorum-state in dir.
 func (s QuorumState) Write(fsys vfs.FS, dir string) error {
-	s.DataVersion = 0 // Apache Kafka refuses version 1 without a field that is not kept here
+	s.DataVersion = 0 // Version 1 requires a field that QuorumState does not store.
 	if s.CurrentVoters == nil {
-		s.CurrentVoters = []StateVoter{} // Apache Kafka does not start with null
+		s.CurrentVoters = []StateVoter{} // Apache Kafka fails to start if the list is null.
 	}
 	text, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
+	// The caller sends its vote when Write returns. If a power failure could bring back the
+	// previous file, the node could vote again in the same epoch, and two leaders could be elected.
 	return vfs.ReplaceFile(fsys, filepath.Join(dir, QuorumStateFile), text, vfs.Synced)
 }
 

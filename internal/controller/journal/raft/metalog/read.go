@@ -21,7 +21,8 @@ func (e *Entry) Read() (record.Batch, error) {
 	return readEntries([]Entry{*e})
 }
 
-// readEntries returns the batches of consecutive entries, with one read for each segment. An entry is in its file before it is in the table.
+// readEntries reads the batches of consecutive entries from disk, with one read for each segment.
+// It needs no cached bytes, because an entry is written before it is added to the table.
 func readEntries(entries []Entry) ([]byte, error) {
 	var batches []byte
 	for len(entries) > 0 {
@@ -39,7 +40,8 @@ func readEntries(entries []Entry) ([]byte, error) {
 	return batches, nil
 }
 
-// readFromSegment fills buf with consecutive entries of one segment, and checks each.
+// readFromSegment fills buf with the batches of consecutive entries in one segment, and verifies
+// their checksums.
 func readFromSegment(entries []Entry, buf []byte) error {
 	file := entries[0].seg.log
 	if _, err := file.ReadAt(buf, entries[0].pos); err != nil {
@@ -88,13 +90,17 @@ func decodeBatch(raw record.Batch) (journal.Batch, error) {
 	return b, nil
 }
 
-// Fetch reads the batches from a reader's position up to an offset.
+// Fetch answers a replica's fetch at the position from. It returns the batches that end at or
+// before upTo, limited to maxBytes except for the first batch. If the replica needs a snapshot or
+// has a diverging log, the result reports that instead. s is the leader's current status.
 func (l *Log) Fetch(s journal.Status, from journal.FetchPosition, upTo int64, maxBytes int) (journal.LogRead, error) {
 	r := journal.LogRead{HighWatermark: s.Committed, StartOffset: s.StartOffset}
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.snapshot.Epoch < s.Epoch && s.Committed <= l.EndOfEpoch(s.Epoch-1).Offset {
-		// A new leader may know less than the old one has told the reader. Apache Kafka stops if the high watermark goes back.
+		// Until it has committed a batch of its own epoch, a new leader's high watermark may be
+		// lower than its predecessor's. Report it as unknown, because Apache Kafka halts if the
+		// high watermark decreases.
 		r.HighWatermark = -1
 	}
 	checked := from.LastEpoch >= 0 && from.Offset > 0
@@ -122,7 +128,8 @@ func (l *Log) Fetch(s journal.Status, from journal.FetchPosition, upTo int64, ma
 	return r, err
 }
 
-// EndOfEpoch returns the newest epoch that is not above the given one, and where it ends.
+// EndOfEpoch returns the log's highest epoch that is at most the given epoch, and the offset at
+// which it ends. If no entry qualifies, it returns the snapshot's epoch and end.
 func (l *Log) EndOfEpoch(epoch int32) journal.EpochEnd {
 	i := sort.Search(len(l.entries), func(i int) bool { return l.entries[i].Epoch > epoch })
 	if i > 0 {
@@ -131,7 +138,8 @@ func (l *Log) EndOfEpoch(epoch int32) journal.EpochEnd {
 	return journal.EpochEnd{Epoch: l.snapshot.Epoch, Offset: l.snapshot.End}
 }
 
-// ReadSnapshot implements journal.Quorum.
+// ReadSnapshot returns up to maxBytes of a snapshot file from position on, and the size of the
+// file.
 func (l *Log) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) (data []byte, sizeBytes int64, err error) {
 	c := Checkpoint{End: id.End, Epoch: id.Epoch}
 	l.mu.RLock()
@@ -162,7 +170,7 @@ func (l *Log) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) 
 	return data, size, nil
 }
 
-// maxPartBytes limits an answer of ReadSnapshot.
+// maxPartBytes limits the bytes that one call of ReadSnapshot returns.
 const maxPartBytes = 8 << 20
 
 // batchFile is a segment or snapshot that is open for a scan of its batches.

@@ -11,18 +11,21 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Rebuilt is a metadata log that `gregor recover` has made.
+// Rebuilt describes the new metadata log that gregor recover passes to Rebuild.
 type Rebuilt struct {
-	Snapshot journal.Snapshot // at an offset and an epoch above all that the old log has
-	Voter    journal.Voter    // the only one
-	Former   []journal.Voter  // it adds them again when they have caught up
-	Reason   string           // is stored in the copy of the old log, which is set aside
+	// Snapshot is the recovered metadata. Its offset and epoch must be higher than any in the old
+	// log.
+	Snapshot journal.Snapshot
+	// Voter is the only voter of the new log.
+	Voter journal.Voter
+	// Former lists the voters to add again once they have caught up.
+	Former []journal.Voter
+	// Reason is stored with the copy of the old log that is set aside.
+	Reason string
 }
 
-// Rebuild replaces the metadata log in dir, which is metadata.log.dir. The caller must hold the directory's lock.
-//
-// The rename of the snapshot is the one step that changes the state. Before it the old log is whole. After it a node takes its
-// voters and its epoch from the snapshot, and the segments before the snapshot do not count.
+// Rebuild sets a copy of the metadata log in dir aside, and replaces the log with r. dir is
+// metadata.log.dir, and the caller must hold its lock.
 func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 	c := Checkpoint{End: r.Snapshot.LastOffset + 1, Epoch: r.Snapshot.Epoch, Index: uint64(r.Snapshot.LastOffset + 1)}
 	if c.Epoch > MaxEpoch || c.Index > 1<<62 {
@@ -48,6 +51,10 @@ func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 		return err
 	}
 	voters := VoterSet{Version: 1, Voters: []journal.Voter{r.Voter}}
+	// The snapshot's rename is the commit point. A crash before it leaves the old log intact. After
+	// it, a starting node takes its voters and its epoch from the snapshot, and ignores the older
+	// segments, so the remaining steps may be interrupted. The copy and the list of former voters
+	// cannot be reconstructed, and are therefore written first.
 	if err := WriteCheckpoint(fsys, logDir, c, voters, r.Snapshot, r.Snapshot.TimestampMs); err != nil {
 		return err
 	}
@@ -63,8 +70,10 @@ func SnapshotName(id journal.SnapshotID) string {
 	return Checkpoint{End: id.End, Epoch: id.Epoch}.Name()
 }
 
-// SetAsideBeforeRecovery makes a file of WriteSnapshotFile a metadata log that is set aside in its directory, if a recovery lies
-// between it and an epoch. It returns that log's path, or "". A file that cannot be read is left.
+// SetAsideBeforeRecovery preserves a file written by WriteSnapshotFile if it predates a recovery,
+// that is, if epoch is at least RecoveryEpochGap above the file's epoch. It moves the file into a
+// new set-aside log in the same directory, and returns that log's path. It does nothing and returns
+// "" if the file is more recent or unreadable.
 func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, error) {
 	s, err := ReadSnapshotFile(fsys, path)
 	if err != nil || int64(s.Epoch)+RecoveryEpochGap > int64(epoch) {
@@ -87,7 +96,8 @@ func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, erro
 	return aside, logfile.WriteSetAsideReason(fsys, aside, "gregor recover has replaced this metadata")
 }
 
-// removeAllBefore removes the segments, from the last to the first so that a crash leaves no gap, and the other snapshots.
+// removeAllBefore removes all segments, and all snapshots except keep. It works from the last file
+// to the first, so that a crash leaves no gap between segments.
 func removeAllBefore(fsys vfs.FS, logDir string, keep Checkpoint) error {
 	files, err := fsys.ReadDir(logDir)
 	if err != nil {

@@ -11,18 +11,26 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Stored is what the files of a metadata log say besides its records.
+// Stored summarizes the files of a metadata log that ReadStored has read.
 type Stored struct {
-	End         int64           // the highest offset that a file names, also behind damage
-	Epoch       int32           // the highest epoch that a file names
-	Voters      []journal.Voter // of the log; without any there, the ids in quorum-state
-	IsCommitted bool            // the whole log is committed, because its node has written it as an observer
-	IsJoining   bool            // its voter may have forgotten what it has acknowledged
-	Damage      []string        // what could not be read, or keeps a node from opening the log
+	// End and Epoch are the highest end offset and epoch found in any file or file name, even after
+	// damaged parts.
+	End   int64
+	Epoch int32
+	// Voters is the newest voter set in the log. If the log has none, it contains the ids from
+	// quorum-state.
+	Voters []journal.Voter
+	// IsCommitted is true if an observer wrote the log, so that all of it is committed.
+	IsCommitted bool
+	// IsJoining is true if the log's voter may have lost records that it had acknowledged.
+	IsJoining bool
+	// Damage describes each unreadable part that would keep a node from opening the log.
+	Damage []string
 }
 
-// ReadStored reads the directory of a metadata log that no process uses, and changes nothing. It passes the newest snapshot that
-// load accepts, and then every valid batch to commit: also those before the snapshot, and those in segments after damage.
+// ReadStored salvages as much as possible from a metadata log that no process is using, without
+// changing it. It passes snapshots to load, newest first, until one loads. It then passes the valid
+// batches to commit, including batches before the snapshot and in segments after a damaged segment.
 func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, commit func(journal.Batch)) (Stored, error) {
 	files, err := fsys.ReadDir(dir)
 	if err != nil {
@@ -79,7 +87,8 @@ func (r *storedReader) readSnapshot(c Checkpoint, load func(journal.Snapshot) er
 	if err != nil {
 		return err
 	}
-	if c.End > 0 { // the records of the first snapshot are not part of the state, see FirstRecords
+	// The snapshot at offset 0 contains only bootstrap records; see FirstRecords.
+	if c.End > 0 {
 		if err := load(s); err != nil {
 			return err
 		}

@@ -15,8 +15,9 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Open opens the log in a directory, or creates an empty one. It removes incomplete files of a crash, and reads the log from
-// the newest snapshot on to number its batches. base is the set of voters until the log names others.
+// Open opens the log in dir, or creates an empty log. It removes temporary files and torn writes
+// that a crash has left, and builds the table from the batches after the newest snapshot. base is
+// the voter set that applies until the log contains a voter set.
 func Open(fsys vfs.FS, dir string, segmentBytes int64, base VoterSet, logger *slog.Logger) (*Log, error) {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return nil, err
@@ -24,8 +25,9 @@ func Open(fsys vfs.FS, dir string, segmentBytes int64, base VoterSet, logger *sl
 	if err := fsys.SyncDir(filepath.Dir(dir)); err != nil {
 		return nil, err
 	}
-	// The directory may be in memory only: the previous process may have been killed before it synced. The log must not be
-	// removed because of a snapshot that a power failure can remove again.
+	// Sync the directory before acting on its content. The previous process may have been killed
+	// after it renamed a snapshot, but before it synced the directory. If recovery deleted the
+	// segments because of that snapshot, a power failure could undo the rename and leave neither.
 	if err := fsys.SyncDir(dir); err != nil {
 		return nil, err
 	}
@@ -54,7 +56,8 @@ func Open(fsys vfs.FS, dir string, segmentBytes int64, base VoterSet, logger *sl
 	return l, nil
 }
 
-// adopt makes a snapshot on disk the start of the table.
+// adopt reads the header of the snapshot c, and takes the log's first Raft index and initial voter
+// set from it.
 func (l *Log) adopt(c Checkpoint) error {
 	header, err := readCheckpointHeader(l.fs, filepath.Join(l.dir, c.Name()))
 	if err != nil {
@@ -64,7 +67,8 @@ func (l *Log) adopt(c Checkpoint) error {
 		l.base = header.voters
 		l.base.Offset = c.End - 1
 	}
-	// Apache Kafka stores no Raft index; see docs/decisions/0002-raft-index-and-offset.md.
+	// Apache Kafka stores no Raft index in its snapshots, so use the end offset instead. See
+	// docs/decisions/0002-raft-index-and-offset.md.
 	c.Index = cmp.Or(header.raftIndex, uint64(c.End))
 	if c.Index > 1<<62 || c.Epoch > MaxEpoch {
 		return fmt.Errorf("%w: %s: epoch %d, Raft index %d", journal.ErrCorrupt, filepath.Join(l.dir, c.Name()), c.Epoch, c.Index)
@@ -73,12 +77,15 @@ func (l *Log) adopt(c Checkpoint) error {
 	return nil
 }
 
-// openSegments reads the segments after the newest snapshot.
+// openSegments opens and scans the segments that the newest snapshot does not cover. bases contains
+// the sorted base offsets of all segments.
 func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
 	for len(bases) > 1 && bases[1] <= l.snapshot.End {
 		l.old = append(l.old, bases[0])
 		bases = bases[1:]
 	}
+	// No crash leaves a gap after the snapshot or between segments, so a gap means that files were
+	// lost. Continuing would silently drop committed changes from the metadata.
 	if len(bases) > 0 && bases[0] > l.snapshot.End {
 		return fmt.Errorf("%w: %s: the records from offset %d to %d are missing before it", journal.ErrCorrupt,
 			filepath.Join(l.dir, segmentName(bases[0], ".log")), l.snapshot.End, bases[0])
@@ -95,6 +102,8 @@ func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
 		}
 		l.segments = append(l.segments, seg)
 		if end, err = l.scan(seg, i == len(bases)-1, logger); errors.Is(err, errOtherHistory) {
+			// Usually a crash has interrupted Replace, and the segments are obsolete. But files
+			// from different backups look the same, so keep a copy before deleting the segments.
 			name, copyErr := CopyAside(l.fs, l.dir)
 			if copyErr != nil {
 				return fmt.Errorf("%s does not match the snapshot %s, and cannot be set aside: %w; if the disk is full, make room for a copy of %s",
@@ -116,9 +125,11 @@ func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
 	return l.writeEpochs()
 }
 
-// syncLastWrite syncs the log before this voter acknowledges or extends it. If a process was killed between a write and its
-// sync, or if the sync failed, the last batches are in the page cache only. They belong to the last write, see append, which is
-// written again. For older segments, and for a truncated file, at most the size is not on disk.
+// syncLastWrite makes the recovered log durable before this node acknowledges or extends it.
+//
+// If the previous process was killed between a write and its sync, the last batches are only in the
+// page cache. They pass every check, so this voter would acknowledge them, and could then lose them
+// in a power failure. In older segments at most the file size is unsynced.
 func (l *Log) syncLastWrite() error {
 	last := l.active()
 	for _, s := range l.segments {
@@ -129,6 +140,8 @@ func (l *Log) syncLastWrite() error {
 			return err
 		}
 	}
+	// Write the bytes of the last write again. After a failed sync the kernel may have marked their
+	// pages clean, and another sync alone would skip them.
 	return vfs.Rewrite(last.log, l.lastWrite(), last.size)
 }
 
@@ -141,14 +154,18 @@ func (l *Log) lastWrite() int64 {
 	return max(0, l.active().size-WriteBytes-batch)
 }
 
-// resetToSnapshot starts an empty log at the end of the newest snapshot: there was no log, or all of it is before the snapshot, or it
-// belongs to another history. It removes the segments from the last to the first, so that a crash leaves no gap.
+// resetToSnapshot deletes all segments, and starts an empty log at the end of the newest snapshot.
+// It is used for a new log, and for a log that ends before the snapshot or conflicts with it.
 func (l *Log) resetToSnapshot() error {
 	for _, s := range l.segments {
 		s.close()
 		l.old = append(l.old, s.base)
 	}
 	slices.Sort(l.old)
+	// Delete from the last segment to the first, and sync each deletion. A crash then leaves a
+	// prefix of the old log, which the next Open discards too. In the opposite order it could leave
+	// a gap, or obsolete batches without the earlier batch that shows their conflict with the
+	// snapshot.
 	for _, base := range slices.Backward(l.old) {
 		if err := removeSegment(l.fs, l.dir, base); err != nil {
 			return err
@@ -164,6 +181,7 @@ func (l *Log) resetToSnapshot() error {
 		return err
 	}
 	l.segments = []*segment{seg}
+	// The directory sync in this write also makes the new segment durable.
 	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "partition.metadata"), []byte("version: 0\ntopic_id: "+metadata.MetadataTopicID.String()), vfs.Synced)
 }
 
@@ -177,6 +195,8 @@ func (l *Log) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err
 		if err == nil && b.IsControl() {
 			b, err = s.Batch(pos, seg.size)
 		}
+		// The checksum covers neither the base offset nor the leader epoch, so check both against
+		// the previous batch.
 		switch {
 		case err != nil:
 		case b.BaseOffset() != end:
@@ -207,12 +227,14 @@ func (l *Log) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err
 	return end, nil
 }
 
-// errOtherHistory: the newest snapshot does not belong to this log. It came from a leader, to replace a log that was never
-// committed, and power failed before that log was removed.
+// errOtherHistory reports that the segments conflict with the newest snapshot. This happens if a
+// leader's snapshot was replacing an uncommitted tail, and the node crashed before it had deleted
+// the segments.
 var errOtherHistory = errors.New("the log does not match the snapshot")
 
-// otherHistory compares the batches at the end of the newest snapshot: one must end there, in the snapshot's epoch, and no
-// older epoch may follow.
+// otherHistory reports whether the batch b conflicts with the newest snapshot. The snapshot must
+// end exactly at the end of a batch of its own epoch, and the next batch must not have an older
+// epoch.
 func (l *Log) otherHistory(b record.Batch) bool {
 	c := l.snapshot
 	switch {
@@ -226,14 +248,14 @@ func (l *Log) otherHistory(b record.Batch) bool {
 	return len(l.entries) == 0 && b.LeaderEpoch() < c.Epoch
 }
 
-// errBadBatch: there is no valid batch at a position, after a torn write or damage.
+// ErrBadBatch reports bytes that are not a valid batch, for example after a torn write or damage.
 var ErrBadBatch = errors.New("no valid batch")
 
 // scanBytes is how much of a file is read at once.
 const scanBytes = 64 << 10
 
-// validBatch returns the header of the batch at a position of a file whose batches end at limit, and the batch's size. Error:
-// errBadBatch if no valid batch is there.
+// validBatch verifies the batch at position pos of a file of limit bytes, and returns the batch's
+// header and size. The error wraps ErrBadBatch if the bytes are not a valid batch.
 func validBatch(s *record.Scanner, pos, limit int64) (record.Batch, int64, error) {
 	b, size, err := s.Check(pos, limit)
 	if err == nil && (b.LastOffsetDelta() < 0 || b.NextOffset() < b.BaseOffset()) {

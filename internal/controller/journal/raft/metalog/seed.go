@@ -11,8 +11,10 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Seed gives a voter of a static quorum a log that has only a snapshot, completely or not at all. All voters must get the same. Their
-// first leader has a higher epoch than the given one. dir is metadata.log.dir, which no node may use. Another log there is set aside.
+// Seed atomically creates a log that contains only the snapshot s, for a voter of a static quorum.
+// All voters must be seeded with the same snapshot. Their first leader will have an epoch above the
+// given epoch. dir is metadata.log.dir, and must not be in use. A different log in dir is set
+// aside.
 func Seed(fsys vfs.FS, dir string, s journal.Snapshot, epoch int32, voters []int32) error {
 	c := Checkpoint{End: s.LastOffset + 1, Epoch: s.Epoch, Index: uint64(s.LastOffset + 1)}
 	voters = slices.Sorted(slices.Values(voters))
@@ -22,7 +24,9 @@ func Seed(fsys vfs.FS, dir string, s journal.Snapshot, epoch int32, voters []int
 	}
 	isStaticVoter := !held.Observer && len(held.Voters) == 0 && slices.Equal(held.LastVoters, voters)
 	if isStaticVoter && !held.Damaged && held.EndOffset == c.End && held.LastEpoch == c.Epoch {
-		return fsys.SyncDir(dir) // an earlier call may have ended before this
+		// An earlier call has already seeded the log, but may have been interrupted before its
+		// final sync.
+		return fsys.SyncDir(dir)
 	}
 	if err := SetAside(fsys, dir, "the metadata from ZooKeeper has replaced it"); err != nil {
 		return err
@@ -46,7 +50,8 @@ func Seed(fsys vfs.FS, dir string, s journal.Snapshot, epoch int32, voters []int
 	return fsys.SyncDir(dir)
 }
 
-// SetAside moves the log in dir, if there is one, to a name that no node opens. dir is metadata.log.dir, which no node may use.
+// SetAside renames the metadata log in dir, if there is one, so that no node opens it. dir is
+// metadata.log.dir, and must not be in use.
 func SetAside(fsys vfs.FS, dir, reason string) error {
 	removeIncompleteCopies(fsys, dir)
 	logDir := filepath.Join(dir, TopicDir)

@@ -14,7 +14,7 @@ import (
 
 // segment is one file of the log with its two indexes, which are rebuilt when the segment is opened.
 type segment struct {
-	base  int64 // offset of the first record
+	base  int64 // base is the offset of the segment's first record.
 	log   vfs.File
 	size  int64
 	index *logfile.IndexWriter
@@ -73,7 +73,7 @@ func (s *segment) write(b []byte) error {
 	return nil
 }
 
-// cut truncates the segment at a position, and empties the indexes.
+// cut truncates the segment at a file position, syncs it, and empties the indexes.
 func (s *segment) cut(pos int64) error {
 	if err := s.log.Truncate(pos); err != nil {
 		return err
@@ -82,10 +82,13 @@ func (s *segment) cut(pos int64) error {
 	if err := s.index.Reset(); err != nil {
 		return err
 	}
+	// Sync the truncation before new batches overwrite these positions. Otherwise a power failure
+	// could leave a mix of old and new pages, whereas recovery expects the missing pages of a torn
+	// write to read as zeros.
 	return s.log.Sync()
 }
 
-// cutTail truncates the segment at a position that the indexes do not reach.
+// cutTail is like cut, but keeps the indexes, which must have no entries from pos on.
 func (s *segment) cutTail(pos int64) error {
 	if err := s.log.Truncate(pos); err != nil {
 		return err

@@ -5,24 +5,29 @@ import (
 	"sync"
 )
 
-// maxSharedBytes limits what stays in memory after a read. A batch with 10,000 new partitions is smaller.
+// maxSharedBytes limits the size of the result that sharedRead caches. It is enough for a batch
+// that creates 10,000 partitions.
 const maxSharedBytes = 2 << 20
 
-// sharedRead gives the same bytes to readers that ask for the same batches one after the other, as all observers do after a commit.
+// sharedRead caches the result of the latest read. After a commit all observers request the same
+// batches, and so share one disk read and one buffer.
 type sharedRead struct {
-	mu      sync.Mutex // guards what follows, and is held during a read, so that the others wait for its result
+	// mu guards the cache. It is held during the disk read, so that concurrent readers wait for the
+	// result instead of repeating the read.
+	mu      sync.Mutex
 	span    span
 	batches []byte
 }
 
-// span names consecutive batches. In Raft an offset and its epoch determine all records up to there, also if the log is truncated.
+// span is the cache key for a range of batches. In Raft, the last offset and its epoch determine
+// all earlier records, so a truncation need not invalidate the cache.
 type span struct {
 	from, to  int64
 	lastEpoch int32
-	lastCRC   uint32 // tells a log from another one that has replaced it
+	lastCRC   uint32 // lastCRC distinguishes histories that reuse offsets and epochs.
 }
 
-// read is readEntries, but the caller must not change the result.
+// read is like readEntries, but uses the cache. The caller must not modify the result.
 func (s *sharedRead) read(entries []Entry) ([]byte, error) {
 	if len(entries) == 0 {
 		return nil, nil

@@ -19,8 +19,8 @@ import (
 // snapshotBatchBytes is the approximate size of a snapshot's batches.
 const snapshotBatchBytes = 64 << 10
 
-// WriteCheckpoint writes a snapshot under a temporary name, syncs it and renames it. voters are those at that offset; they are
-// written if they come from the log (KIP-853).
+// WriteCheckpoint atomically and durably writes the snapshot s into the log directory dir. voters
+// is the voter set at the snapshot's end, which is stored only with kraft.version 1 (KIP-853).
 func WriteCheckpoint(fsys vfs.FS, dir string, c Checkpoint, voters VoterSet, s journal.Snapshot, nowMs int64) error {
 	w := checkpointWriter{epoch: c.Epoch, nowMs: nowMs, values: s.Values}
 	w.header = snapshotHeader{lastContainedMs: s.TimestampMs, raftIndex: c.Index, voters: voters}
@@ -90,7 +90,8 @@ func (w *checkpointWriter) flush(b *record.Builder) error {
 	return err
 }
 
-// readCheckpointHeader reads the first batch of a snapshot: its header, and the voters at that offset.
+// readCheckpointHeader reads the first batch of a snapshot file, which contains the header and the
+// voter set.
 func readCheckpointHeader(fsys vfs.FS, path string) (h snapshotHeader, err error) {
 	s, err := openBatchFile(fsys, path)
 	if err != nil {
@@ -165,7 +166,7 @@ func walkCheckpoint(fsys vfs.FS, path string, visit func([]byte) bool) error {
 		if err != nil {
 			return fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, path, pos, err)
 		}
-		b = slices.Clone(b) // visit may keep the values
+		b = slices.Clone(b) // visit may keep the values, and the scanner reuses its buffer.
 		for r, err := range b.Records() {
 			if err != nil {
 				return fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, path, pos, err)

@@ -14,18 +14,21 @@ import (
 // sectorBytes is the smallest unit that a disk writes completely or not at all. Pages consist of sectors.
 const sectorBytes = 512
 
-// cutTail handles bytes that are not a valid batch: it removes a torn write, and returns an error for damage.
+// cutTail handles invalid bytes at position pos of a segment, where the batch with the given offset
+// should start. It removes a torn write, and returns an error for damage.
 //
-// Each append is one write and one sync. If power fails before the sync ends, any of the write's pages may be missing, and no
-// record of the write was acknowledged. A missing page reads as zeros, or the file ends before it. So a torn write is at the end of
-// the last segment, and one of these is true:
+// Each write is synced before the next write starts. If power fails before the sync ends, any of
+// the write's pages may be missing, but this node has acknowledged none of its records. A missing
+// page reads as zeros, or the file ends before it. So a torn write is at the end of the last
+// segment, and one of the following holds:
 //
-//   - No valid batch follows. Damage to the very last batch also counts as a torn write, as in internal/storage/log.
-//   - A valid batch follows, but a whole sector before it reads as zeros, and no valid batch begins writeBytes or more after this
-//     position: all batches of one write begin within that distance.
+//   - No valid batch follows. Damage to the very last batch also counts as a torn write, as in
+//     internal/storage/log.
+//   - A valid batch follows, but a whole sector before it reads as zeros, and no valid batch begins
+//     WriteBytes or more after pos. All batches of one write begin within that distance.
 //
-// Everything else, such as a flipped bit before a valid batch, is damage to synced records. Truncating the log there would lose
-// acknowledged records silently.
+// Everything else, such as a flipped bit before a valid batch, is damage to synced records.
+// Truncating the log at such damage would silently lose acknowledged records.
 func cutTail(seg *segment, pos, offset int64, last bool, cause error, logger *slog.Logger) error {
 	name := seg.log.Name()
 	next, found, err := findBatch(seg, pos+1, offset)
@@ -58,8 +61,9 @@ func isDamage(seg *segment, pos, next, offset int64) (bool, error) {
 	return farther, err
 }
 
-// lostSector reports whether a sector between two positions reads as zeros. A batch with the given offset should begin at the first
-// position. If that is just before the end of a sector, zeros there may be the beginning of the offset.
+// lostSector reports whether a sector between the positions pos and next reads as zeros. The batch
+// with the given offset should start at pos. If pos is just before a sector boundary, the leading
+// zero bytes of that offset do not count as a lost sector.
 func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
 	var zeros, sector [sectorBytes]byte
 	begin := binary.BigEndian.AppendUint64(nil, uint64(offset))
@@ -76,7 +80,8 @@ func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
 	return false, nil
 }
 
-// findBatch searches from a position on for a valid batch that could follow an offset.
+// findBatch searches a segment from pos on for a valid batch whose base offset could plausibly
+// follow offset, and returns its position.
 func findBatch(seg *segment, pos, offset int64) (int64, bool, error) {
 	s := record.NewScanner(seg.log, scanBytes)
 	defer s.Close()

@@ -8,17 +8,26 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// VoterSet is the set of voters from an entry of the log on. A node uses the newest set in its log, committed or not, as in
-// Ongaro's dissertation (4.1): after a restart a node does not know which entries are committed, and with an older set a
-// minority could elect it.
+// VoterSet is the set of voters that applies from some position in the log.
+//
+// A node uses the newest set in its log, whether committed or not (Ongaro's dissertation, section
+// 4.1). A restarted node does not know which entries are committed. If it fell back to an older
+// set, a minority of the current voters could elect it.
 type VoterSet struct {
-	Version int16           // kraft.version: 0 if the set comes from the configuration
-	Voters  []journal.Voter // by id
-	Offset  int64           // of the change with this set; for the set of a snapshot, the snapshot's end
+	// Version is kraft.version. It is 0 if the set comes from the configuration.
+	Version int16
+	// Voters is sorted by node id.
+	Voters []journal.Voter
+	// Offset is the offset of the batch that contains the set, or the last offset of the snapshot
+	// that the set was read from.
+	Offset int64
 
-	// Only the set of a batch in the log has these.
-	withVersion bool            // the batch has a KRaftVersion record too
-	Removed     []journal.Voter // the voters of the set before that are not in this one
+	// withVersion is true if the set comes from a log batch that also contains a KRaftVersion
+	// record.
+	withVersion bool
+	// Removed lists the voters of the previous set that this set omits. It is empty for a set that
+	// was read from a snapshot.
+	Removed []journal.Voter
 }
 
 // votersAt is a set of voters with the index of its entry.
@@ -27,11 +36,13 @@ type votersAt struct {
 	set   VoterSet
 }
 
+// SortVoters sorts voters in place by node id, and returns the slice.
 func SortVoters(voters []journal.Voter) []journal.Voter {
 	slices.SortFunc(voters, func(a, b journal.Voter) int { return int(a.ID) - int(b.ID) })
 	return voters
 }
 
+// Find returns the voter with the given node id, or nil.
 func (s VoterSet) Find(id int32) *journal.Voter {
 	for i := range s.Voters {
 		if s.Voters[i].ID == id {
@@ -41,6 +52,7 @@ func (s VoterSet) Find(id int32) *journal.Voter {
 	return nil
 }
 
+// IDs returns the node ids of the voters in a new slice.
 func (s VoterSet) IDs() []int32 {
 	ids := make([]int32, len(s.Voters))
 	for i, v := range s.Voters {
@@ -49,13 +61,14 @@ func (s VoterSet) IDs() []int32 {
 	return ids
 }
 
-// Has reports whether a node with this directory is one of the voters.
+// Has reports whether the set contains the given node id and directory id. A voter without a
+// directory id matches any directory.
 func (s VoterSet) Has(id int32, dir journal.DirectoryID) bool {
 	v := s.Find(id)
 	return v != nil && (v.DirectoryID == journal.DirectoryID{} || v.DirectoryID == dir)
 }
 
-// Others returns the voters except one.
+// Others returns all voters except the voter with the given node id.
 func (s VoterSet) Others(id int32) []journal.Voter {
 	return slices.DeleteFunc(slices.Clone(s.Voters), func(v journal.Voter) bool { return v.ID == id })
 }
@@ -73,7 +86,8 @@ func (s VoterSet) record() record.Voters {
 	return r
 }
 
-// with returns the set after a control record of the log or of a snapshot. ok says whether the record changes the voters.
+// with returns the set that results from applying a control record to s. ok is false for record
+// types that do not affect the voters.
 func (s VoterSet) with(kind record.ControlType, value []byte) (next VoterSet, ok bool, err error) {
 	switch kind {
 	case record.ControlKRaftVersion:
@@ -107,12 +121,13 @@ func (s VoterSet) with(kind record.ControlType, value []byte) (next VoterSet, ok
 	return s, false, nil
 }
 
-// MayStillVote reports whether this set removes a node, and is not below the high watermark.
+// MayStillVote reports whether this set removes the given node but is not yet committed, according
+// to the high watermark committed.
 func (s VoterSet) MayStillVote(id int32, committed int64) bool {
 	return s.Offset >= committed && slices.ContainsFunc(s.Removed, func(v journal.Voter) bool { return v.ID == id })
 }
 
-// Voters returns the voters of the newest change, committed or not.
+// Voters returns the newest voter set in the log, whether committed or not.
 func (l *Log) Voters() VoterSet {
 	if n := len(l.changes); n > 0 {
 		return l.changes[n-1].set
@@ -120,7 +135,7 @@ func (l *Log) Voters() VoterSet {
 	return l.base
 }
 
-// votersUpTo returns the voters after an entry.
+// votersUpTo returns the voter set that applies after the entry at the given Raft index.
 func (l *Log) votersUpTo(index uint64) VoterSet {
 	set := l.base
 	for _, c := range l.changes {
