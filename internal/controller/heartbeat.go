@@ -52,7 +52,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 				records = append(m.withoutBroker(e, b.ID, departureNews{planned: true}), fenceRecord(b))
 			}
 		case stateActive:
-			records = m.unfence(e, b)
+			records = m.unfence(e, b, dirsAmong(b, req.OfflineLogDirs))
 		case stateShuttingDown:
 			records = m.shutDown(e, b)
 		}
@@ -158,12 +158,17 @@ func fenceRecord(b *metadata.Broker) metadata.Record {
 }
 
 // unfence returns the records that unfence a broker, and that elect it for leaderless partitions
-// where it is eligible.
-func (m *machine) unfence(e env, b *metadata.Broker) []metadata.Record {
+// where it is eligible. failed lists the log directories that the same heartbeat reports as offline.
+func (m *machine) unfence(e env, b *metadata.Broker, failed []metadata.UUID) []metadata.Record {
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: -1}}
 	m.soft.reports.noteUnfenced(b.ID, e.nowMs)
 	isLive := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
 	for at := range m.partitions(e, m.hard.leaderless.intersection(m.hard.replicasOn[b.ID])) {
+		// The image still lists a newly failed directory as online. A replica elected there would
+		// stay leader, because dirsOffline sees the state before this election, and acts only once.
+		if slices.Contains(failed, at.p.Dir(b.ID)) {
+			continue
+		}
 		c := m.changeOf(e, at)
 		c.isLive, c.canLead = isLive, m.withDir(at.p, isLive)
 		records = c.appendTo(records)
