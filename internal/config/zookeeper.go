@@ -52,11 +52,9 @@ func (z ZooKeeper) Servers() (addrs []string, chroot string, err error) {
 	path = strings.TrimRight(path, "/")
 	if path != "" {
 		chroot = "/" + path
-		for part := range strings.SplitSeq(path, "/") {
-			if part == "" || part == "." || part == ".." || strings.ContainsFunc(part, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-				return nil, "", bad(fmt.Sprintf("%s is not a valid ZooKeeper path", chroot))
-			}
-		}
+	}
+	if !IsZnodePath(chroot) {
+		return nil, "", bad(fmt.Sprintf("%s is not a valid ZooKeeper path", chroot))
 	}
 	for text := range strings.SplitSeq(hosts, ",") {
 		text = strings.TrimSpace(text)
@@ -126,4 +124,12 @@ func (v *Values) controlPlane(ls *Listeners) (string, error) {
 		return "", &Error{Key: key, Value: &text, Reason: "must differ from the inter-broker listener; remove this setting, or set inter.broker.listener.name to another listener"}
 	}
 	return name, nil
+}
+
+// IsZnodePath reports whether path has no empty or relative element, and no ASCII control
+// character. path must start with a slash, or be "" for the root.
+func IsZnodePath(path string) bool {
+	isControl := func(r rune) bool { return r < ' ' || r == 0x7f }
+	isInvalid := func(name string) bool { return name == "" || name == "." || name == ".." }
+	return !strings.ContainsFunc(path, isControl) && !slices.ContainsFunc(strings.Split(path, "/")[1:], isInvalid)
 }

@@ -151,7 +151,7 @@ func (s *session) getACL(ctx context.Context, p string) (access, error) {
 }
 
 func (s *session) setACL(ctx context.Context, p string, acl []gozk.ACL) (*gozk.Stat, error) {
-	return ask(ctx, s, func() (*gozk.Stat, error) { return s.conn.SetACL(s.c.path(p), acl, -1) })
+	return ask(ctx, s, func() (*gozk.Stat, error) { return s.conn.SetACL(s.c.path(p), acl, anyVersion) })
 }
 
 // readOwners reads the owners of the cluster, and uses them in the ACL of new znodes from now on.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/network/peer"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -60,7 +61,7 @@ func (o *Options) setDefaults() {
 		o.MaxInFlight = 10
 	}
 	if o.Dial == nil {
-		o.Dial = dialTCP
+		o.Dial = peer.DialTCP
 	}
 	if o.DialWithoutLogin == nil {
 		o.DialWithoutLogin = o.Dial

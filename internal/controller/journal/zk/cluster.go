@@ -193,7 +193,7 @@ func (c *Client) GenerateBrokerID(ctx context.Context, reservedMax int32) (int32
 		if err != nil {
 			return -1, err
 		}
-		stat, err := ask(ctx, s, func() (*gozk.Stat, error) { return s.conn.Set(c.path(seqIDPath), nil, -1) })
+		stat, err := ask(ctx, s, func() (*gozk.Stat, error) { return s.conn.Set(c.path(seqIDPath), nil, anyVersion) })
 		switch {
 		case err == nil:
 			return reservedMax + stat.Version, nil

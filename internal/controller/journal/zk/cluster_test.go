@@ -28,6 +28,7 @@ func TestParseConnect(t *testing.T) {
 		{"[::1]:2182,::2/x", []string{"[::1]:2182", "[::2]:2181"}, "/x"},
 		{"a:1/", []string{"a:1"}, ""},
 		{"", nil, ""}, {"/x", nil, ""}, {"a:1//x", nil, ""}, {"a:1/./x", nil, ""}, {"a:1/x/..", nil, ""}, {"a:1/x\x00", nil, ""},
+		{"a:1/x\ty", nil, ""},
 	} {
 		hosts, chroot, err := ParseConnect(c.connect)
 		if !slices.Equal(hosts, c.hosts) || c.hosts != nil && chroot != c.chroot || (err == nil) != (c.hosts != nil) {

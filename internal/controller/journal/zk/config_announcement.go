@@ -6,6 +6,8 @@ import (
 	"path"
 	"time"
 
+	"gregor/internal/config"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -75,7 +77,7 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 	}
 	s := r.under.s
 	var change configChange
-	if json.Unmarshal([]byte(r.data), &change) != nil || checkPath("/"+change.Entity) != nil {
+	if json.Unmarshal([]byte(r.data), &change) != nil || !config.IsZnodePath("/"+change.Entity) {
 		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", s.c.path(r.path))
 		// Compare all znodes below /config again, because the author may have changed any of them.
 		m.configsCopy.written = nil

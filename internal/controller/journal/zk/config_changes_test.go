@@ -7,6 +7,7 @@ import (
 	"maps"
 	"testing"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -250,7 +251,7 @@ func FuzzConfigChange(f *testing.F) {
 	store := ConfigStore{CheckBroker: func(map[string]string, bool) error { return nil }}
 	f.Fuzz(func(t *testing.T, text string) {
 		var change configChange
-		if json.Unmarshal([]byte(text), &change) != nil || checkPath("/"+change.Entity) != nil {
+		if json.Unmarshal([]byte(text), &change) != nil || !config.IsZnodePath("/"+change.Entity) {
 			return
 		}
 		empty := metadata.NewImage("")

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/config"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -50,7 +52,7 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 		p := configsPath + "/" + strings.Replace(name, ":", "/", 1)
 		// Validate the path. The controller may delete the returned znodes, and anybody could
 		// create a child of parent while the cluster was open.
-		if checkPath(p) == nil && isReadBack(p) {
+		if config.IsZnodePath(p) && isReadBack(p) {
 			paths[p] = true
 		}
 	}

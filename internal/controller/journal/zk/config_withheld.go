@@ -3,7 +3,6 @@ package zk
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"path"
 	"slices"
 )
@@ -27,7 +26,7 @@ func (s *session) listEntities(ctx context.Context) (paths []string, err error) 
 	for _, parent := range entityParents {
 		names, err := s.list(ctx, parent)
 		if err != nil && !isStuck(err) {
-			return nil, fmt.Errorf("znode %s: %w", s.c.path(parent), err)
+			return nil, err
 		}
 		paths = append(paths, childPaths(parent, names)...)
 	}
@@ -66,7 +65,7 @@ func (s *session) withholdValues(ctx context.Context, check any) error {
 func (s *session) withholdValuesOf(ctx context.Context, p string, check any) error {
 	n, err := s.find(ctx, p)
 	if err != nil {
-		return fmt.Errorf("znode %s: %w", s.c.path(p), err)
+		return err
 	}
 	data := withheldData(p, n.data)
 	if len(n.data) == 0 || bytes.Equal(data, n.data) {

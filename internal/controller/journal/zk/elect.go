@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/base/wake"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -68,13 +70,9 @@ func (e *Engine) isDead(s *session) (bool, error) {
 	if e.c.hasRegistered(e.o.NodeID) {
 		return true, nil
 	}
-	n, err := s.get(e.ctx, headPath)
+	h, _, err := e.readHead(s)
 	if err != nil {
-		return false, e.explain(headPath, err)
-	}
-	h, err := parseHead(n.data)
-	if err != nil {
-		return false, corrupt(err)
+		return false, err
 	}
 	return e.o.Directory != "" && h.Directory == e.o.Directory && h.Leader == e.o.NodeID, nil
 }
@@ -123,13 +121,9 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		if err := s.readOwners(e.ctx); err != nil {
 			return err
 		}
-		n, err := s.get(e.ctx, headPath)
+		h, n, err := e.readHead(s)
 		if err != nil {
-			return e.explain(headPath, err)
-		}
-		h, err := parseHead(n.data)
-		if err != nil {
-			return corrupt(err)
+			return err
 		}
 		// Read /controller after the epoch. If the epoch is unchanged when the multi succeeds, nobody was elected in
 		// between, so it deletes exactly the /controller that was read here.
@@ -142,7 +136,9 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 			return e.becomeLeader(s, n, epochVersion)
 		}
 		if there && e.controller.session != s.id() && e.controller.zxid != takeOver {
-			return e.electAgain()
+			// Another node has won. Make the loop read /controller again.
+			e.Campaign()
+			return nil
 		}
 		epoch := max(epochBefore, h.Epoch) + 1
 		h.Epoch, h.Leader, h.Endpoint, h.Directory, h.Writer = epoch, e.o.NodeID, e.o.Endpoint, e.o.Directory, e.writer
@@ -168,7 +164,7 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 			last := len(results) - 1
 			n.data, n.stat = h.encode(), results[last].Stat
 			return e.becomeLeader(s, n, results[last-1].Stat.Version)
-		case errors.Is(err, gozk.ErrNodeExists), errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrBadVersion):
+		case isConflict(err):
 			continue // another node was faster
 		case answered(err) || ended(err):
 			return e.explain(controllerPath, err)
@@ -178,12 +174,6 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 			return err
 		}
 	}
-}
-
-// electAgain lets the loop read /controller again after another node was faster.
-func (e *Engine) electAgain() error {
-	e.Campaign()
-	return nil
 }
 
 // readEpoch reads /controller_epoch. It creates the znode if it is missing.
@@ -226,14 +216,14 @@ func (e *Engine) becomeLeader(s *session, n znode, epochVersion int32) error {
 	e.fence, e.appends, e.next, e.resigning = f, nil, e.head.EndOffset, false
 	e.status.Leader, e.status.Epoch, e.endpoint, e.status.Voters = e.o.NodeID, f.epoch, e.o.Endpoint, voters(e.o.NodeID)
 	e.status.EndOffset = e.next
-	tell := e.onLead
+	listeners := e.onLead
 	e.notify()
 	e.mu.Unlock()
 	e.reportedEpoch, e.reportedLeader = f.epoch, e.o.NodeID
 	e.log.Info("became leader of the metadata log", "epoch", f.epoch, "offset", e.head.EndOffset)
 	e.handler.Lead(f.epoch, e.head.EndOffset)
-	for _, t := range tell {
-		t()
+	for _, led := range listeners {
+		wake.Up(led)
 	}
 	return nil
 }
@@ -278,7 +268,7 @@ func (e *Engine) resign(ctx context.Context) (began bool, err error) {
 	e.yieldUntil = time.Now().Add(yieldFor)
 	e.endLeadership()
 	if err == nil {
-		_, err = f.s.try(ctx, ops{f.check(), f.s.delete(controllerPath, -1)})
+		_, err = f.s.try(ctx, ops{f.check(), f.s.delete(controllerPath, anyVersion)})
 	}
 	if errors.Is(err, errLost) || errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrBadVersion) {
 		err = nil // another node has taken over already

@@ -59,7 +59,7 @@ type Engine struct {
 	resigning bool   // Resign was called; appends are refused
 	closed    bool
 	failed    error
-	onLead    []func()
+	onLead    []chan struct{} // signalled when this node becomes the leader
 	// endedID is the node that PeerEnded has reported, or -1.
 	endedID   int32
 	campaigns bool // Campaign was called
@@ -287,7 +287,7 @@ func (e *Engine) signalLead() chan struct{} {
 	led := make(chan struct{}, 1)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.onLead = append(e.onLead, func() { wake.Up(led) })
+	e.onLead = append(e.onLead, led)
 	return led
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/wake"
@@ -29,6 +28,19 @@ type position struct {
 type place struct{ entry, offset int64 }
 
 func corrupt(err error) error { return fmt.Errorf("%w: %w", journal.ErrCorrupt, err) }
+
+// readHead reads and parses the head. A missing or invalid head is reported as a corrupt log.
+func (e *Engine) readHead(s *session) (head, znode, error) {
+	n, err := s.get(e.ctx, headPath)
+	if err != nil {
+		return head{}, n, e.explain(headPath, err)
+	}
+	h, err := parseHead(n.data)
+	if err != nil {
+		return h, n, corrupt(err)
+	}
+	return h, n, nil
+}
 
 // watchHead sets a watch on the head, and catches up with it.
 func (e *Engine) watchHead(s *session) (<-chan gozk.Event, error) {
@@ -173,13 +185,9 @@ func (e *Engine) begins(entry int64, data []byte) {
 // hasMoved is called if a znode of the log is missing. It returns true if a newer snapshot has
 // moved the start of the log past first. Otherwise the znode is lost, and the log is corrupt.
 func (e *Engine) hasMoved(s *session, first int64, gone error) (missed bool, err error) {
-	n, err := s.get(e.ctx, headPath)
+	now, _, err := e.readHead(s)
 	if err != nil {
-		return false, e.explain(headPath, err)
-	}
-	now, err := parseHead(n.data)
-	if err != nil {
-		return false, corrupt(err)
+		return false, err
 	}
 	if now.First > first {
 		return true, nil
@@ -199,42 +207,6 @@ func (e *Engine) readEntries(s *session, first, last int64) ([][]byte, error) {
 		return err
 	})
 	return data, err
-}
-
-// parallel calls f for 0 to n-1 in several goroutines and returns one of their errors. The client limits the number
-// of requests in flight.
-func parallel(n, goroutines int, f func(i int) error) error {
-	var mu sync.Mutex
-	var first error
-	next := 0
-	take := func() (i int, ok bool) {
-		mu.Lock()
-		defer mu.Unlock()
-		i, ok = next, next < n && first == nil
-		next++
-		return i, ok
-	}
-	work := func() {
-		for i, ok := take(); ok; i, ok = take() {
-			if err := f(i); err != nil {
-				mu.Lock()
-				if first == nil || errors.Is(first, context.Canceled) {
-					first = err
-				}
-				mu.Unlock()
-			}
-		}
-	}
-	if n == 1 {
-		work()
-		return first
-	}
-	var wg sync.WaitGroup
-	for range min(n, goroutines) {
-		wg.Go(work)
-	}
-	wg.Wait()
-	return first
 }
 
 // decode decodes the whole batches at the start of data. The data ends at the end of a znode. It returns the

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/network/peer"
+	"gregor/internal/config"
 )
 
 // defaultPort is used if an address in zookeeper.connect has no port.
@@ -21,8 +21,8 @@ func ParseConnect(connect string) (hosts []string, chroot string, err error) {
 	if at := strings.IndexByte(connect, '/'); at >= 0 {
 		list, chroot = connect[:at], strings.TrimRight(connect[at:], "/")
 	}
-	if err := checkPath(chroot); err != nil {
-		return nil, "", fmt.Errorf("zookeeper.connect %q: %w", connect, err)
+	if !config.IsZnodePath(chroot) {
+		return nil, "", fmt.Errorf("zookeeper.connect %q: %q is not a valid ZooKeeper path", connect, chroot)
 	}
 	for h := range strings.SplitSeq(list, ",") {
 		h = strings.TrimSpace(h)
@@ -38,18 +38,6 @@ func ParseConnect(connect string) (hosts []string, chroot string, err error) {
 		return nil, "", fmt.Errorf("zookeeper.connect %q has no host; expected host:port, ... and an optional path", connect)
 	}
 	return hosts, chroot, nil
-}
-
-func checkPath(path string) error {
-	if path == "" {
-		return nil
-	}
-	for part := range strings.SplitSeq(path[1:], "/") {
-		if part == "" || part == "." || part == ".." || strings.ContainsRune(part, 0) {
-			return fmt.Errorf("%q is not a valid ZooKeeper path", path)
-		}
-	}
-	return nil
 }
 
 // hosts is the list of servers for the client library. Names are resolved for each connection, because addresses may
@@ -209,5 +197,3 @@ func (c *limitedConn) SetReadDeadline(t time.Time) error {
 	}
 	return c.Conn.SetReadDeadline(t)
 }
-
-func dialTCP(ctx context.Context, addr string) (net.Conn, error) { return peer.DialTCP(ctx, addr) }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net"
 	"sync"
+
+	"gregor/internal/network/peer"
 )
 
 // link is the connection of one client to ZooKeeper, and can cause faults.
@@ -49,7 +51,7 @@ func (l *link) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if down {
 		return nil, errDown
 	}
-	c, err := dialTCP(ctx, addr)
+	c, err := peer.DialTCP(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

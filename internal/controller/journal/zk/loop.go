@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
 
@@ -56,9 +57,7 @@ func (e *Engine) run() {
 				s.conn.Close()
 				s.end(errLockedOut)
 			}
-			select {
-			case <-time.After(retryAfter):
-			case <-e.ctx.Done():
+			if !clock.Sleep(e.ctx, retryAfter) {
 				return
 			}
 		}
@@ -156,23 +155,23 @@ func (e *Engine) serve(s *session) error {
 func (e *Engine) wantsElection() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	pressed := e.campaigns || e.endedID >= 0
+	wanted := e.campaigns || e.endedID >= 0
 	e.campaigns = false
-	return pressed
+	return wanted
 }
 
 // work runs the queued tasks and, on the leader, writes what was appended.
 func (e *Engine) work() error {
 	for {
 		e.mu.Lock()
-		errands := e.tasks
+		tasks := e.tasks
 		e.tasks = nil
 		waiting := len(e.appends) > 0 && e.fence != nil
 		e.mu.Unlock()
-		if len(errands) == 0 && !waiting {
+		if len(tasks) == 0 && !waiting {
 			return nil
 		}
-		for _, f := range errands {
+		for _, f := range tasks {
 			f(e.ctx)
 		}
 		if f := e.leading(); f != nil {

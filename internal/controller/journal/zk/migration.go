@@ -51,24 +51,6 @@ func OpenMigration(ctx context.Context, o Options) (*Migration, error) {
 // controller again.
 func (m *Migration) Close() { m.c.Close() }
 
-// find reads a znode. Its stat is nil if it does not exist.
-func (s *session) find(ctx context.Context, p string) (znode, error) {
-	n, err := s.get(ctx, p)
-	if err != nil && !errors.Is(err, gozk.ErrNoNode) {
-		return n, fmt.Errorf("znode %s: %w", s.c.path(p), err)
-	}
-	return n, nil
-}
-
-// list returns the children of a znode; none if it does not exist.
-func (s *session) list(ctx context.Context, p string) ([]string, error) {
-	names, err := s.children(ctx, p)
-	if err != nil && !errors.Is(err, gozk.ErrNoNode) {
-		return nil, fmt.Errorf("znode %s: %w", s.c.path(p), err)
-	}
-	return names, nil
-}
-
 // MigrationState is the state of a migration at one moment.
 type MigrationState struct {
 	Phase Phase
@@ -176,10 +158,10 @@ func (m *Migration) Freeze(ctx context.Context) (MigrationState, error) {
 		o := ops{
 			s.set(ownPath, aboutJSON(PhaseFrozen), st.own.stat.Version),
 			s.set(controllerEpochPath, strconv.AppendInt(nil, int64(epoch)+1, 10), st.epoch.stat.Version),
-			s.set(clusterIDPath, guardedClusterIDJSON(st.ClusterID), -1),
+			s.set(clusterIDPath, guardedClusterIDJSON(st.ClusterID), anyVersion),
 		}
 		if st.controller.stat != nil {
-			o = append(o, s.delete(controllerPath, -1))
+			o = append(o, s.delete(controllerPath, anyVersion))
 		}
 		return append(o, s.create(controllerPath, controllerJSON(migrationController, m.c.o.Now().UnixMilli()), gozk.FlagEphemeral)), nil
 	})
@@ -202,9 +184,9 @@ func (st MigrationState) thaw() ops {
 		return nil
 	}
 	s := st.s
-	o := ops{s.set(ownPath, aboutJSON(PhaseWaiting), st.own.stat.Version), s.set(clusterIDPath, clusterIDJSON(st.ClusterID), -1)}
+	o := ops{s.set(ownPath, aboutJSON(PhaseWaiting), st.own.stat.Version), s.set(clusterIDPath, clusterIDJSON(st.ClusterID), anyVersion)}
 	if parseController(st.controller.data) == migrationController {
-		o = append(o, s.delete(controllerPath, -1))
+		o = append(o, s.delete(controllerPath, anyVersion))
 	}
 	return o
 }
@@ -231,5 +213,5 @@ func (s *session) appendDeletes(ctx context.Context, o ops, p string) (ops, erro
 	for i := 0; err == nil && i < len(names); i++ {
 		o, err = s.appendDeletes(ctx, o, p+"/"+names[i])
 	}
-	return append(o, s.delete(p, -1)), err
+	return append(o, s.delete(p, anyVersion)), err
 }

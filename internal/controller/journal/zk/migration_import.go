@@ -57,7 +57,7 @@ func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys 
 			} else if stat == nil {
 				return nil, fmt.Errorf("gregor's broker %d has stopped; start it again", b.ID)
 			}
-			o = append(o, s.check(b.path(), -1))
+			o = append(o, s.check(b.path(), anyVersion))
 		}
 		return o, nil
 	})

@@ -48,7 +48,7 @@ func (m *Migration) Announce(ctx context.Context, b Standby) (MigrationState, er
 			case old.stat == nil:
 				return ops{create}, err
 			case !bytes.Equal(old.data, data):
-				return ops{st.s.delete(b.path(), -1), create}, nil
+				return ops{st.s.delete(b.path(), anyVersion), create}, nil
 			}
 			return nil, nil
 		})

@@ -92,7 +92,7 @@ var _ metadata.Publisher = (*Mirror)(nil)
 // NewMirror starts a mirror. With an empty store, the mirror ignores what kafka-configs --zookeeper writes. The caller must close the
 // mirror before its engine.
 func NewMirror(e *Engine, store ConfigStore) *Mirror {
-	m := &Mirror{e: e, store: store, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
+	m := &Mirror{e: e, store: store, log: e.log, wake: e.signalLead(), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
 	m.applying.name = "the changes of kafka-configs --zookeeper"
 	m.configsCopy = newCopiedTree("Kafka's znodes below " + configsPath)
@@ -103,9 +103,6 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	e.mu.Lock()
-	e.onLead = append(e.onLead, m.signal)
-	e.mu.Unlock()
 	go m.run()
 	return m
 }

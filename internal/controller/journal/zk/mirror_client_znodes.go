@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 )
 
@@ -22,7 +23,7 @@ type clientZnode struct {
 type clientSetting struct{ path, key, value string }
 
 // hasNoZnode reports whether the path is invalid in ZooKeeper, as for a user named "." or "..".
-func (s clientSetting) hasNoZnode() bool { return checkPath(s.path) != nil }
+func (s clientSetting) hasNoZnode() bool { return !config.IsZnodePath(s.path) }
 
 // load fills z, which must be empty, from image. It returns the data of all znodes by path.
 func (z clientZnodes) load(image *metadata.Image) map[string][]byte {

@@ -3,6 +3,8 @@ package zk
 import (
 	"errors"
 	"time"
+
+	"gregor/internal/base/backoff"
 )
 
 const maxMirrorPause = time.Minute
@@ -10,8 +12,9 @@ const maxMirrorPause = time.Minute
 // mirrorTask is a part of the mirror's work. After a failure only that part pauses, so that a locked znode holds up as little as possible.
 type mirrorTask struct {
 	// name identifies the task in the log and in health reports.
-	name  string
-	pause time.Duration
+	name string
+	// failures counts the consecutive failed attempts.
+	failures int
 	// pauseEnds fires at the end of the backoff after a failure. It is nil if the task may run.
 	pauseEnds <-chan time.Time
 }
@@ -40,10 +43,11 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 
 // pauseAfter reports a failure. Each failure in a row doubles the pause.
 func (m *Mirror) pauseAfter(t *mirrorTask, err error) {
-	t.pause = min(max(2*t.pause, time.Second), maxMirrorPause)
-	t.pauseEnds = time.After(t.pause)
+	pause := backoff.Doubled(time.Second, maxMirrorPause, t.failures)
+	t.failures++
+	t.pauseEnds = time.After(pause)
 	m.e.c.noteResult(t.name, err)
-	m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; they may be outdated, and changes of kafka-configs --zookeeper may have to wait", "part", t.name, "error", err, "retry_in", t.pause)
+	m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; they may be outdated, and changes of kafka-configs --zookeeper may have to wait", "part", t.name, "error", err, "retry_in", pause)
 }
 
 func (m *Mirror) forgetFailure(t *mirrorTask) {

@@ -142,7 +142,7 @@ func partition(topic metadata.UUID, i int32, replicas ...int32) *metadata.Partit
 	return &metadata.PartitionRecord{TopicID: topic, PartitionID: i, Replicas: replicas, ISR: replicas, Leader: replicas[0]}
 }
 
-func config(kind metadata.ConfigKind, resource, name, value string) *metadata.ConfigRecord {
+func configRecord(kind metadata.ConfigKind, resource, name, value string) *metadata.ConfigRecord {
 	return &metadata.ConfigRecord{ResourceType: int8(kind), ResourceName: resource, Name: name, Value: &value}
 }
 
@@ -162,8 +162,8 @@ func TestLikeKafka(t *testing.T) {
 	c.apply(&metadata.TopicRecord{Name: "plain", TopicID: plain}, partition(plain, 0, 1), partition(plain, 1, 1))
 	c.settle()
 	records := []metadata.Record{&metadata.TopicRecord{Name: "configured", TopicID: configured},
-		config(metadata.TopicConfig, "configured", "retention.ms", "1000"), config(metadata.TopicConfig, "configured", "cleanup.policy", "compact"),
-		config(metadata.BrokerConfig, "1", "log.cleaner.threads", "2"), config(metadata.BrokerConfig, "", "log.retention.ms", "123456")}
+		configRecord(metadata.TopicConfig, "configured", "retention.ms", "1000"), configRecord(metadata.TopicConfig, "configured", "cleanup.policy", "compact"),
+		configRecord(metadata.BrokerConfig, "1", "log.cleaner.threads", "2"), configRecord(metadata.BrokerConfig, "", "log.retention.ms", "123456")}
 	for i := range int32(12) {
 		records = append(records, partition(configured, i, 1))
 	}
@@ -235,11 +235,11 @@ func TestMirrorFollows(t *testing.T) {
 		{[]metadata.Record{&metadata.PartitionChangeRecord{TopicID: one, PartitionID: 0, Replicas: []int32{1, 2, 3}, AddingReplicas: []int32{3}, RemovingReplicas: []int32{2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1}}, func() {
 			has("/brokers/topics/t", fmt.Sprintf(`{"partitions":{"0":[1,2,3],"1":[2,1]},"topic_id":"%s","adding_replicas":{"0":[3]},"removing_replicas":{"0":[2]},"version":3}`, one))
 		}},
-		{[]metadata.Record{partition(one, 2, 3), config(metadata.TopicConfig, "t", "a", `"<&>`)}, func() {
+		{[]metadata.Record{partition(one, 2, 3), configRecord(metadata.TopicConfig, "t", "a", `"<&>`)}, func() {
 			has("/brokers/topics/t/partitions/2/state", `{"controller_epoch":1,"leader":3,"version":1,"leader_epoch":0,"isr":[3]}`)
 			has("/config/topics/t", `{"version":1,"config":{"a":"\"<&>"}}`)
 		}},
-		{[]metadata.Record{&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "a"}, config(metadata.BrokerConfig, "3", "b", "c")}, func() {
+		{[]metadata.Record{&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "a"}, configRecord(metadata.BrokerConfig, "3", "b", "c")}, func() {
 			has("/config/topics/t", `{"version":1,"config":{}}`)
 			has("/config/brokers/3", `{"version":1,"config":{"b":"c"}}`)
 		}},

@@ -3,8 +3,10 @@ package zk
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
+	"sync"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -51,18 +53,14 @@ func ask[T any](ctx context.Context, s *session, f func() (T, error)) (result T,
 
 // existsW returns the stat of a znode, or nil if it does not exist. It sets a watch for its creation or change.
 func (s *session) existsW(ctx context.Context, p string) (*gozk.Stat, <-chan gozk.Event, error) {
-	type found struct {
-		stat  *gozk.Stat
-		watch <-chan gozk.Event
-	}
-	f, err := ask(ctx, s, func() (found, error) {
+	n, err := ask(ctx, s, func() (znode, error) {
 		there, stat, watch, err := s.conn.ExistsW(s.c.path(p))
 		if !there {
 			stat = nil
 		}
-		return found{stat, watch}, err
+		return znode{stat: stat, watch: watch}, err
 	})
-	return f.stat, f.watch, err
+	return n.stat, n.watch, err
 }
 
 // exists returns the stat of a znode, or nil if it does not exist.
@@ -82,6 +80,24 @@ func (s *session) children(ctx context.Context, p string) ([]string, error) {
 		names, _, err := s.conn.Children(s.c.path(p))
 		return names, err
 	})
+}
+
+// find reads a znode. Its stat is nil if it does not exist.
+func (s *session) find(ctx context.Context, p string) (znode, error) {
+	n, err := s.get(ctx, p)
+	if err != nil && !errors.Is(err, gozk.ErrNoNode) {
+		return n, fmt.Errorf("znode %s: %w", s.c.path(p), err)
+	}
+	return n, nil
+}
+
+// list returns the children of a znode; none if it does not exist.
+func (s *session) list(ctx context.Context, p string) ([]string, error) {
+	names, err := s.children(ctx, p)
+	if err != nil && !errors.Is(err, gozk.ErrNoNode) {
+		return nil, fmt.Errorf("znode %s: %w", s.c.path(p), err)
+	}
+	return names, nil
 }
 
 // sync waits until the server of this session has caught up with the leader of its ensemble.
@@ -115,13 +131,10 @@ func (s *session) childrenW(ctx context.Context, p string) ([]string, <-chan goz
 // ensure creates a persistent znode and its parents if they do not exist.
 func (s *session) ensure(ctx context.Context, p string, data []byte) error {
 	create := func() error {
-		err := s.retry(ctx, func() error {
-			return s.do(ctx, func() error {
-				s.c.creating.RLock()
-				defer s.c.creating.RUnlock()
-				_, err := s.conn.Create(s.c.path(p), data, 0, s.c.acl(p))
-				return err
-			})
+		_, err := ask(ctx, s, func() (string, error) {
+			s.c.creating.RLock()
+			defer s.c.creating.RUnlock()
+			return s.conn.Create(s.c.path(p), data, 0, s.c.acl(p))
 		})
 		if errors.Is(err, gozk.ErrNodeExists) {
 			return nil
@@ -226,4 +239,40 @@ func (s *session) try(ctx context.Context, o ops) (results []gozk.MultiResponse,
 		results = got
 	}
 	return results, err
+}
+
+// parallel calls f for 0 to n-1 in several goroutines and returns one of their errors. The client limits the number
+// of requests in flight.
+func parallel(n, goroutines int, f func(i int) error) error {
+	var mu sync.Mutex
+	var first error
+	next := 0
+	take := func() (i int, ok bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		i, ok = next, next < n && first == nil
+		next++
+		return i, ok
+	}
+	work := func() {
+		for i, ok := take(); ok; i, ok = take() {
+			if err := f(i); err != nil {
+				mu.Lock()
+				if first == nil || errors.Is(first, context.Canceled) {
+					first = err
+				}
+				mu.Unlock()
+			}
+		}
+	}
+	if n == 1 {
+		work()
+		return first
+	}
+	var wg sync.WaitGroup
+	for range min(n, goroutines) {
+		wg.Go(work)
+	}
+	wg.Wait()
+	return first
 }

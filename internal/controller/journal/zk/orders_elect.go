@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/protocol/ident"
+
 	gozk "github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -36,14 +38,13 @@ func (o *electOrders) carryOut() error {
 func (o *electOrders) elect(partitions []ordered) error {
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.Version, req.Topics = 2, []kmsg.ElectLeadersRequestTopic{}
+	var ids []ident.TopicPartition
 	for _, p := range partitions {
-		i := slices.IndexFunc(req.Topics, func(t kmsg.ElectLeadersRequestTopic) bool { return t.Topic == p.Topic })
-		if i < 0 {
-			i = len(req.Topics)
-			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: p.Topic})
-		}
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p.Partition)
+		ids = append(ids, ident.TopicPartition{Topic: p.Topic, Partition: p.Partition})
 	}
+	ident.ByTopic(ids, func(topic string, numbers []int32) {
+		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: topic, Partitions: numbers})
+	})
 	o.m.log.Info("electing preferred leaders as requested in ZooKeeper", "znode", electPath, "partitions", len(partitions))
 	answer, err := o.ask(req)
 	if err != nil {

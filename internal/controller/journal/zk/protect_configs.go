@@ -59,7 +59,7 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, err error) {
 	note, err = s.find(ctx, configsClosedPath)
 	if err != nil {
-		return note, false, fmt.Errorf("znode %s: %w", s.c.path(configsClosedPath), err)
+		return note, false, err
 	}
 	open, err = s.configsAreOpen(ctx)
 	if err != nil || note.stat == nil {

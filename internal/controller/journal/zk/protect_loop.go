@@ -65,11 +65,10 @@ func (m *Mirror) ProtectZnodes(ctx context.Context) {
 }
 
 func awaitBriefly(ctx context.Context, done <-chan struct{}) {
-	limit, cancel := context.WithTimeout(ctx, startWait)
-	defer cancel()
 	select {
 	case <-done:
-	case <-limit.Done():
+	case <-time.After(startWait):
+	case <-ctx.Done():
 	}
 }
 

@@ -83,8 +83,8 @@ func (r *Rebuilder) look(ctx context.Context, s *session) (st Stored, err error)
 			return st, fmt.Errorf("znode %s: %w", r.c.path(p), err)
 		}
 	}
-	if st.Running, err = s.children(ctx, brokerIDsPath); err != nil && !errors.Is(err, gozk.ErrNoNode) {
-		return st, fmt.Errorf("znode %s: %w", r.c.path(brokerIDsPath), err)
+	if st.Running, err = s.list(ctx, brokerIDsPath); err != nil {
+		return st, err
 	}
 	if n, ok := found[controllerPath]; ok && n.stat.EphemeralOwner != 0 {
 		st.Running = append(st.Running, strconv.Itoa(int(parseController(n.data))))
@@ -233,7 +233,7 @@ func (r *Rebuilder) prepareReplace(ctx context.Context, s *session, generatedIDs
 			break
 		}
 		if err == nil {
-			_, err = s.try(ctx, ops{s.set(seqIDPath, nil, -1)})
+			_, err = s.try(ctx, ops{s.set(seqIDPath, nil, anyVersion)})
 		}
 		if err != nil {
 			return nil, fmt.Errorf("znode %s: %w", r.c.path(seqIDPath), err)

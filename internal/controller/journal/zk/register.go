@@ -135,7 +135,7 @@ const registerAgain = 5 * time.Second
 
 // register creates the broker's znode in the session s. If another session owns the znode and its
 // process may be running, register waits up to timeout for that session to end.
-func (c *Client) register(ctx context.Context, s *session, r *registration, patience time.Duration) error {
+func (c *Client) register(ctx context.Context, s *session, r *registration, timeout time.Duration) error {
 	p := brokerPath(r.info.ID)
 	if err := s.readOwners(ctx); err != nil {
 		return err
@@ -164,8 +164,8 @@ func (c *Client) register(ctx context.Context, s *session, r *registration, pati
 			}
 			if !dead {
 				if deadline.IsZero() {
-					deadline = time.Now().Add(patience)
-					c.log.Info("waiting for the end of an earlier session of this broker", "broker", r.info.ID, "timeout", patience)
+					deadline = time.Now().Add(timeout)
+					c.log.Info("waiting for the end of an earlier session of this broker", "broker", r.info.ID, "timeout", timeout)
 				}
 				if wait := time.Until(deadline); wait <= 0 || !waitFor(ctx, old.watch, wait) {
 					if err := ctx.Err(); err != nil {
@@ -185,7 +185,7 @@ func (c *Client) register(ctx context.Context, s *session, r *registration, pati
 		switch {
 		case err == nil:
 			return nil
-		case errors.Is(err, gozk.ErrNodeExists), errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrBadVersion):
+		case isConflict(err):
 			continue // another process was faster: check again
 		case answered(err) || ended(err):
 			return err
@@ -198,12 +198,10 @@ func (c *Client) register(ctx context.Context, s *session, r *registration, pati
 
 // waitFor reports whether a watch fired in time.
 func waitFor(ctx context.Context, watch <-chan gozk.Event, limit time.Duration) bool {
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case <-watch:
 		return true
-	case <-timer.C:
+	case <-time.After(limit):
 	case <-ctx.Done():
 	}
 	return false
@@ -229,7 +227,7 @@ func (c *Client) isDead(ctx context.Context, s *session, r *registration, old zn
 	}
 	dial, refused := r.info.Dial, 0
 	if dial == nil {
-		dial = dialTCP
+		dial = peer.DialTCP
 	}
 	for _, url := range v.Endpoints {
 		_, addr, _ := strings.Cut(url, "://")
@@ -265,10 +263,6 @@ func (c *Client) recordProcess(ctx context.Context, s *session, r *registration)
 	if err := s.ensure(ctx, p, data); err != nil {
 		return err
 	}
-	return s.retry(ctx, func() error {
-		return s.do(ctx, func() error {
-			_, err := s.conn.Set(c.path(p), data, -1)
-			return err
-		})
-	})
+	_, err = ask(ctx, s, func() (*gozk.Stat, error) { return s.conn.Set(c.path(p), data, anyVersion) })
+	return err
 }

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/base/backoff"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -141,13 +144,13 @@ func (s *session) end(why error) {
 	if c.current == s {
 		c.current = nil
 	}
-	tell := append([]*Engine{}, c.engines...)
+	engines := slices.Clone(c.engines)
 	c.notify()
 	c.mu.Unlock()
 	if why != nil {
 		c.log.Warn("the session with ZooKeeper has ended, starting a new one", "error", why)
 	}
-	for _, e := range tell {
+	for _, e := range engines {
 		e.expired(s)
 	}
 	close(s.over)
@@ -301,19 +304,12 @@ func (l libraryLog) Printf(format string, args ...any) {
 
 // answered reports whether an error (or nil) is an answer of ZooKeeper. After any other error the result is unknown.
 func answered(err error) bool {
-	if err == nil {
-		return true
-	}
-	for _, known := range []error{
+	answers := []error{
 		gozk.ErrNoNode, gozk.ErrNodeExists, gozk.ErrBadVersion, gozk.ErrNotEmpty, gozk.ErrNoAuth, gozk.ErrInvalidACL,
 		gozk.ErrNoChildrenForEphemerals, gozk.ErrAuthFailed, gozk.ErrBadArguments, gozk.ErrAPIError, gozk.ErrInvalidFlags,
 		gozk.ErrInvalidPath,
-	} {
-		if errors.Is(err, known) {
-			return true
-		}
 	}
-	return false
+	return err == nil || slices.ContainsFunc(answers, func(answer error) bool { return errors.Is(err, answer) })
 }
 
 // ended reports whether an error means that the session cannot be used any more.
@@ -368,7 +364,7 @@ func (s *session) do(ctx context.Context, f func() error) error {
 
 // retry runs f until it gets an answer of ZooKeeper, which may be an error.
 func (s *session) retry(ctx context.Context, f func() error) error {
-	pause := 5 * time.Millisecond
+	pauses := backoff.Backoff{First: 5 * time.Millisecond, Max: time.Second}
 	for {
 		err := f()
 		if answered(err) || ended(err) {
@@ -379,13 +375,12 @@ func (s *session) retry(ctx context.Context, f func() error) error {
 			return err
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(pauses.Next()):
 		case <-s.over:
 			return errSessionOver
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		pause = min(2*pause, time.Second)
 	}
 }
 

@@ -161,11 +161,11 @@ func (e *Engine) load(s *session, h head) (missed bool, err error) {
 		return err
 	})
 	if errors.Is(err, gozk.ErrNoNode) {
-		n, err := s.get(e.ctx, headPath)
+		now, _, err := e.readHead(s)
 		if err != nil {
-			return false, e.explain(headPath, err)
+			return false, err
 		}
-		if now, err := parseHead(n.data); err != nil || now.Snapshot == nil || now.Snapshot.Name == ref.Name {
+		if now.Snapshot == nil || now.Snapshot.Name == ref.Name {
 			return false, corrupt(fmt.Errorf("a part of the snapshot %s is missing; it was deleted by somebody else", e.c.path(snapshotPath(ref.Name))))
 		}
 		return true, nil
@@ -182,7 +182,11 @@ func (e *Engine) load(s *session, h head) (missed bool, err error) {
 	}
 	err = e.handler.Load(journal.Snapshot{
 		LastOffset: ref.LastOffset, Epoch: ref.Epoch, TimestampMs: ref.TimestampMs,
-		Values: func(yield func([]byte, error) bool) { walkSnapshot(ref.Name, data, yield) },
+		Values: func(yield func([]byte, error) bool) {
+			if at, err := walkSnapshot(data, yield); err != nil {
+				yield(nil, corrupt(fmt.Errorf("snapshot %s at byte %d: %w", snapshotPath(ref.Name), at, err)))
+			}
+		},
 	})
 	if err != nil {
 		return false, fmt.Errorf("%w: %w", errHandler, err)
@@ -192,37 +196,33 @@ func (e *Engine) load(s *session, h head) (missed bool, err error) {
 	return false, nil
 }
 
-func walkSnapshot(name string, data []byte, yield func([]byte, error) bool) {
-	bad := func(at int, err error) {
-		yield(nil, corrupt(fmt.Errorf("snapshot %s at byte %d: %w", snapshotPath(name), at, err)))
-	}
-	for at := 0; at < len(data); {
+// walkSnapshot yields the record values of a snapshot. If a batch is damaged, it returns the
+// position of that batch and the error.
+func walkSnapshot(data []byte, yield func([]byte, error) bool) (at int, err error) {
+	for at < len(data) {
 		if len(data)-at < record.HeaderSize {
-			bad(at, errors.New("incomplete batch"))
-			return
+			return at, errors.New("incomplete batch")
 		}
 		size, err := batchSize(data[at:])
 		if err == nil && size > len(data)-at {
 			err = fmt.Errorf("batch of %d bytes, but only %d are left", size, len(data)-at)
 		}
 		if err != nil {
-			bad(at, err)
-			return
+			return at, err
 		}
 		b := record.Batch(data[at : at+size : at+size])
 		if err := b.CheckCRC(); err != nil {
-			bad(at, err)
-			return
+			return at, err
 		}
 		for r, err := range b.Records() {
 			if err != nil {
-				bad(at, err)
-				return
+				return at, err
 			}
 			if !yield(r.Value, nil) {
-				return
+				return at, nil
 			}
 		}
 		at += size
 	}
+	return at, nil
 }

@@ -13,8 +13,8 @@ import (
 // new leader must call sweepBehind before its first write, which reuses these numbers.
 func (e *Engine) sweepBehind(f *fence) error {
 	stat, err := f.s.exists(e.ctx, logPath)
-	if err != nil || stat == nil {
-		return e.explain(logPath, errors.Join(err, missing(stat)))
+	if stat == nil {
+		return e.explain(logPath, errors.Join(err, gozk.ErrNoNode))
 	}
 	if int64(stat.NumChildren) == e.head.Last-e.head.First+1 {
 		return nil
@@ -33,13 +33,6 @@ func (e *Engine) sweepBehind(f *fence) error {
 		e.log.Info("deleting the unfinished write of an earlier controller", "znodes", len(behind))
 	}
 	return f.deleteAll(e.ctx, behind)
-}
-
-func missing(stat *gozk.Stat) error {
-	if stat == nil {
-		return gozk.ErrNoNode
-	}
-	return nil
 }
 
 // sweepOld deletes the znodes of the log before head.First, and all snapshots to which the head
