@@ -14,8 +14,7 @@ import (
 func (m *machine) alterPartition(e env, req *kmsg.AlterPartitionRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionResponse)
 	if _, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch); err != nil {
-		resp.ErrorCode = err.errorCode()
-		return decision{reply: resp}
+		return decision{reply: failAll(req, err)}
 	}
 	var records []metadata.Record
 	for _, t := range req.Topics {
@@ -126,9 +125,5 @@ func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partitio
 
 // isSubset reports whether members is a non-empty subset of set without duplicates.
 func isSubset(members, set []int32) bool {
-	if len(members) == 0 {
-		return false
-	}
-	sorted := slices.Sorted(slices.Values(members))
-	return len(slices.Compact(sorted)) == len(members) && containsAll(set, members)
+	return len(members) > 0 && len(slices.Compact(sorted(members))) == len(members) && containsAll(set, members)
 }

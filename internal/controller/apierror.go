@@ -31,8 +31,7 @@ func (e *apiError) put(code *int16, message **string) {
 	}
 	*code = e.code.Code
 	if message != nil && e.text != "" {
-		text := ClipText(e.text)
-		*message = &text
+		*message = new(ClipText(e.text))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -157,7 +158,7 @@ func (w *logsWorld) start(id int32, how restart, l logreport.Log) {
 		w.report(id, l)
 	}
 	// With an old metadata.version each change of the ISR begins a leader epoch, and the brokers report again.
-	for broker, r := range w.m.soft.reports.logs[partitionID{w.m.hard.image.Topic("t").ID, 0}] {
+	for broker, r := range w.m.soft.reports.logs[ident.TopicIDPartition{TopicID: w.m.hard.image.Topic("t").ID, Partition: 0}] {
 		if r.LeaderEpoch != w.partition().LeaderEpoch {
 			w.report(broker, r.Log)
 		}
@@ -567,8 +568,8 @@ func TestMetadataOlderThanALog(t *testing.T) {
 		if epoch := w.partition().LeaderEpoch; epoch < 7+leaderEpochMargin {
 			w.t.Fatalf("leader epoch %d", epoch)
 		}
-		if next := w.m.hard.image.NextProducerID(); next != producerIDMargin {
-			w.t.Fatalf("next producer id %d, want %d", next, producerIDMargin)
+		if next := w.m.hard.image.NextProducerID(); next != metadata.ProducerIDMargin {
+			w.t.Fatalf("next producer id %d, want %d", next, metadata.ProducerIDMargin)
 		}
 		w.report(1, logWith(0, 20))
 		w.report(2, logWith(7, 100))
@@ -583,12 +584,12 @@ func TestReportedNumbersAreBounded(t *testing.T) {
 		w.create(1)
 		for range 2 {
 			w.ask(&logreport.Request{BrokerID: 1, BrokerEpoch: w.epoch(1), NextProducerID: 5000})
-			if next := w.m.hard.image.NextProducerID(); next != 5000+producerIDMargin {
-				w.t.Fatalf("next producer id %d, want %d", next, 5000+producerIDMargin)
+			if next := w.m.hard.image.NextProducerID(); next != 5000+metadata.ProducerIDMargin {
+				w.t.Fatalf("next producer id %d, want %d", next, 5000+metadata.ProducerIDMargin)
 			}
 		}
 		w.ask(&logreport.Request{BrokerID: 1, BrokerEpoch: w.epoch(1), NextProducerID: math.MaxInt64})
-		if next := w.m.hard.image.NextProducerID(); next != maxReportedProducerID+producerIDMargin {
+		if next := w.m.hard.image.NextProducerID(); next != maxReportedProducerID+metadata.ProducerIDMargin {
 			w.t.Fatalf("next producer id %d after an absurd report", next)
 		}
 		w.register(2, restart{})

@@ -161,10 +161,8 @@ func (m *machine) changeConfig(e env, pending pendingSettings, resource metadata
 			return nil, err
 		}
 	}
-	keys := maps.Clone(old)
-	if keys == nil {
-		keys = map[string]string{}
-	}
+	keys := map[string]string{}
+	maps.Copy(keys, old)
 	maps.Copy(keys, next)
 	force := map[string]bool{}
 	for _, name := range named {

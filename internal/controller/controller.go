@@ -189,21 +189,29 @@ func (c *Controller) Do(ctx context.Context, from Caller, req kmsg.Request, done
 		return
 	}
 	e := event{from: from, req: req, done: done}
-	if names := quotaHosts(req); len(names) > 0 && c.Active() {
-		c.mu.Lock()
-		closed := c.closed
-		if !closed {
-			c.requests.Go(func() { // the event loop must not wait for DNS
-				e.hosts = lookUp(ctx, names)
-				c.submit(e)
-			})
-		}
-		c.mu.Unlock()
-		if !closed {
-			return
-		}
+	names := quotaHosts(req)
+	if len(names) == 0 || !c.Active() {
+		c.submit(e)
+		return
 	}
-	c.submit(e)
+	c.inBackground(req, done, func() { // the event loop must not wait for DNS
+		e.hosts = lookUp(ctx, names)
+		c.submit(e)
+	})
+}
+
+// inBackground runs handle in a goroutine that Close waits for. After Close, it answers req with
+// NOT_CONTROLLER instead.
+func (c *Controller) inBackground(req kmsg.Request, done func(kmsg.Response), handle func()) {
+	c.mu.Lock()
+	closed := c.closed
+	if !closed {
+		c.requests.Go(handle)
+	}
+	c.mu.Unlock()
+	if closed {
+		done(notController(req))
+	}
 }
 
 func (c *Controller) submit(e event) {

@@ -77,7 +77,7 @@ func (d *topicDeletion) byID(id metadata.UUID, times map[metadata.UUID]int) {
 	case topic == nil:
 		d.answer(nil, id, standardError(kerr.UnknownTopicID))
 	default:
-		d.remove(topic)
+		d.answer(&topic.Name, topic.ID, d.remove(topic))
 	}
 }
 
@@ -90,38 +90,34 @@ func (d *topicDeletion) byName(name string, times map[string]int) {
 	case topic == nil:
 		d.answer(&name, metadata.ZeroUUID, standardError(kerr.UnknownTopicOrPartition))
 	default:
-		d.remove(topic)
+		d.answer(&topic.Name, topic.ID, d.remove(topic))
 	}
 }
 
-func (d *topicDeletion) remove(topic *metadata.Topic) {
+// remove adds the record that deletes a topic, or returns why the topic must stay.
+func (d *topicDeletion) remove(topic *metadata.Topic) *apiError {
 	if d.deleted[topic.ID] {
-		d.answer(&topic.Name, topic.ID, refuse(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied."))
-		return
+		return refuse(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
 	}
 	d.deleted[topic.ID] = true
 	if d.isProtected(topic.Name) {
-		d.answer(&topic.Name, topic.ID, refuseProtected(topic.Name, "so it cannot be deleted"))
-		return
+		return refuseProtected(topic.Name, "so it cannot be deleted")
 	}
 	if err := d.checkRemoteLogDeletion(topic.Name); err != nil {
-		d.answer(&topic.Name, topic.ID, err)
-		return
+		return err
 	}
 	if err := d.guardSchemas(topic.Name, kerr.PolicyViolation, "cannot be deleted"); err != nil {
-		d.answer(&topic.Name, topic.ID, err)
-		return
+		return err
 	}
 	record, err := d.removal(topic)
-	if err == nil {
-		err = d.quota.take(len(topic.Partitions))
-	}
 	if err != nil {
-		d.answer(&topic.Name, topic.ID, err)
-		return
+		return err
+	}
+	if err := d.quota.take(len(topic.Partitions)); err != nil {
+		return err
 	}
 	d.records = append(d.records, record)
-	d.answer(&topic.Name, topic.ID, nil)
+	return nil
 }
 
 func (d *topicDeletion) answer(name *string, id metadata.UUID, err *apiError) {

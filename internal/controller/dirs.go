@@ -62,8 +62,7 @@ func (m *machine) assignReplicasToDirs(e env, req *kmsg.AssignReplicasToDirsRequ
 	resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
 	b, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch)
 	if err != nil {
-		resp.ErrorCode = err.errorCode()
-		return decision{reply: resp}
+		return decision{reply: failAll(req, err)}
 	}
 	var records []metadata.Record
 	for _, dir := range req.Directories {
@@ -143,14 +142,16 @@ func (m *machine) defaultDir(id int32) metadata.UUID {
 	if b == nil {
 		return metadata.DirUnassigned
 	}
-	if open := uncordonedDirs(b); len(open) == 1 {
+	if open := difference(b.Dirs, b.CordonedDirs); len(open) == 1 {
 		return open[0]
 	}
 	return metadata.DirUnassigned
 }
 
 // isCordoned reports whether all log directories of a broker are cordoned.
-func isCordoned(b *metadata.Broker) bool { return len(b.Dirs) > 0 && len(uncordonedDirs(b)) == 0 }
+func isCordoned(b *metadata.Broker) bool {
+	return len(b.Dirs) > 0 && len(difference(b.Dirs, b.CordonedDirs)) == 0
+}
 
 // cordonedBrokers returns the ids of the brokers for which isCordoned holds, in order.
 func (m *machine) cordonedBrokers() (ids []int32) {
@@ -161,18 +162,4 @@ func (m *machine) cordonedBrokers() (ids []int32) {
 	}
 	slices.Sort(ids)
 	return ids
-}
-
-// uncordonedDirs returns the log directories that can get new replicas (KIP-1066).
-func uncordonedDirs(b *metadata.Broker) []metadata.UUID {
-	if len(b.CordonedDirs) == 0 {
-		return b.Dirs
-	}
-	var open []metadata.UUID
-	for _, dir := range b.Dirs {
-		if !slices.Contains(b.CordonedDirs, dir) {
-			open = append(open, dir)
-		}
-	}
-	return open
 }

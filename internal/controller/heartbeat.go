@@ -161,7 +161,7 @@ func fenceRecord(b *metadata.Broker) metadata.Record {
 // where it is eligible. failed lists the log directories that the same heartbeat reports as offline.
 func (m *machine) unfence(e env, b *metadata.Broker, failed []metadata.UUID) []metadata.Record {
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: -1}}
-	m.soft.reports.noteUnfenced(b.ID, e.nowMs)
+	m.soft.reports.unfencedMs[b.ID] = e.nowMs
 	isLive := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
 	for at := range m.partitions(e, m.hard.leaderless.intersection(m.hard.replicasOn[b.ID])) {
 		// The image still lists a newly failed directory as online. A replica elected there would

@@ -362,20 +362,15 @@ func nonNil(ids []int32) []int32 {
 }
 
 func containsAll(set, members []int32) bool {
-	for _, m := range members {
-		if !slices.Contains(set, m) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(members, func(m int32) bool { return !slices.Contains(set, m) })
 }
 
 // difference returns the members of set that are not in removed, in the same order.
-func difference(set, removed []int32) []int32 {
+func difference[T comparable](set, removed []T) []T {
 	if len(removed) == 0 {
 		return set
 	}
-	return slices.DeleteFunc(slices.Clone(set), func(m int32) bool { return slices.Contains(removed, m) })
+	return slices.DeleteFunc(slices.Clone(set), func(m T) bool { return slices.Contains(removed, m) })
 }
 
 // without returns a new slice without member.

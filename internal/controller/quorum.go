@@ -41,21 +41,13 @@ func (c *Controller) quorum(ctx context.Context, req kmsg.Request, done func(kms
 	default:
 		// Each request has its own goroutine, because the journal may wait for the disk before it answers. Such
 		// requests are rare, and refused while another change is running. All of them end when the journal is closed.
-		c.mu.Lock()
-		closed := c.closed
-		if !closed {
-			c.requests.Go(func() {
-				if r, ok := req.(*kmsg.DescribeQuorumRequest); ok {
-					done(describeQuorum(r, q))
-				} else {
-					c.changeVoters(ctx, q, req, done)
-				}
-			})
-		}
-		c.mu.Unlock()
-		if closed {
-			done(notController(req))
-		}
+		c.inBackground(req, done, func() {
+			if r, ok := req.(*kmsg.DescribeQuorumRequest); ok {
+				done(describeQuorum(r, q))
+			} else {
+				c.changeVoters(ctx, q, req, done)
+			}
+		})
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"math"
 	"slices"
 
 	"gregor/internal/metadata"
@@ -16,11 +17,9 @@ import (
 // registration.
 func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistrationRequest) decision {
 	resp := req.ResponseKind().(*kmsg.BrokerRegistrationResponse)
-	resp.BrokerEpoch = -1
 	record, err := m.registration(e, from, req)
 	if err != nil {
-		resp.ErrorCode = err.errorCode()
-		return decision{reply: resp}
+		return decision{reply: failAll(req, err)}
 	}
 	records, warnings := m.pinsForRegistration(record)
 	old := m.hard.image.Broker(req.BrokerID)
@@ -129,12 +128,7 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 // expires.) A copy of the directories has the same ids, so this proves nothing while the old
 // process is still connected: see Caller.IDInUse.
 func holdsDirs(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) bool {
-	for _, dir := range old.Dirs {
-		if !slices.Contains(req.LogDirs, [16]byte(dir)) {
-			return false
-		}
-	}
-	return len(old.Dirs) > 0
+	return len(old.Dirs) > 0 && len(dirsAmong(old, req.LogDirs)) == len(old.Dirs)
 }
 
 // hasSession reports whether the last heartbeat of a broker is within the session timeout.
@@ -210,11 +204,10 @@ const producerIDBlock = 1000
 func (m *machine) allocateProducerIDs(e env, req *kmsg.AllocateProducerIDsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AllocateProducerIDsResponse)
 	if _, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch); err != nil {
-		resp.ErrorCode = err.errorCode()
-		return decision{reply: resp}
+		return decision{reply: failAll(req, err)}
 	}
 	first := m.firstProducerID(e)
-	if first > 1<<63-1-producerIDBlock {
+	if first > math.MaxInt64-producerIDBlock {
 		resp.ErrorCode = kerr.UnknownServerError.Code // all ids are used up
 		return decision{reply: resp}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,7 +16,6 @@ import (
 // new values are set a wide margin above the reported values.
 const (
 	leaderEpochMargin = 1000
-	producerIDMargin  = metadata.ProducerIDMargin
 
 	// Reported values above these limits can come only from damaged files. Accepting them would
 	// leave no room for later epochs and ids.
@@ -29,13 +29,8 @@ const (
 // process is the same, and there is no leader to append or to fetch from.
 type reports struct {
 	partitions partitionSet // the keys of logs, to visit them in order
-	logs       map[partitionID]map[int32]report
+	logs       map[ident.TopicIDPartition]map[int32]report
 	unfencedMs map[int32]int64 // when this controller has last unfenced each broker
-}
-
-type partitionID struct {
-	topic metadata.UUID
-	index int32
 }
 
 type report struct {
@@ -45,23 +40,16 @@ type report struct {
 }
 
 func (r *reports) add(broker int32, next report) {
-	key := partitionID{next.TopicID, next.Partition}
+	key := ident.TopicIDPartition{TopicID: next.TopicID, Partition: next.Partition}
 	if r.logs[key] == nil {
 		r.logs[key] = map[int32]report{}
-		r.partitions.add(key.topic, key.index)
+		r.partitions.add(key.TopicID, key.Partition)
 	}
 	if old, ok := r.logs[key][broker]; ok && old.Log == next.Log && old.brokerEpoch == next.brokerEpoch {
 		// A repeated report keeps its original time, so that the grace period does not restart.
 		return
 	}
 	r.logs[key][broker] = next
-}
-
-func (r *reports) noteUnfenced(broker int32, nowMs int64) {
-	if r.unfencedMs == nil {
-		r.unfencedMs = map[int32]int64{}
-	}
-	r.unfencedMs[broker] = nowMs
 }
 
 // graceLeftMs returns the rest of the grace period, during which an electable replica waits for
@@ -83,7 +71,7 @@ func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 func (r *reports) forget(broker int32, replicas partitionSet) {
 	for topic, ids := range r.partitions.intersection(replicas) {
 		for id := range ids.all() {
-			delete(r.logs[partitionID{topic, id}], broker)
+			delete(r.logs[ident.TopicIDPartition{TopicID: topic, Partition: id}], broker)
 		}
 	}
 }
@@ -91,10 +79,10 @@ func (r *reports) forget(broker int32, replicas partitionSet) {
 // prune removes the reports about partitions that have a leader or were deleted.
 func (r *reports) prune(image *metadata.Image) {
 	for key := range r.logs {
-		topic := image.TopicByID(key.topic)
-		if topic == nil || topic.Partitions[key.index].Leader != metadata.NoLeader {
+		topic := image.TopicByID(key.TopicID)
+		if topic == nil || topic.Partitions[key.Partition].Leader != metadata.NoLeader {
 			delete(r.logs, key)
-			r.partitions.remove(key.topic, key.index)
+			r.partitions.remove(key.TopicID, key.Partition)
 		}
 	}
 }
@@ -108,7 +96,7 @@ func neverReports(b *metadata.Broker) bool {
 // validReport returns a broker's report about its replica. It returns false unless the report is
 // from the current broker epoch and leader epoch, and the partition has no leader.
 func (m *machine) validReport(at partitionAt, broker int32) (report, bool) {
-	r, ok := m.soft.reports.logs[partitionID{at.topic.ID, at.id}][broker]
+	r, ok := m.soft.reports.logs[ident.TopicIDPartition{TopicID: at.topic.ID, Partition: at.id}][broker]
 	b := m.hard.image.Broker(broker)
 	return r, ok && b != nil && b.Epoch == r.brokerEpoch && at.p.Leader == metadata.NoLeader && at.p.LeaderEpoch == r.LeaderEpoch
 }
@@ -155,10 +143,10 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	d.records = m.noteTrashNews(b, req.Trash)
 	resp.TookTrash = !req.Trash.IsEmpty()
 	var older olderMetadata
-	seen := make(map[partitionID]bool, len(req.Logs))
+	seen := make(map[ident.TopicIDPartition]bool, len(req.Logs))
 	for _, l := range req.Logs {
 		at, ok := m.reportedPartition(e, b.ID, l)
-		key := partitionID{l.TopicID, l.Partition}
+		key := ident.TopicIDPartition{TopicID: l.TopicID, Partition: l.Partition}
 		if !ok || seen[key] {
 			continue
 		}
@@ -177,7 +165,7 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	}
 	next := m.hard.image.NextProducerID()
 	if req.NextProducerID > next || older.partitions.count > 0 {
-		older.nextProducerID = max(next, min(req.NextProducerID, maxReportedProducerID)) + producerIDMargin
+		older.nextProducerID = max(next, min(req.NextProducerID, maxReportedProducerID)) + metadata.ProducerIDMargin
 		if older.nextProducerID > next { // no overflow
 			// This record comes first, because no partition may get a leader while producer ids can
 			// still be allocated twice.
@@ -241,7 +229,7 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 	nextMs = math.MaxInt64
 	for at := range m.partitions(e, m.soft.reports.partitions) {
 		records = m.changeOf(e, at).appendTo(records)
-		for broker, r := range m.soft.reports.logs[partitionID{at.topic.ID, at.id}] {
+		for broker, r := range m.soft.reports.logs[ident.TopicIDPartition{TopicID: at.topic.ID, Partition: at.id}] {
 			if left := m.soft.reports.graceLeftMs(e, broker, r); left > 0 {
 				nextMs = min(nextMs, left)
 			}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/config"
@@ -28,15 +29,15 @@ type saver struct {
 	// retry asks the loader to call maybeSave again.
 	retry func()
 
-	// pause is the backoff after failed snapshots. Only the goroutine that has set busy uses it.
-	pause   time.Duration
-	bytes   int64     // size of the batches committed since the last snapshot started
-	last    time.Time // when the last snapshot started
-	busy    atomic.Bool
-	failure atomic.Pointer[error] // the error of the last snapshot, or nil
-	cancel  context.CancelFunc
-	ctx     context.Context
-	writes  sync.WaitGroup
+	// failures counts consecutive failed snapshots. Only the goroutine that has set busy uses it.
+	failures int
+	bytes    int64     // size of the batches committed since the last snapshot started
+	last     time.Time // when the last snapshot started
+	busy     atomic.Bool
+	failure  atomic.Pointer[error] // the error of the last snapshot, or nil
+	cancel   context.CancelFunc
+	ctx      context.Context
+	writes   sync.WaitGroup
 }
 
 func (s *saver) grow(bytes int) { s.bytes += int64(bytes) }
@@ -63,12 +64,12 @@ func (s *saver) maybeSave(image *metadata.Image, timestampMs int64) {
 	s.writes.Go(func() {
 		s.save(image, timestampMs)
 		if s.failure.Load() == nil {
-			s.pause = 0
+			s.failures = 0
 			s.busy.Store(false)
 			return
 		}
-		s.pause = min(max(2*s.pause, minSavePause), maxSavePause)
-		running := clock.Sleep(s.ctx, s.pause)
+		running := clock.Sleep(s.ctx, backoff.Doubled(minSavePause, maxSavePause, s.failures))
+		s.failures++
 		s.busy.Store(false)
 		if running {
 			s.retry()

@@ -74,9 +74,7 @@ func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	if !compacted {
 		return nil
 	}
-	return []metadata.Record{
-		&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: cleanupPolicyKey, Value: new("compact")},
-	}
+	return topicConfigRecords(topic, map[string]string{cleanupPolicyKey: "compact"})
 }
 
 // checkValidation refuses to turn schema validation on where it would not be honoured. It can always be turned off.
@@ -108,6 +106,6 @@ func validatesMore(next, old *metadata.Validation) bool {
 
 func isWrittenByBrokers(broker *config.Values, topic string, overrides map[string]string) bool {
 	_, hasCoordinator := broker.InternalTopics()[topic]
-	hasDeadLetters := strings.EqualFold(strings.TrimSpace(overrides["errors.deadletterqueue.group.enable"]), "true")
+	hasDeadLetters := isTrue(overrides["errors.deadletterqueue.group.enable"])
 	return hasCoordinator || hasDeadLetters || topic == ident.RemoteLogTopic
 }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/sha512"
@@ -31,33 +32,31 @@ func (m *machine) alterScram(req *kmsg.AlterUserSCRAMCredentialsRequest) decisio
 		named[u.Name]++
 	}
 	made, refused := map[string]metadata.Record{}, map[string]*apiError{}
-	check := func(user string, mechanism int8, more func() *apiError) bool {
+	check := func(user string, mechanism int8) *apiError {
 		switch {
 		case named[user] > 1:
-			refused[user] = refuse(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
+			return refuse(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		case !m.hard.image.HasScram():
-			refused[user] = refuse(kerr.UnsupportedVersion, "The current metadata.version does not support SCRAM")
+			return refuse(kerr.UnsupportedVersion, "The current metadata.version does not support SCRAM")
 		case user == "":
-			refused[user] = refuse(kerr.UnacceptableCredential, "Username must not be empty")
+			return refuse(kerr.UnacceptableCredential, "Username must not be empty")
 		case scramHashes[mechanism] == nil:
-			refused[user] = refuse(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
-		default:
-			refused[user] = more()
+			return refuse(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
 		}
-		return refused[user] == nil
+		return nil
 	}
 	for _, d := range req.Deletions {
-		if check(d.Name, d.Mechanism, func() *apiError {
-			if m.hard.image.ScramCredential(d.Mechanism, d.Name) == nil {
-				return refuse(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
-			}
-			return nil
-		}) {
+		if err := check(d.Name, d.Mechanism); err != nil {
+			refused[d.Name] = err
+		} else if m.hard.image.ScramCredential(d.Mechanism, d.Name) == nil {
+			refused[d.Name] = refuse(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
+		} else {
 			made[d.Name] = &metadata.RemoveUserScramCredentialRecord{Name: d.Name, Mechanism: d.Mechanism}
 		}
 	}
 	for _, u := range req.Upsertions {
-		if check(u.Name, u.Mechanism, func() *apiError { return checkIterations(u.Iterations) }) {
+		refused[u.Name] = cmp.Or(check(u.Name, u.Mechanism), checkIterations(u.Iterations))
+		if refused[u.Name] == nil {
 			made[u.Name] = scramCredential(u)
 		}
 	}

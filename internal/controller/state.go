@@ -1,9 +1,12 @@
 package controller
 
 import (
+	"math"
+
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 	"gregor/internal/network/quota"
+	"gregor/internal/protocol/ident"
 )
 
 // hardState is the state that follows from the records in the log. It is the same on every node that replays the log.
@@ -183,7 +186,9 @@ func newSoftState(image *metadata.Image, nowMs int64) *softState {
 	s := &softState{
 		sessions: map[int32]*session{}, lastTickMs: nowMs, disks: map[int32]sickDisks{},
 		preferred: balanceState{kind: electPreferred}, unclean: balanceState{kind: electUnclean},
-		reports: reports{partitions: partitionSet{}, logs: map[partitionID]map[int32]report{}},
+		reports: reports{
+			partitions: partitionSet{}, logs: map[ident.TopicIDPartition]map[int32]report{}, unfencedMs: map[int32]int64{},
+		},
 	}
 	for b := range image.Brokers() {
 		if !b.Fenced {
@@ -206,7 +211,7 @@ func (s *softState) renew(broker int32, nowMs, offset int64) *session {
 
 // lowestOffset returns the lowest metadata offset of the active brokers, or the largest number if there is none.
 func (s *softState) lowestOffset(h *hardState) int64 {
-	lowest := int64(1<<63 - 1)
+	lowest := int64(math.MaxInt64)
 	for id, it := range s.sessions {
 		if h.isActive(id) {
 			lowest = min(lowest, it.offset)

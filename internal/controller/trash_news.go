@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 )
 
@@ -40,7 +41,7 @@ func transactionRecords(broker int32, news logreport.TrashNews) (records []metad
 // the trash.
 func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []metadata.Record {
 	records := transactionRecords(b.ID, news)
-	givenUp := map[partitionID]bool{}
+	givenUp := map[ident.TopicIDPartition]bool{}
 	var shrunk []*metadata.TrashedTopic
 	for _, l := range news.Logs {
 		t := m.hard.image.Trashed(l.TopicID)
@@ -54,7 +55,7 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 			records = append(records, trashChange(change))
 		}
 		if l.Fate == logreport.GivenUp {
-			givenUp[partitionID{t.ID, l.Partition}] = true
+			givenUp[ident.TopicIDPartition{TopicID: t.ID, Partition: l.Partition}] = true
 			shrunk = append(shrunk, t)
 		}
 	}
@@ -89,10 +90,10 @@ func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.Trashe
 
 // hasRemains reports whether any records of a topic in the trash may still exist after a broker has
 // deleted the logs in givenUp.
-func hasRemains(t *metadata.TrashedTopic, broker int32, givenUp map[partitionID]bool) bool {
+func hasRemains(t *metadata.TrashedTopic, broker int32, givenUp map[ident.TopicIDPartition]bool) bool {
 	for index, p := range t.Partitions {
 		for _, d := range p.Departures {
-			if d.EndOffset != 0 && (d.BrokerID != broker || !givenUp[partitionID{t.ID, int32(index)}]) {
+			if d.EndOffset != 0 && (d.BrokerID != broker || !givenUp[ident.TopicIDPartition{TopicID: t.ID, Partition: int32(index)}]) {
 				return true
 			}
 		}

@@ -3,10 +3,10 @@ package controller
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // warning is a line for the log. The machine returns it, and the event loop writes it.
@@ -27,7 +27,7 @@ type someNames struct {
 func (s *someNames) add(at partitionAt) {
 	s.count++
 	if len(s.names) < namedPartitions {
-		s.names = append(s.names, at.topic.Name+"-"+strconv.Itoa(int(at.id)))
+		s.names = append(s.names, ident.TopicPartition{Topic: at.topic.Name, Partition: at.id}.String())
 	}
 }
 

@@ -3,9 +3,12 @@ package forward
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/controller"
 	"gregor/internal/network/peer"
 
@@ -129,7 +132,7 @@ func (f *Forwarder) Do(ctx context.Context, from controller.Caller, req kmsg.Req
 		f.ask(c)
 	}
 	// Wake the goroutine even for a local call, because it enforces the deadline.
-	f.signal()
+	wake.Up(f.wake)
 }
 
 // Close answers all waiting requests with NOT_CONTROLLER and waits for the goroutines.
@@ -141,10 +144,7 @@ func (f *Forwarder) Close() {
 	f.wg.Wait()
 	f.drop()
 	f.mu.Lock()
-	var rest []*call
-	for c := range f.calls {
-		rest = append(rest, c)
-	}
+	rest := slices.Collect(maps.Keys(f.calls))
 	f.mu.Unlock()
 	for _, c := range rest {
 		f.finish(c, controller.Refusal(c.req, kerr.NotController))
@@ -193,12 +193,5 @@ func (f *Forwarder) retry(c *call) {
 	}
 	c.earliest = time.Now().Add(retryAfter)
 	f.waiting = append(f.waiting, c)
-	f.signal()
-}
-
-func (f *Forwarder) signal() {
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
+	wake.Up(f.wake)
 }

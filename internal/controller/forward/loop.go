@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/neterr"
+	"gregor/internal/base/wake"
 	"gregor/internal/controller"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/wire"
@@ -137,7 +138,7 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 	if f.o.ProcessEnded != nil && neterr.IsRefused(err) {
 		f.o.ProcessEnded(leader)
 	}
-	f.signal()
+	wake.Up(f.wake)
 }
 
 // watch removes a connection when it has ended.
@@ -148,13 +149,8 @@ func (f *Forwarder) watch(conn *peer.Conn) {
 		return
 	}
 	conn.Close()
-	f.mu.Lock()
-	if f.link == conn {
-		f.link = nil
-		f.missed = f.o.ProcessEnded != nil
-	}
-	f.mu.Unlock()
-	f.signal()
+	f.stopUsing(conn)
+	wake.Up(f.wake)
 }
 
 // drop closes the connection.
