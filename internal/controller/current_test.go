@@ -28,7 +28,7 @@ func TestControllerProvesAtMostTwiceASecondThatItIsActive(t *testing.T) {
 	}
 }
 
-// Its disk may be full, and may need the remote store to become free.
+// The broker's disk may be full, and may need the remote store to free space.
 func TestOnlyVoterNamesItsOffsetWithoutWriting(t *testing.T) {
 	c := openAt(t, t.TempDir())
 	beat := &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: registerOne(t, c)}

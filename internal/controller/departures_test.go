@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tellProgress does what a live leader does when replicas have left its ISR. Without isr the ISR stays as it is.
+// tellProgress sends the AlterPartition request in which a leader reports its log end. If isr is
+// empty, the ISR stays unchanged.
 func (w *logsWorld) tellProgress(lastEpoch int32, end int64, isr ...int32) {
 	w.t.Helper()
 	topic, p := w.m.hard.image.Topic("t"), w.partition()
@@ -141,7 +142,8 @@ func TestOnlyAProvenReplicaLeadsWithoutTheLastLeader(t *testing.T) {
 	}
 }
 
-// A leader commits without asking after a controlled shutdown of its follower, and always if it is one of Apache Kafka.
+// A leader commits without asking the controller after a controlled shutdown of its follower. A
+// leader that runs Apache Kafka never asks.
 func TestReplicaIsBehindIfTheLeaderNeedNotAsk(t *testing.T) {
 	for _, apache := range []bool{false, true} {
 		inEachCluster(t, func(w *logsWorld) {
@@ -160,7 +162,8 @@ func TestReplicaIsBehindIfTheLeaderNeedNotAsk(t *testing.T) {
 	}
 }
 
-// Broker 2 has left at offset 50, and the leader has lost power. The election waits for broker 2 only if that may have more.
+// Broker 2 has left the ISR at offset 50, and the leader has lost power. The election waits for
+// broker 2 only if it may have more records than the leader.
 func TestReplicaThatLeftLongAgoBlocksNothing(t *testing.T) {
 	for _, minISR := range []string{"1", "2"} {
 		for end, want := range map[int64]int32{49: none, 50: 1, 100: 1} {
@@ -184,7 +187,8 @@ func TestReplicaThatLeftLongAgoBlocksNothing(t *testing.T) {
 	}
 }
 
-// Until a leader knows that its follower is out, the follower helps to commit records. So the request that removes it proves no end.
+// A follower helps to commit records until the leader learns of its removal. So the log end in the
+// request that removes the follower is not stored as its end offset.
 func TestRemovalFromTheISRNamesNoEnd(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -196,7 +200,8 @@ func TestRemovalFromTheISRNamesNoEnd(t *testing.T) {
 	})
 }
 
-// A replica that is behind does not lead in place of the only one with the latest records, whose disk may only be unmounted.
+// An out-of-sync replica is not elected in place of the only replica with the latest records, whose
+// disk may merely be unmounted.
 func TestOnlyCopyOfCommittedRecordsIsAwaited(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -217,7 +222,8 @@ func TestOnlyCopyOfCommittedRecordsIsAwaited(t *testing.T) {
 	})
 }
 
-// The last leader says at its stop where its log ends. A replica that has as much leads if that log is lost.
+// The last leader reports its log end when it stops. If that log is lost, a replica that reaches
+// the same end is elected.
 func TestReplicaWithAllOfALostLogLeads(t *testing.T) {
 	for end, want := range map[int64]int32{50: 2, 51: none} {
 		inEachCluster(t, func(w *logsWorld) {
@@ -292,7 +298,8 @@ func TestUncleanSettingGivesUpLostLogs(t *testing.T) {
 	}
 }
 
-// A replica whose directory a broker of Apache Kafka with two disks has never named joins the ISR, and leads.
+// A replica can join the ISR and lead although its broker, which runs Apache Kafka with two disks,
+// has never reported its directory.
 func TestUnassignedReplicaOfApacheKafkaLeads(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.silent = []int32{2}

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What is true for each placement, for any racks, fenced brokers and random numbers.
+// Every placement satisfies the rules, for any racks, fenced brokers and random numbers.
 func TestPlacementProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var brokers []*metadata.Broker

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An unclean election waits for the reports of running brokers. It is answered when they come, when they take too long, and when
-// the controller loses its place.
+// An unclean election waits for the log reports of running brokers. It is answered when the reports
+// arrive, when the wait times out, or when the controller loses the leadership.
 func TestUncleanElectionWaitsForReports(t *testing.T) {
 	for _, ending := range []string{"report", "timeout", "failover"} {
 		t.Run(ending, func(t *testing.T) {

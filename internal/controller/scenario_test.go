@@ -87,7 +87,7 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	case "authorizer":
 		s.e.hasAuthorizer = true
 		return ""
-	case "caller": // of the next requests
+	case "caller": // sets the caller of the following requests
 		s.from = Caller{Principal: "User:" + text(d, "user", "ANONYMOUS"), ClientID: text(d, "client", "")}
 		return ""
 	case "metadata-version": // even one that this version does not support

@@ -31,7 +31,7 @@ type memJournal struct {
 	saved   []journal.Snapshot
 	values  [][]byte // of the last snapshot
 	broken  error
-	unsaved error // of Save
+	unsaved error // the error that Save returns
 }
 
 func (j *memJournal) Start(h journal.Handler) error {

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A client hears of its change when its own broker has it, so that it can go on with it there; a broker that is far behind
-// does not keep it waiting for long.
+// A client gets its response once its own broker has applied the change, so that it can use the
+// change there. A broker that is far behind delays the response only for a limited time.
 func TestAnsweredWhenApplied(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// world is the controllers of a test: who leads, and what each answers.
+// world simulates the controllers of a test: which of them leads, and how each responds.
 type world struct {
 	t      *testing.T
 	leader atomic.Int32
@@ -29,15 +29,16 @@ type world struct {
 	dials atomic.Int32
 }
 
-// remote is a controller elsewhere.
+// remote is a simulated controller on another node.
 type remote struct {
 	w *world
-	// answer is called for each request; inside says that it came in an Envelope. nil hangs.
+	// answer is called for each request. inside is true if the request came in an Envelope. If
+	// answer returns nil, no response is sent.
 	answer   func(from controller.Caller, req kmsg.Request, inside bool) kmsg.Response
 	down     bool
 	starting bool   // it answers only ApiVersions, as before its controller is open
-	raw      []byte // what it answers instead
-	offset   int64  // of its metadata
+	raw      []byte // bytes to send instead of a valid response
+	offset   int64  // the metadata offset that this controller reports
 	conns    []net.Conn
 	asked    int
 }
@@ -81,7 +82,7 @@ func (w *world) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return near, nil
 }
 
-// end is the end of a process.
+// end simulates the exit of the controller's process.
 func (r *remote) end() {
 	r.w.mu.Lock()
 	defer r.w.mu.Unlock()
@@ -193,7 +194,8 @@ func createTopic(version int16, timeoutMs int32) *kmsg.CreateTopicsRequest {
 	return req
 }
 
-// created is what a controller answers that has made the topics; ThrottleMillis says which one it was.
+// created simulates a successful CreateTopics. ThrottleMillis identifies the controller that
+// answered.
 func created(who int32) func(controller.Caller, kmsg.Request, bool) kmsg.Response {
 	return func(_ controller.Caller, req kmsg.Request, _ bool) kmsg.Response {
 		if resp, ok := controller.Refusal(req, kerr.NotController).(*kmsg.CreateTopicsResponse); ok {

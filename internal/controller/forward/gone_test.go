@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestGone: the end of the active controller's process is noticed while nobody waits for an answer, and while somebody
-// does; a controller whose connection breaks and who is still there is none.
+// The exit of the active controller's process is noticed with and without a pending request. A
+// broken connection to a running controller is not reported as an exit.
 func TestGone(t *testing.T) {
 	for _, waiting := range []bool{false, true} {
 		kit.Bubble(t, func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestGone(t *testing.T) {
 			time.Sleep(time.Second)
 			w.mu.Lock()
 			for _, c := range second.conns {
-				_ = c.Close() // the connection alone
+				_ = c.Close() // close only the connection; the process keeps running
 			}
 			w.mu.Unlock()
 			time.Sleep(time.Second)

@@ -7,8 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A leader that has just been restarted offers no request yet. That is no answer: a broker whose registration is refused as
-// unsupported exits.
+// A controller that has just restarted does not offer its APIs yet. That must not be reported as
+// UNSUPPORTED_VERSION, because a broker exits if its registration gets this error.
 func TestRequestWaitsForAControllerThatIsStarting(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -16,7 +16,8 @@ import (
 
 var deletionOf512 = &metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 2}
 
-// newCopiedUser is newChanges with a controller that keeps baselines. The user also has a credential of SCRAM-SHA-512.
+// newCopiedUser is like newChanges, but its controller keeps baselines. The user also has a
+// SCRAM-SHA-512 credential.
 func newCopiedUser(t *testing.T) changes {
 	t.Parallel()
 	c := newChanges(t)

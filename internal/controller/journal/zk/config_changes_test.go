@@ -20,7 +20,7 @@ const (
 	annsPath   = usersPath + "/ann"
 )
 
-// credential stands for a password.
+// credential returns the text of a SCRAM credential that represents a password.
 func credential(password string) string {
 	return ScramText([]byte("salt"), []byte(password), []byte("key"), 4096)
 }

@@ -26,7 +26,8 @@ func answerForAnn(code *kerr.Error) kmsg.Response {
 	return &kmsg.AlterUserSCRAMCredentialsResponse{Results: []kmsg.AlterUserSCRAMCredentialsResponseResult{{User: "ann", ErrorCode: code.Code}}}
 }
 
-// send has handle stand for the controller. The channel gets nil with the answer, or the mirror's own refusal.
+// send submits a request, with handle in place of the controller. The channel receives nil if the
+// request is answered, or the error with which the mirror refuses it.
 func (c changes) send(req kmsg.Request, handle func() kmsg.Response) <-chan error {
 	result := make(chan error, 1)
 	c.mirror.InOrderWithTools(ClientRequest{

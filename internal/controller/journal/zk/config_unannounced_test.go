@@ -18,7 +18,7 @@ func (c changes) awaitCorrection() {
 	_, err := c.plain.Create(bob, configJSON(map[string]string{sha256Name: "invalid"}), 0, openACL)
 	c.succeeds(err)
 	c.announce("users/bob")
-	c.announce("topics/t") // has all znodes compared
+	c.announce("topics/t") // makes the mirror compare all znodes
 	kit.Until(c.t, "the copy is corrected", func() bool {
 		there, _, err := c.plain.Exists(bob)
 		return !there && err == nil

@@ -68,7 +68,7 @@ func TestEachOrderInAZnodeHasItsOwnWait(t *testing.T) {
 	d.order(deleteT, "", gozk.PermAll)
 	d.deleteTopics(nil)
 	endFirst := broker.nextWait(t)
-	d.deleteTopics(nil) // to read the emptied order starts no wait
+	d.deleteTopics(nil) // reading the finished request again must not start another wait
 	d.renew(deleteT)
 	d.deleteTopics(nil)
 	endSecond := broker.nextWait(t)

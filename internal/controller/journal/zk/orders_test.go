@@ -135,7 +135,7 @@ func (d *desk) awaitConfirmations(running int) {
 	})
 }
 
-// want is wantNow after all confirmations.
+// want is like wantNow, but first waits until all finished requests are deleted.
 func (d *desk) want(asked, p string, stays bool) {
 	d.t.Helper()
 	d.awaitConfirmations(0)
