@@ -1,8 +1,6 @@
 package controller
 
-import (
-	"gregor/internal/metadata"
-)
+import "gregor/internal/metadata"
 
 // maxElections is how many leaders one decision changes. Other requests can run between two decisions.
 const maxElections = 1000
@@ -40,8 +38,8 @@ func (m *machine) uncleanElectionsNow(e env, changes []metadata.Record) {
 	}
 }
 
-// beforeBalance returns in how many milliseconds the next tick is needed: periodMs, or earlier if a round is due.
-func (m *machine) beforeBalance(e env, periodMs int64) int64 {
+// untilNextRoundMs returns in how many milliseconds the next tick is needed: periodMs, or earlier if a round is due.
+func (m *machine) untilNextRoundMs(e env, periodMs int64) int64 {
 	for _, s := range []*balanceState{&m.soft.preferred, &m.soft.unclean} {
 		if len(s.remaining) > 0 {
 			return 1

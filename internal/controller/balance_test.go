@@ -10,7 +10,7 @@ import (
 )
 
 // A round that changes more leaders than one decision allows continues later, so that requests can run in between.
-func TestBalanceInSteps(t *testing.T) {
+func TestLargeElectionRoundIsSplit(t *testing.T) {
 	s := newScenario(t, map[string]string{"leader.imbalance.check.interval.seconds": "1", "broker.session.timeout.ms": "1000000"})
 	s.withBroker(t)
 	s.decide(t, decision{records: []metadata.Record{&metadata.RegisterBrokerRecord{BrokerID: 2, BrokerEpoch: 7}}})
@@ -45,7 +45,7 @@ func TestBalanceInSteps(t *testing.T) {
 }
 
 // A round skips a topic that was deleted since it started.
-func TestBalanceOfDeletedTopics(t *testing.T) {
+func TestElectionRoundSkipsDeletedTopics(t *testing.T) {
 	s := newScenario(t, map[string]string{"leader.imbalance.check.interval.seconds": "1", "broker.session.timeout.ms": "1000000"})
 	s.withBroker(t)
 	s.decide(t, decision{records: []metadata.Record{&metadata.RegisterBrokerRecord{BrokerID: 2, BrokerEpoch: 7}}})

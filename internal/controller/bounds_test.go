@@ -51,9 +51,9 @@ func TestCreateTopicsStopsEarly(t *testing.T) {
 	}
 }
 
-// TestManyConfigs changes so many keys that the test only ends if the cost is linear. They are more than one request
+// TestAlteringManyConfigsTakesLinearTime changes so many keys that the test only ends if the cost is linear. They are more than one request
 // may change.
-func TestManyConfigs(t *testing.T) {
+func TestAlteringManyConfigsTakesLinearTime(t *testing.T) {
 	s := newScenario(t, nil)
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	res := kmsg.NewIncrementalAlterConfigsRequestResource()

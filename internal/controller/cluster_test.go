@@ -19,7 +19,7 @@ import (
 
 // A node that has fallen behind the start of the log gets a snapshot while it runs. Its publishers get the
 // difference, without the records of an unfinished transaction.
-func TestSnapshotMidRun(t *testing.T) {
+func TestSnapshotIsPublishedAsADelta(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
@@ -100,7 +100,7 @@ func TestOpenTransactionIsAborted(t *testing.T) {
 
 // A broker whose process has ended is fenced at once, unless it has registered again. OnActive is called each time
 // this node becomes the active controller, so that the caller can check which brokers still run.
-func TestLost(t *testing.T) {
+func TestDeadBrokerIsFencedAtOnce(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		active := 0
@@ -170,7 +170,7 @@ func (j *quorumJournal) ChangeVoters(_ context.Context, c journal.VoterChange) e
 }
 
 // For clients kraft.version is an ordinary feature. It is stored in the quorum (KIP-853).
-func TestUpgradeQuorum(t *testing.T) {
+func TestUpdateFeaturesUpgradesTheQuorum(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		values, _, err := config.ParseBroker(map[string]string{
 			"node.id": "1", "process.roles": "controller", "listeners": "CONTROLLER://localhost:9093", "controller.listener.names": "CONTROLLER",
@@ -218,7 +218,7 @@ func TestUpgradeQuorum(t *testing.T) {
 }
 
 // A controller that was busy handles waiting heartbeats before it checks timeouts.
-func TestHeartbeatsBeforeTheClock(t *testing.T) {
+func TestQueuedHeartbeatsPrecedeTimeouts(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, map[string]string{"broker.session.timeout.ms": "9000"})
 		registerOne(t, c)

@@ -222,8 +222,8 @@ func (c *partitionChange) mayHaveAll(id int32) bool {
 	return c.logOf(id).state == logPresent && !c.departureOf(id).Behind || c.isProvenComplete(id)
 }
 
-// standsInFor reports whether the log l makes it unnecessary to wait for the replica missing.
-func (c *partitionChange) standsInFor(l replicaLog, missing int32) bool {
+// coversMissingReplica reports whether the log l makes it unnecessary to wait for the replica missing.
+func (c *partitionChange) coversMissingReplica(l replicaLog, missing int32) bool {
 	return l.graceOver && l.reaches(c.departureOf(missing))
 }
 
@@ -247,7 +247,7 @@ func (c *partitionChange) electMostComplete() int32 {
 		case logLost:
 			anyLost = true
 		case logNotReported, logUnreadable:
-			if !c.standsInFor(bestLog, id) {
+			if !c.coversMissingReplica(bestLog, id) {
 				return none
 			}
 		case logNeverReported:

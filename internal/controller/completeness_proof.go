@@ -6,14 +6,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// vouchesFor reports whether an election may be marked with LeaderComplete, which asserts that the
+// isProvenCompleteLeader reports whether an election may be marked with LeaderComplete, which asserts that the
 // new leader has all committed records. Followers then delete the records that this leader lacks,
 // instead of setting them aside (see metadata/history.go).
 //
 // Nothing can be asserted for a sole replica, or if a replica's broker sends no log reports. In
 // these cases Kafka's rules keep a replica in the ISR, or as the last leader, although it may have
 // lost records (see markPossiblyIncomplete).
-func (c *partitionChange) vouchesFor(leader int32, unclean bool) bool {
+func (c *partitionChange) isProvenCompleteLeader(leader int32, unclean bool) bool {
 	if leader == metadata.NoLeader || c.old.Leader != metadata.NoLeader && c.old.InISR(leader) {
 		// No mark is needed without a leader, or for a direct handover within the ISR.
 		return false

@@ -376,7 +376,7 @@ func TestCleanStopAfterAnUncleanElection(t *testing.T) {
 
 // A sole replica leads at once and without a report. If it has lost its log it does not, also under the next controller, until the log
 // is back.
-func TestSoleReplica(t *testing.T) {
+func TestSoleReplicaLeadsUnlessItsLogIsLost(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1)
 		w.kill(1)
@@ -402,7 +402,7 @@ func TestSoleReplica(t *testing.T) {
 }
 
 // The operator can give up a partition whose logs are all lost. The new leader may use another directory.
-func TestOperatorGivesUp(t *testing.T) {
+func TestOperatorCanGiveUpLostLogs(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
 		w.kill(1, 2)
@@ -505,7 +505,7 @@ func TestUnfinishedCopyDoesNotWin(t *testing.T) {
 }
 
 // With brokers that send no reports the last leader is elected, as in Kafka, unless its directory was replaced.
-func TestBrokersWithoutReports(t *testing.T) {
+func TestLastLeaderIsElectedWithoutReports(t *testing.T) {
 	t.Run("the last leader", func(t *testing.T) {
 		inEachCluster(t, func(w *logsWorld) {
 			w.silent = []int32{2}

@@ -86,9 +86,9 @@ func (m *machine) configsAltered(e env, req kmsg.Request, resp kmsg.Response, va
 	return decision{records: records, reply: resp}
 }
 
-// passOnBalancing publishes the balancing settings from the active controller's properties file to
+// publishBalancingConfig publishes the balancing settings from the active controller's properties file to
 // the brokers, as [config.ControllerBalancingKey]. It returns no record if the value is unchanged.
-func (m *machine) passOnBalancing(e env) []metadata.Record {
+func (m *machine) publishBalancingConfig(e env) []metadata.Record {
 	want := e.config.BalancingForBrokers()
 	if want == m.hard.image.Config(metadata.BrokerConfig, "")[config.ControllerBalancingKey] {
 		return nil

@@ -185,7 +185,7 @@ func (c *Controller) whyEnded() error {
 // committed; see also AfterPublished. done must not block. If this node is not the active controller,
 // the answer is NOT_CONTROLLER. The caller must not change req until done was called.
 func (c *Controller) Do(ctx context.Context, from Caller, req kmsg.Request, done func(kmsg.Response)) {
-	if c.quorum(ctx, req, done) {
+	if c.handleQuorumRequest(ctx, req, done) {
 		return
 	}
 	e := event{from: from, req: req, done: done}

@@ -127,7 +127,7 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	id := b.newUUID()
 	if restore != nil {
 		id = restore.TopicID
-		b.continueOld(t.Topic, restore, partitions, metadata.SchemaIDsIn(&t.UnknownTags))
+		b.prepareRestore(t.Topic, restore, partitions, metadata.SchemaIDsIn(&t.UnknownTags))
 	}
 	b.records = append(b.records, &metadata.TopicRecord{Name: t.Topic, TopicID: id})
 	b.records = append(b.records, topicConfigRecords(t.Topic, configs)...)

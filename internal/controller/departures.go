@@ -19,9 +19,9 @@ import (
 //     departure. That offset is reported by a leader that had already seen the smaller ISR, so no
 //     later commit relied on the replica.
 
-// departureNews is the information that an event provides about replicas outside the ISR. The zero
+// departureUpdate is the information that an event provides about replicas outside the ISR. The zero
 // value provides none.
-type departureNews struct {
+type departureUpdate struct {
 	// progress is the end of the leader's log, as reported in its AlterPartition request.
 	progress *logreport.Progress
 	// planned is true if replicas leave the ISR in a controlled shutdown. They are marked as behind
@@ -111,7 +111,7 @@ func (c *partitionChange) mayCommitWithout(id, leader int32) bool {
 	switch {
 	case leader == metadata.NoLeader:
 		return false
-	case !c.tellsProgress(leader):
+	case !c.reportsProgress(leader):
 		return !slices.Contains(c.elr, id)
 	case c.news.progress != nil && c.news.progress.Commits:
 		return true
@@ -126,14 +126,14 @@ func (c *partitionChange) mayHaveCommittedWithout(d metadata.Departure) bool {
 	switch {
 	case c.old.Leader == metadata.NoLeader:
 		return false
-	case !c.tellsProgress(c.old.Leader):
+	case !c.reportsProgress(c.old.Leader):
 		return !slices.Contains(c.old.ELR, d.BrokerID)
 	}
 	return d.HasEnd() && d.LeaderEpoch == c.old.LeaderEpoch && len(c.old.ISR) >= min(c.minISR, len(c.old.Replicas))
 }
 
-// tellsProgress reports whether a broker, as a leader, asks the controller before it commits records without a replica.
-func (c *partitionChange) tellsProgress(broker int32) bool {
+// reportsProgress reports whether a broker, as a leader, asks the controller before it commits records without a replica.
+func (c *partitionChange) reportsProgress(broker int32) bool {
 	b := c.image.Broker(broker)
 	return b != nil && b.Features[logreport.Feature].Max >= logreport.ProgressLevel
 }

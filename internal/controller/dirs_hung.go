@@ -17,19 +17,19 @@ import (
 // heartbeat, but loses no records. If the disk recovers during a failover, the log reports of its
 // replicas trigger the election.
 
-// sickDisks contains the log directories that a broker's last heartbeat has reported as hung or
+// diskFaults contains the log directories that a broker's last heartbeat has reported as hung or
 // full.
-type sickDisks struct{ hung, full, exhausted []metadata.UUID }
+type diskFaults struct{ hung, full, exhausted []metadata.UUID }
 
-// noteHungDirs stores the hung and the full directories that a heartbeat reports. It returns true
+// updateDiskFaults stores the hung and the full directories that a heartbeat reports. It returns true
 // if this heartbeat or the previous heartbeat reported any.
-func (m *machine) noteHungDirs(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, resp *kmsg.BrokerHeartbeatResponse) bool {
+func (m *machine) updateDiskFaults(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, resp *kmsg.BrokerHeartbeatResponse) bool {
 	hung := logreport.HungDirs(&req.UnknownTags)
 	if len(b.Dirs) > 0 {
 		logreport.SetHungDirs(&resp.UnknownTags, hung)
 	}
 	full, exhausted := logreport.FullDirs(&req.UnknownTags)
-	now := sickDisks{hung: dirsAmong(b, hung), full: dirsAmong(b, full), exhausted: dirsAmong(b, exhausted)}
+	now := diskFaults{hung: dirsAmong(b, hung), full: dirsAmong(b, full), exhausted: dirsAmong(b, exhausted)}
 	if len(now.hung)+len(now.full) > 0 {
 		m.soft.disks[b.ID] = now
 		return true
@@ -79,9 +79,9 @@ func (m *machine) blocksWrites(at partitionAt, broker int32) bool {
 	return able >= logreport.NeededBesideFull(at.topic.Name, at.minISR, exhausted)
 }
 
-// followHungDirs removes a broker's replicas on hung or full disks from their ISRs. It also
+// handleDiskFaults removes a broker's replicas on hung or full disks from their ISRs. It also
 // attempts elections for the broker's leaderless partitions, because a disk may have recovered.
-func (m *machine) followHungDirs(e env, broker int32) (records []metadata.Record) {
+func (m *machine) handleDiskFaults(e env, broker int32) (records []metadata.Record) {
 	for at := range m.partitions(e, m.hard.replicasOn[broker]) {
 		if at.p.Leader == metadata.NoLeader {
 			records = m.changeOf(e, at).appendTo(records)

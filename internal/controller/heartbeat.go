@@ -39,7 +39,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
-	hungDirs := m.noteHungDirs(b, req, resp)
+	hungDirs := m.updateDiskFaults(b, req, resp)
 	now := stateOf(b)
 	next := m.nextState(b, now, req)
 	var records []metadata.Record
@@ -49,7 +49,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 			records = m.fence(e, b)
 		case stateMayStop:
 			if now != stateFenced {
-				records = append(m.withoutBroker(e, b.ID, departureNews{planned: true}), fenceRecord(b))
+				records = append(m.withoutBroker(e, b.ID, departureUpdate{planned: true}), fenceRecord(b))
 			}
 		case stateActive:
 			records = m.unfence(e, b, dirsAmong(b, req.OfflineLogDirs))
@@ -71,7 +71,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	// would overwrite the first. These two steps therefore run only if there are no records yet.
 	// Otherwise they wait for the next heartbeat.
 	if hungDirs && len(records) == 0 {
-		records = m.followHungDirs(e, b.ID)
+		records = m.handleDiskFaults(e, b.ID)
 	}
 	if len(records) == 0 {
 		records = m.replaceUnreachedLeaders(e, b.ID)
@@ -150,7 +150,7 @@ func (m *machine) leads(id int32) bool { return m.hard.leading[id] > 0 }
 // failover in between, the broker is still unfenced, so the next controller lets its session expire
 // and finishes the work. In the opposite order, a fenced broker could stay leader forever.
 func (m *machine) fence(e env, b *metadata.Broker) []metadata.Record {
-	return append(m.withoutBroker(e, b.ID, departureNews{}), fenceRecord(b))
+	return append(m.withoutBroker(e, b.ID, departureUpdate{}), fenceRecord(b))
 }
 
 func fenceRecord(b *metadata.Broker) metadata.Record {
@@ -178,11 +178,11 @@ func (m *machine) unfence(e env, b *metadata.Broker, failed []metadata.UUID) []m
 
 func (m *machine) shutDown(e env, b *metadata.Broker) []metadata.Record {
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, InControlledShutdown: 1}}
-	return append(records, m.withoutBroker(e, b.ID, departureNews{planned: true})...)
+	return append(records, m.withoutBroker(e, b.ID, departureUpdate{planned: true})...)
 }
 
 // withoutBroker removes a broker from all its ISRs, and elects new leaders where it led.
-func (m *machine) withoutBroker(e env, broker int32, news departureNews) []metadata.Record {
+func (m *machine) withoutBroker(e env, broker int32, news departureUpdate) []metadata.Record {
 	var records []metadata.Record
 	for at := range m.partitions(e, m.hard.replicasOn[broker]) {
 		if at.p.InISR(broker) {

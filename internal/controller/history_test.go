@@ -42,7 +42,7 @@ type historyPartition struct {
 // For any sequence of actions of brokers and operators: no acknowledged record is lost without an unclean election,
 // partitions stay valid, epochs grow, a partition has a leader if one is possible, and no record is written without a
 // change.
-func TestHistories(t *testing.T) {
+func TestRandomHistoriesLoseNoAcknowledgedRecord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory(t)
 		for range rapid.IntRange(10, 120).Draw(t, "steps") {

@@ -119,13 +119,13 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 	switch r := req.(type) {
 	case *kmsg.CreateTopicsRequest:
 		q := m.mutationQuota(e, from, r.Version, 6)
-		return q.tell(m.createTopics(e, q, r))
+		return q.withThrottle(m.createTopics(e, q, r))
 	case *kmsg.DeleteTopicsRequest:
 		q := m.mutationQuota(e, from, r.Version, 5)
-		return q.tell(m.deleteTopics(e, q, r))
+		return q.withThrottle(m.deleteTopics(e, q, r))
 	case *kmsg.CreatePartitionsRequest:
 		q := m.mutationQuota(e, from, r.Version, 3)
-		return q.tell(m.createPartitions(e, q, r))
+		return q.withThrottle(m.createPartitions(e, q, r))
 	case *kmsg.AlterConfigsRequest:
 		return m.alterConfigs(e, r)
 	case *kmsg.IncrementalAlterConfigsRequest:
@@ -201,13 +201,13 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 		return decision{records: elected, splittable: true}, 1
 	}
 	d = m.balance(e)
-	d.records = append(d.records, m.passOnBalancing(e)...)
+	d.records = append(d.records, m.publishBalancingConfig(e)...)
 	d.warnings = m.waitWarnings(e)
 	expired, tokensMs := m.removeExpiredTokens(e)
 	d.records = append(d.records, expired...)
 	purged, trashMs := m.expireTrash(e)
 	d.records = append(d.records, purged...)
-	return d, min(m.beforeBalance(e, period), expiryMs, trashMs, tokensMs, graceMs)
+	return d, min(m.untilNextRoundMs(e, period), expiryMs, trashMs, tokensMs, graceMs)
 }
 
 // checkEpoch checks that a request comes from the current registration of a broker.

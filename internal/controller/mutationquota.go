@@ -50,8 +50,8 @@ func (q *mutationQuota) take(partitions int) *apiError {
 	return nil
 }
 
-// tell sets the throttle time in the reply of d.
-func (q *mutationQuota) tell(d decision) decision {
+// withThrottle sets the throttle time in the reply of d.
+func (q *mutationQuota) withThrottle(d decision) decision {
 	if resp, ok := d.reply.(kmsg.SetThrottleResponse); ok && q.wait > 0 {
 		resp.SetThrottle(int32(q.wait.Milliseconds()))
 	}

@@ -52,7 +52,7 @@ type partitionChange struct {
 	// staysInISR keeps the broker in the field unclean electable if it is the last member of the
 	// ISR, as Kafka does without the ELR feature.
 	staysInISR bool
-	news       departureNews
+	news       departureUpdate
 
 	image    *metadata.Image
 	election election
@@ -163,7 +163,7 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	// A cancelled reassignment may put a replica that was never in sync into the ISR. Electing that
 	// replica is unclean too.
 	unclean = unclean || leader != metadata.NoLeader && c.recovery == metadata.LeaderRecovering && !isKnownComplete(c.old, leader)
-	r.LeaderComplete = c.vouchesFor(leader, unclean)
+	r.LeaderComplete = c.isProvenCompleteLeader(leader, unclean)
 	r.ComesBackShort = c.old.IsComingBack() && c.election == electForced && leader != metadata.NoLeader && leader != c.completeAfterTrash()
 	departuresChanged := c.setDepartures(r, leader, unclean)
 	if isNoChange(r) && !departuresChanged {

@@ -55,7 +55,7 @@ func (d drawnPartition) change() *partitionChange {
 
 // The elected leader is the same as in a naive implementation of the rules, and each change results in a valid
 // partition.
-func TestPartitionChangeProperties(t *testing.T) {
+func TestPartitionChangeMatchesNaiveRules(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := drawPartition(t)
 		isr, lost := drawSubset(t, p.ISR, "leaves"), none

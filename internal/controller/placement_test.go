@@ -12,7 +12,7 @@ import (
 )
 
 // Every placement satisfies the rules, for any racks, fenced brokers and random numbers.
-func TestPlacementProperties(t *testing.T) {
+func TestPlacementSpreadsReplicasOverRacks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var brokers []*metadata.Broker
 		racks := rapid.IntRange(0, 4).Draw(t, "racks") // 0: brokers have no rack

@@ -119,7 +119,7 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 	}
 	brokers := brokersOf(m.hard.image.Topic(topic).Partitions)
 	for _, key := range sortedNames(old) {
-		if _, stays := next[key]; !stays && config.IsCleanupKey(key) && s.knowsNoFileOf(brokers) {
+		if _, stays := next[key]; !stays && config.IsCleanupKey(key) && s.lacksAllDefaultsOf(brokers) {
 			return refuseProtected(topic, "and needs its own "+key+" while the defaults of its brokers are unknown")
 		}
 	}
@@ -129,7 +129,7 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 	}
 	// The brokers' defaults are unknown, so also check against the shortest retention. Any
 	// inherited value that mattered and was longer has been pinned as a topic setting.
-	if s.knowsNoFileOf(brokers) {
+	if s.lacksAllDefaultsOf(brokers) {
 		defaults = append(defaults, config.ShortestCleanup())
 	}
 	for _, inherited := range defaults {

@@ -39,7 +39,7 @@ func brokersOf(partitions []*metadata.Partition) (brokers []int32) {
 // given brokers. It skips brokers whose defaults are unknown.
 func (s pendingSettings) cleanupsOn(brokers []int32, overrides map[string]string) (all []config.Cleanup) {
 	for _, id := range brokers {
-		if s.lacksFileOf(id) {
+		if s.lacksDefaultsOf(id) {
 			continue
 		}
 		if c := s.inherited(id).With(overrides); !slices.Contains(all, c) {
@@ -49,12 +49,12 @@ func (s pendingSettings) cleanupsOn(brokers []int32, overrides map[string]string
 	return all
 }
 
-func (s pendingSettings) lacksFileOf(broker int32) bool {
+func (s pendingSettings) lacksDefaultsOf(broker int32) bool {
 	b := s.image.Broker(broker)
 	return b == nil || !b.HonoursProtection()
 }
 
-func (s pendingSettings) knowsNoFileOf(brokers []int32) bool {
+func (s pendingSettings) lacksAllDefaultsOf(brokers []int32) bool {
 	return len(s.cleanupsOn(brokers, nil)) == 0
 }
 
@@ -86,7 +86,7 @@ func (m *machine) beginProtection(s pendingSettings, topic string, overrides map
 		return err
 	}
 	brokers := brokersOf(partitions)
-	if s.knowsNoFileOf(brokers) {
+	if s.lacksAllDefaultsOf(brokers) {
 		return refuse(kerr.InvalidConfig, "%s cannot be turned on for topic %s, because none of its brokers is registered. "+
 			"Turn it on when one of them has started, or when the topic has other replicas.", config.DeletionProtectionKey, topic)
 	}
@@ -145,7 +145,7 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 // downgraded to a release without deletion.protection. This cannot wait for the last broker, which
 // may register with a controller that is already downgraded.
 func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
-	if m.newPendingSettings().knowsNoFileOf([]int32{broker}) {
+	if m.newPendingSettings().lacksAllDefaultsOf([]int32{broker}) {
 		return nil
 	}
 	for topic := range m.hard.image.Topics() {
@@ -160,7 +160,7 @@ func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 func (m *machine) pinsForUnregistration(broker int32) (records []metadata.Record) {
 	s := m.newPendingSettings()
 	for _, topic := range m.sortedTopics(m.hard.replicasOn[broker]) {
-		if m.isProtected(topic.Name) && s.knowsNoFileOf(difference(brokersOf(topic.Partitions), []int32{broker})) {
+		if m.isProtected(topic.Name) && s.lacksAllDefaultsOf(difference(brokersOf(topic.Partitions), []int32{broker})) {
 			records = append(records, topicConfigRecords(topic.Name, PinsForAnyBroker(m.hard.image, topic))...)
 		}
 	}

@@ -16,8 +16,8 @@ import (
 // voterTimeout limits a change of the voters if the request has no timeout.
 const voterTimeout = 30 * time.Second
 
-// quorum answers requests about the metadata log itself. It returns false for all other requests.
-func (c *Controller) quorum(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) bool {
+// handleQuorumRequest answers requests about the metadata log itself. It returns false for all other requests.
+func (c *Controller) handleQuorumRequest(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) bool {
 	var clusterID *string
 	switch r := req.(type) {
 	case *kmsg.DescribeQuorumRequest:

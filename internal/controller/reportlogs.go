@@ -156,7 +156,7 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 		}
 		switch {
 		case l.HighestEpoch > at.p.LeaderEpoch:
-			d.records = append(d.records, m.aboveEpoch(at, l.HighestEpoch))
+			d.records = append(d.records, m.recoverAboveEpoch(at, l.HighestEpoch))
 			older.partitions.add(at)
 		case l.LeaderEpoch == at.p.LeaderEpoch && at.p.Leader == metadata.NoLeader:
 			m.soft.reports.add(b.ID, report{l, b.Epoch, e.nowMs})
@@ -211,9 +211,9 @@ func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logre
 	return c
 }
 
-// aboveEpoch returns the record for a partition whose metadata is older than a log. What the metadata says about the ISR is outdated,
+// recoverAboveEpoch returns the record for a partition whose metadata is older than a log. What the metadata says about the ISR is outdated,
 // so the partition goes into recovery. Only a PartitionRecord can raise the leader epoch by more than one.
-func (m *machine) aboveEpoch(at partitionAt, epoch int32) *metadata.PartitionRecord {
+func (m *machine) recoverAboveEpoch(at partitionAt, epoch int32) *metadata.PartitionRecord {
 	r := at.p.Record(at.topic.ID, at.id)
 	ForRecovery(m.hard.image, r)
 	r.LeaderEpoch = epoch + leaderEpochMargin

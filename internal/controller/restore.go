@@ -35,10 +35,10 @@ func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore,
 	return &r, nil
 }
 
-// continueOld prepares a topic that is restored from tiered storage. It sets the first leader epoch
+// prepareRestore prepares a topic that is restored from tiered storage. It sets the first leader epoch
 // of the partitions, and reserves the producer ids and schema ids that the old records use. If a
 // new producer got such an id, its batches could be dropped as duplicates.
-func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []*metadata.Partition, schemas []metadata.SchemaID) {
+func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions []*metadata.Partition, schemas []metadata.SchemaID) {
 	if b.restored == nil {
 		b.restored = map[metadata.UUID]string{}
 	}

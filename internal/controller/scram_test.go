@@ -12,7 +12,7 @@ import (
 )
 
 // The stored credential accepts the login in the example of RFC 7677, and gives the right answer.
-func TestScramCredential(t *testing.T) {
+func TestScramCredentialMatchesRFC7677(t *testing.T) {
 	decode := func(text string) []byte {
 		b, err := base64.StdEncoding.DecodeString(text)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 func SharedCleanup(image *metadata.Image, topic string, brokers []int32) map[string]string {
 	s := pendingSettings{image: image}
 	cleanups := s.cleanupsOn(brokers, image.Config(metadata.TopicConfig, topic))
-	if len(cleanups) != 1 || slices.ContainsFunc(brokers, s.lacksFileOf) {
+	if len(cleanups) != 1 || slices.ContainsFunc(brokers, s.lacksDefaultsOf) {
 		return nil
 	}
 	return cleanups[0].Settings()

@@ -217,7 +217,7 @@ func TestReplyWaitsForCommit(t *testing.T) {
 }
 
 // Changes that are not committed when another node takes over are answered with NOT_CONTROLLER and dropped.
-func TestDeposed(t *testing.T) {
+func TestDeposedControllerDropsUncommittedChanges(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
@@ -245,7 +245,7 @@ func TestDeposed(t *testing.T) {
 }
 
 // A broker that sends no heartbeats is fenced when its session expires, without any other event.
-func TestSessionTimeout(t *testing.T) {
+func TestExpiredSessionFencesTheBroker(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, _ := shell(t, map[string]string{"broker.session.timeout.ms": "9000"})
 		registerOne(t, c)
@@ -277,7 +277,7 @@ func TestNegativeSessionTimeoutLetsTheControllerRest(t *testing.T) {
 }
 
 // A snapshot is written when enough was committed since the last one. It has the whole image.
-func TestSnapshots(t *testing.T) {
+func TestSnapshotIsWrittenAfterEnoughBytes(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, map[string]string{"metadata.log.max.record.bytes.between.snapshots": "1000", "metadata.log.max.snapshot.interval.ms": "0"})
 		registerOne(t, c)
@@ -309,7 +309,7 @@ func TestSnapshots(t *testing.T) {
 }
 
 // Records between BeginTransaction and EndTransaction are published in one step, or not at all (KIP-868).
-func TestTransactions(t *testing.T) {
+func TestMetadataTransactionIsPublishedAtomically(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		p := &publications{c: c}
@@ -365,7 +365,7 @@ func TestInconsistentLogIsFatal(t *testing.T) {
 
 // A log written by Apache Kafka has features that this program does not support. Their levels are lowered, so that
 // brokers can register.
-func TestForeignFeatures(t *testing.T) {
+func TestUnsupportedFeatureLevelsAreLowered(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		log := []metadata.Record{
 			&metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: 30},

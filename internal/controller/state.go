@@ -164,7 +164,7 @@ type softState struct {
 	mutations   quota.Buckets
 	reports     reports
 	// disks contains the hung and full log directories of each broker.
-	disks map[int32]sickDisks
+	disks map[int32]diskFaults
 	// warnAtMs is the earliest time for the next warning about leaderless partitions.
 	warnAtMs int64
 	// proofDueMs is the time from which proveMetadataEnd must write a new record.
@@ -184,7 +184,7 @@ type session struct {
 
 func newSoftState(image *metadata.Image, nowMs int64) *softState {
 	s := &softState{
-		sessions: map[int32]*session{}, lastTickMs: nowMs, disks: map[int32]sickDisks{},
+		sessions: map[int32]*session{}, lastTickMs: nowMs, disks: map[int32]diskFaults{},
 		preferred: balanceState{kind: electPreferred}, unclean: balanceState{kind: electUnclean},
 		reports: reports{
 			partitions: partitionSet{}, logs: map[ident.TopicIDPartition]map[int32]report{}, unfencedMs: map[int32]int64{},

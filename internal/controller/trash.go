@@ -22,10 +22,10 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	if d.trash.retentionMs == 0 || isRestoring || metadata.SkipsTrash(topic.Name) {
 		return r, nil
 	}
-	if b := d.olderBroker(); b != nil {
+	if b := d.brokerWithoutTrash(); b != nil {
 		return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("broker", b.ID))
 	}
-	if b := d.absentOlderBroker(topic); b != nil {
+	if b := d.fencedBrokerWithoutTrash(topic); b != nil {
 		return nil, refuse(kerr.PolicyViolation, "The topic would not be safe in the trash: broker %d does not answer, and last ran Apache Kafka or an older "+
 			"release, which could remove the last copy of its records. Upgrade that broker, or unregister it if it is gone.", b.ID)
 	}
@@ -41,10 +41,10 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	return r, nil
 }
 
-// olderBroker returns a running broker that does not support the trash, or nil. Such a broker
+// brokerWithoutTrash returns a running broker that does not support the trash, or nil. Such a broker
 // treats every deletion as final. It does harm even without a replica, because it removes remote
 // segments and the offsets of groups.
-func (m *machine) olderBroker() *metadata.Broker {
+func (m *machine) brokerWithoutTrash() *metadata.Broker {
 	for b := range m.hard.image.Brokers() {
 		if !b.Fenced && !metadata.HasTrash(b.Features) {
 			return b
@@ -53,11 +53,11 @@ func (m *machine) olderBroker() *metadata.Broker {
 	return nil
 }
 
-// absentOlderBroker returns a fenced broker that does not support the trash, and could destroy the
+// fencedBrokerWithoutTrash returns a fenced broker that does not support the trash, and could destroy the
 // last copy of the topic's records, or nil. The broker may only be cut off, and would act on the
 // deletion when it returns. It does not block the deletion of other topics, because a dead broker
 // may stay registered forever.
-func (m *machine) absentOlderBroker(topic *metadata.Topic) *metadata.Broker {
+func (m *machine) fencedBrokerWithoutTrash(topic *metadata.Topic) *metadata.Broker {
 	isTiered := config.IsTiered(m.hard.image.Config(metadata.TopicConfig, topic.Name))
 	for b := range m.hard.image.Brokers() {
 		mayHaveLastCopy := func(p *metadata.Partition) bool { return p.Leader == metadata.NoLeader && p.IsReplica(b.ID) }

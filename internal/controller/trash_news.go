@@ -60,7 +60,7 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 		}
 	}
 	for _, t := range slices.Compact(shrunk) {
-		if !hasRemains(t, b.ID, givenUp) {
+		if !mayHaveRecords(t, b.ID, givenUp) {
 			records = append(records, &metadata.NoOpRecord{PurgedTopics: []metadata.UUID{t.ID}})
 		}
 	}
@@ -88,9 +88,9 @@ func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.Trashe
 	return d
 }
 
-// hasRemains reports whether any records of a topic in the trash may still exist after a broker has
+// mayHaveRecords reports whether any records of a topic in the trash may still exist after a broker has
 // deleted the logs in givenUp.
-func hasRemains(t *metadata.TrashedTopic, broker int32, givenUp map[ident.TopicIDPartition]bool) bool {
+func mayHaveRecords(t *metadata.TrashedTopic, broker int32, givenUp map[ident.TopicIDPartition]bool) bool {
 	for index, p := range t.Partitions {
 		for _, d := range p.Departures {
 			if d.EndOffset != 0 && (d.BrokerID != broker || !givenUp[ident.TopicIDPartition{TopicID: t.ID, Partition: int32(index)}]) {

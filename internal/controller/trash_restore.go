@@ -20,7 +20,7 @@ func (m *machine) restoreFromTrash(e env, req *kmsg.CreateTopicsRequest, id meta
 	// If the topic is already restored under this name, succeed: the request may be a retry after a
 	// failover.
 	if done := m.hard.image.TopicByID(id); done == nil || done.Comeback == nil || done.Name != t.Topic {
-		if err := b.bringBack(t, id); err != nil {
+		if err := b.restoreTrashed(t, id); err != nil {
 			return decision{reply: failAll(req, err)}
 		}
 	} else if trash.EndsWait(t) {
@@ -41,7 +41,7 @@ func (m *machine) restoreFromTrash(e env, req *kmsg.CreateTopicsRequest, id meta
 	return decision{records: b.records, reply: resp}
 }
 
-func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUID) *apiError {
+func (b *topicBatch) restoreTrashed(t *kmsg.CreateTopicsRequestTopic, id metadata.UUID) *apiError {
 	old := b.hard.image.Trashed(id)
 	if old == nil {
 		return refuse(kerr.UnknownTopicID, "The trash has no topic with the id %s. It has expired, or somebody has restored or removed it.", id)
@@ -85,7 +85,7 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 	if err := b.checkName(t.Topic); err != nil {
 		return err
 	}
-	if broker := b.olderBroker(); broker != nil {
+	if broker := b.brokerWithoutTrash(); broker != nil {
 		return refuse(kerr.PolicyViolation, "Broker %d runs Apache Kafka or an older release, which cannot restore a topic. Upgrade or stop it.", broker.ID)
 	}
 	switch state := trash.Describe(b.hard.image, old); {

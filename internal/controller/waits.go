@@ -18,27 +18,27 @@ type warning struct {
 // namedPartitions is how many partitions a warning names.
 const namedPartitions = 5
 
-// someNames counts partitions for a warning, and stores the first few names.
-type someNames struct {
+// partitionSample counts partitions for a warning, and stores the first few names.
+type partitionSample struct {
 	count int
 	names []string
 }
 
-func (s *someNames) add(at partitionAt) {
+func (s *partitionSample) add(at partitionAt) {
 	s.count++
 	if len(s.names) < namedPartitions {
 		s.names = append(s.names, ident.TopicPartition{Topic: at.topic.Name, Partition: at.id}.String())
 	}
 }
 
-func (s *someNames) attrs() []any {
+func (s *partitionSample) attrs() []any {
 	return []any{"partitions", s.count, "such_as", strings.Join(s.names, ",")}
 }
 
 // olderMetadata collects, for a warning, the evidence in one ReportLogs request that the metadata
 // is older than the broker's logs.
 type olderMetadata struct {
-	partitions     someNames
+	partitions     partitionSample
 	nextProducerID int64
 }
 
@@ -65,7 +65,7 @@ func (m *machine) waitWarnings(e env) []warning {
 	if e.nowMs < m.soft.warnAtMs {
 		return nil
 	}
-	var waiting, lost, split, undecided someNames
+	var waiting, lost, split, undecided partitionSample
 	awaited, lostOn := map[int32]bool{}, map[int32]bool{}
 	for at := range m.partitions(e, m.soft.reports.partitions) {
 		if !m.hasWaited(e, at) {
@@ -140,7 +140,7 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 		switch state := c.logOf(id).state; {
 		case state == logLost:
 			lost = append(lost, id)
-		case state != logPresent && c.standsInFor(bestLog, id):
+		case state != logPresent && c.coversMissingReplica(bestLog, id):
 		case state != logPresent || !c.canLead(id):
 			ids = append(ids, id)
 		}
@@ -156,7 +156,7 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 // electionWarnings returns warnings about the elections in records whose winners were not known to be complete. It leaves out sole
 // replicas, for which there is no choice.
 func (m *machine) electionWarnings(records []metadata.Record) []warning {
-	var elected someNames
+	var elected partitionSample
 	for _, record := range records {
 		r, ok := record.(*metadata.PartitionChangeRecord)
 		if !ok || r.Leader < 0 || len(r.ISR) > 1 {

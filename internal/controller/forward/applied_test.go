@@ -13,7 +13,7 @@ import (
 
 // A client gets its response once its own broker has applied the change, so that it can use the
 // change there. A broker that is far behind delays the response only for a limited time.
-func TestAnsweredWhenApplied(t *testing.T) {
+func TestResponseWaitsUntilTheChangeIsApplied(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("c", func(_ controller.Caller, req kmsg.Request, _ bool) kmsg.Response { return req.ResponseKind() }).offset = 7

@@ -34,7 +34,7 @@ func (d Direct) doUntil(ctx context.Context, deadline time.Time, from controller
 		// Requests from other nodes, and requests that look for the active controller, must not
 		// wait for the disks of this broker. ListPartitionReassignments does wait, because tools
 		// conclude from its response that a reassignment is in effect.
-		if d.AfterPublished == nil || own(req) || req.Key() == kmsg.DescribeQuorum.Int16() || controller.IsNotController(resp) {
+		if d.AfterPublished == nil || isNodeRequest(req) || req.Key() == kmsg.DescribeQuorum.Int16() || controller.IsNotController(resp) {
 			done(resp)
 			return
 		}

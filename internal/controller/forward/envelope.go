@@ -17,9 +17,9 @@ import (
 // clientID is the client id of the broker's requests to a controller.
 const clientID = "gregor-forwarder"
 
-// own reports whether req is of a type that brokers and controllers send on their own behalf. Such
+// isNodeRequest reports whether req is of a type that brokers and controllers send on their own behalf. Such
 // requests are sent without an Envelope, in which controllers would refuse them.
-func own(req kmsg.Request) bool {
+func isNodeRequest(req kmsg.Request) bool {
 	switch req.(type) {
 	case *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AlterPartitionRequest, *kmsg.AllocateProducerIDsRequest,
 		*kmsg.AssignReplicasToDirsRequest, *kmsg.ControllerRegistrationRequest, *kmsg.UpdateRaftVoterRequest, *logreport.Request:

@@ -75,15 +75,15 @@ type Forwarder struct {
 	calls   map[*call]struct{} // all unanswered calls
 	waiting []*call            // calls that wait to be sent, or sent again
 	// link is the connection to a remote controller, or nil. linked is that controller's node id.
-	link     *peer.Conn
-	linked   int32
-	dialing  int32              // node to which a connection is being opened; -1: none
-	giveUp   context.CancelFunc // cancels opening the connection
-	redialAt time.Time
-	// missed is true if the connection to the controller broke, so that its address must be probed
+	link       *peer.Conn
+	linked     int32
+	dialing    int32              // node to which a connection is being opened; -1: none
+	cancelDial context.CancelFunc // cancels opening the connection
+	redialAt   time.Time
+	// mustProbe is true if the connection to the controller broke, so that its address must be probed
 	// even without a pending request.
-	missed bool
-	logged string // the last logged error, "" after a success
+	mustProbe bool
+	logged    string // the last logged error, "" after a success
 }
 
 // call is a request that has not been answered yet.

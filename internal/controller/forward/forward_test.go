@@ -292,7 +292,7 @@ func (l *local) Do(_ context.Context, from controller.Caller, req kmsg.Request, 
 	}
 }
 
-func TestLocalController(t *testing.T) {
+func TestLocalControllerIsRetriedUntilActive(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w, l := newWorld(t), &local{}
 		f := w.forwarder(l)
@@ -312,7 +312,7 @@ func TestLocalController(t *testing.T) {
 	})
 }
 
-func TestLeaderChangesInFlight(t *testing.T) {
+func TestRequestInFlightGoesToTheNextLeader(t *testing.T) {
 	for name, first := range map[string]func(controller.Caller, kmsg.Request, bool) kmsg.Response{"refuses": refusing, "hangs": hanging} {
 		for _, req := range []kmsg.Request{createTopic(7, 20_000), kmsg.NewPtrBrokerHeartbeatRequest()} {
 			t.Run(name+" "+kmsg.NameForKey(req.Key()), func(t *testing.T) {
@@ -342,7 +342,7 @@ func TestLeaderChangesInFlight(t *testing.T) {
 }
 
 // A leader whose host swallows every packet does not keep the next one waiting.
-func TestLeaderChangesWhileDialing(t *testing.T) {
+func TestHungDialDoesNotDelayTheNextLeader(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("d", created(3))
@@ -358,7 +358,7 @@ func TestLeaderChangesWhileDialing(t *testing.T) {
 	})
 }
 
-func TestConnectionBreaksInFlight(t *testing.T) {
+func TestRequestIsRetriedAfterABrokenConnection(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		old := w.add("c", hanging)
@@ -384,7 +384,7 @@ func TestConnectionBreaksInFlight(t *testing.T) {
 	})
 }
 
-func TestTimeouts(t *testing.T) {
+func TestUnansweredRequestTimesOut(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		leader int32
@@ -428,7 +428,7 @@ func TestTimeouts(t *testing.T) {
 }
 
 // A request that its client has given up does not wait any longer.
-func TestContextEnds(t *testing.T) {
+func TestCancelledRequestStopsWaiting(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		f := w.forwarder(nil)
@@ -465,7 +465,7 @@ func TestCloseAnswersAll(t *testing.T) {
 	})
 }
 
-func TestSender(t *testing.T) {
+func TestEnvelopePreservesItsSender(t *testing.T) {
 	for _, c := range []controller.Caller{someone, {Principal: "User:a:b", ClientHost: "/fe80::1"}, {Principal: "Group:ü", ClientHost: "/::1"}} {
 		principal, host, err := Sender(wrap(c, createTopic(7, 1)))
 		if err != nil || principal != c.Principal || host != c.ClientHost {

@@ -14,7 +14,7 @@ import (
 
 // The exit of the active controller's process is noticed with and without a pending request. A
 // broken connection to a running controller is not reported as an exit.
-func TestGone(t *testing.T) {
+func TestExitOfTheControllerIsReported(t *testing.T) {
 	for _, waiting := range []bool{false, true} {
 		kit.Bubble(t, func(t *testing.T) {
 			w := newWorld(t)

@@ -20,23 +20,23 @@ import (
 // it polls for a change of the leader, so that calls to a former controller are sent again to its
 // successor.
 func (f *Forwarder) run() {
-	look := time.NewTicker(leaderCheck)
-	defer look.Stop()
+	ticker := time.NewTicker(leaderCheck)
+	defer ticker.Stop()
 	ticking := true
 	for {
 		select {
 		case <-f.ctx.Done():
 			return
 		case <-f.wake:
-		case <-look.C:
+		case <-ticker.C:
 		}
 		busy := f.step()
 		if busy != ticking {
 			ticking = busy
 			if busy {
-				look.Reset(leaderCheck)
+				ticker.Reset(leaderCheck)
 			} else {
-				look.Stop()
+				ticker.Stop()
 			}
 		}
 	}
@@ -61,7 +61,7 @@ func (f *Forwarder) step() bool {
 	}
 	local := f.isLocal(leader)
 	if f.link != nil || leader != f.linked {
-		f.missed = false
+		f.mustProbe = false
 	}
 	if local || f.link != nil {
 		f.waiting = slices.DeleteFunc(f.waiting, func(c *call) bool {
@@ -71,16 +71,16 @@ func (f *Forwarder) step() bool {
 			ready = append(ready, c)
 			return true
 		})
-	} else if leader >= 0 && (f.missed || len(f.waiting) > 0) && f.dialing < 0 && !now.Before(f.redialAt) {
+	} else if leader >= 0 && (f.mustProbe || len(f.waiting) > 0) && f.dialing < 0 && !now.Before(f.redialAt) {
 		ctx, cancel := context.WithTimeout(f.ctx, dialTimeout)
-		f.dialing, f.giveUp = leader, cancel
+		f.dialing, f.cancelDial = leader, cancel
 		f.wg.Go(func() { f.dial(ctx, leader) })
 	} else if leader >= 0 && f.dialing >= 0 && f.dialing != leader {
 		// Cancel the attempt to connect to the former leader, whose host may be dropping all
 		// packets.
-		f.giveUp()
+		f.cancelDial()
 	}
-	link, busy := f.link, f.missed || len(f.calls) > 0
+	link, busy := f.link, f.mustProbe || len(f.calls) > 0
 	f.mu.Unlock()
 
 	if old != nil {
@@ -115,8 +115,8 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 	}
 	f.mu.Lock()
 	gaveUp := errors.Is(ctx.Err(), context.Canceled)
-	f.giveUp()
-	f.dialing, f.giveUp = -1, nil
+	f.cancelDial()
+	f.dialing, f.cancelDial = -1, nil
 	if err == nil && f.closed {
 		f.mu.Unlock()
 		conn.Close()
@@ -169,7 +169,7 @@ func (f *Forwarder) stopUsing(conn *peer.Conn) {
 	f.mu.Lock()
 	if f.link == conn {
 		f.link = nil
-		f.missed = f.o.ProcessEnded != nil
+		f.mustProbe = f.o.ProcessEnded != nil
 	}
 	f.mu.Unlock()
 	conn.Abort()
@@ -177,7 +177,7 @@ func (f *Forwarder) stopUsing(conn *peer.Conn) {
 
 // send sends a call to a remote controller.
 func (f *Forwarder) send(conn *peer.Conn, c *call) {
-	if c.from.Broker || own(c.req) {
+	if c.from.Broker || isNodeRequest(c.req) {
 		conn.Send(c.req, func(resp kmsg.Response, err error) { f.answered(conn, c, resp, err) })
 		return
 	}
@@ -216,11 +216,11 @@ func (f *Forwarder) later(do func()) bool {
 func (f *Forwarder) awaitApplied(c *call, offset int64) {
 	ctx, cancel := context.WithTimeout(c.ctx, min(appliedWithin, time.Until(c.deadline)/2))
 	defer cancel()
-	look := time.NewTicker(time.Millisecond)
-	defer look.Stop()
+	ticker := time.NewTicker(time.Millisecond)
+	defer ticker.Stop()
 	for f.o.Applied() < offset {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		case <-f.ctx.Done():

@@ -8,7 +8,7 @@ import (
 )
 
 // A leader that has moved is asked at its new address, also if another controller answers at the old one.
-func TestLeaderHasMoved(t *testing.T) {
+func TestMovedLeaderIsAskedAtItsNewAddress(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("old", refusing)

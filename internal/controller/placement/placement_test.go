@@ -6,7 +6,7 @@ import (
 )
 
 // Stripes over three racks: each partition has a replica in each, and the leaders take turns.
-func TestStripesOverRacks(t *testing.T) {
+func TestEachRackGetsAReplica(t *testing.T) {
 	brokers := []Broker{{1, "a", false}, {2, "a", false}, {3, "b", false}, {4, "b", false}, {5, "c", false}, {6, "c", false}}
 	p := New(brokers, first)
 	var got [][]int32
@@ -21,7 +21,7 @@ func TestStripesOverRacks(t *testing.T) {
 	}
 }
 
-func TestCheckRefuses(t *testing.T) {
+func TestCheckRefusesImpossibleReplicationFactors(t *testing.T) {
 	p := New([]Broker{{1, "", false}, {2, "", true}}, first)
 	for replicas, want := range map[int]string{
 		0: "Invalid replication factor 0: the replication factor must be positive.",

@@ -38,8 +38,8 @@ var secretPaths = []string{usersPath, brokerConfigsPath, "/delegation_token/toke
 // openPath stays open even in a protected cluster, because old consumers write to it directly.
 const openPath = "/consumers"
 
-// strangersMay returns the permissions that everybody has on the znode p in a protected cluster.
-func strangersMay(p string) int32 {
+// publicPermsFor returns the permissions that everybody has on the znode p in a protected cluster.
+func publicPermsFor(p string) int32 {
 	if slices.ContainsFunc(secretPaths, func(secret string) bool { return strings.HasPrefix(p, secret) }) {
 		return 0
 	}
@@ -51,7 +51,7 @@ func aclFor(p string, owners []gozk.ACL) []gozk.ACL {
 	if owners == nil || p == openPath {
 		return openACL
 	}
-	if strangersMay(p) == 0 {
+	if publicPermsFor(p) == 0 {
 		return owners
 	}
 	return slices.Concat(owners, gozk.WorldACL(gozk.PermRead))
@@ -94,8 +94,8 @@ func isEverybody(a gozk.ACL) bool {
 	return a.Scheme == "world" || a.Scheme == "ip" && strings.HasSuffix(a.ID, "/0")
 }
 
-// everybodyMay returns the permissions that an ACL gives to everybody.
-func everybodyMay(acl []gozk.ACL) (perms int32) {
+// publicPerms returns the permissions that an ACL gives to everybody.
+func publicPerms(acl []gozk.ACL) (perms int32) {
 	for _, a := range acl {
 		if isEverybody(a) {
 			perms |= a.Perms
@@ -105,7 +105,7 @@ func everybodyMay(acl []gozk.ACL) (perms int32) {
 }
 
 // isOpen reports whether everybody may change a znode or its children.
-func isOpen(acl []gozk.ACL) bool { return everybodyMay(acl)&^gozk.PermRead != 0 }
+func isOpen(acl []gozk.ACL) bool { return publicPerms(acl)&^gozk.PermRead != 0 }
 
 // ownersOf returns the entries of an ACL that name a specific identity, or nil if everybody may
 // change the znode.

@@ -17,7 +17,7 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-func TestParseConnect(t *testing.T) {
+func TestConnectStringIsSplitIntoHostsAndChroot(t *testing.T) {
 	for _, c := range []struct {
 		connect string
 		hosts   []string
@@ -37,8 +37,8 @@ func TestParseConnect(t *testing.T) {
 	}
 }
 
-// TestNobodyAnswers: the error has the address, the setting, and the error of the operating system.
-func TestNobodyAnswers(t *testing.T) {
+// The error has the address, the setting, and the error of the operating system.
+func TestConnectErrorNamesAddressAndSetting(t *testing.T) {
 	addr := fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
 	_, err := Connect(t.Context(), Options{Connect: addr + "/x", ConnectionTimeout: time.Second})
 	if err == nil || !strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "zookeeper.connection.timeout.ms") || !strings.Contains(err.Error(), "refused") {
@@ -51,8 +51,8 @@ func TestNobodyAnswers(t *testing.T) {
 	}
 }
 
-// TestTogether: many processes that start at the same time agree on one cluster id, and get different node ids.
-func TestTogether(t *testing.T) {
+// Many processes that start at the same time agree on one cluster id, and get different node ids.
+func TestConcurrentStartsAgreeOnTheClusterID(t *testing.T) {
 	w := newWorld(t)
 	var mu sync.Mutex
 	ids, clusters := map[int32]bool{}, map[string]bool{}
@@ -92,8 +92,8 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-// TestForeign: no cluster is created in a path that belongs to a cluster of Apache Kafka.
-func TestForeign(t *testing.T) {
+// No cluster is created in a path that belongs to a cluster of Apache Kafka.
+func TestPathOfApacheKafkaIsRefused(t *testing.T) {
 	for _, p := range []string{"/controller_epoch", "/brokers/topics/t", "/brokers/ids/1"} {
 		w := newWorld(t)
 		at := w.chroot
@@ -122,8 +122,8 @@ func listen(t *testing.T) (metadata.Endpoint, func()) {
 	return metadata.Endpoint{Name: "PLAINTEXT", Host: "127.0.0.1", Port: uint16(l.Addr().(*net.TCPAddr).Port)}, func() { _ = l.Close() }
 }
 
-// TestRegister: an id that a running process uses is refused. The registration of a dead process is replaced.
-func TestRegister(t *testing.T) {
+// An id that a running process uses is refused. The registration of a dead process is replaced.
+func TestRegisterReplacesOnlyADeadProcess(t *testing.T) {
 	w := newWorld(t)
 	there, stop := listen(t)
 	elsewhere, _ := listen(t)
@@ -169,9 +169,9 @@ func TestRegister(t *testing.T) {
 	}
 }
 
-// TestRegisterWaits: if it is unknown whether the other process is running, Register waits for the end of its
+// If it is unknown whether the other process is running, Register waits for the end of its
 // session.
-func TestRegisterWaits(t *testing.T) {
+func TestRegisterWaitsForAnUnknownSession(t *testing.T) {
 	w := newWorld(t)
 	w.session = 4 * time.Second
 	a := w.connect(1)
@@ -199,8 +199,8 @@ func TestRegisterWaits(t *testing.T) {
 	}
 }
 
-// TestAway: ZooKeeper is unreachable for longer than a session timeout, and everything continues afterwards.
-func TestAway(t *testing.T) {
+// ZooKeeper is unreachable for longer than a session timeout, and everything continues afterwards.
+func TestClusterResumesAfterALongOutage(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.join(1), w.join(2)
 	l := w.settled(a, b)
@@ -242,8 +242,8 @@ func TestAway(t *testing.T) {
 	w.check()
 }
 
-// TestServerRestarts: sessions and committed batches survive a restart of the server.
-func TestServerRestarts(t *testing.T) {
+// Sessions and committed batches survive a restart of the server.
+func TestLogSurvivesAServerRestart(t *testing.T) {
 	w := newWorld(t)
 	if w.server == nil {
 		t.Skip("this test cannot restart an external ZooKeeper")

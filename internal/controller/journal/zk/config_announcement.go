@@ -62,7 +62,7 @@ type announcedChange struct {
 	baseline  baselineUpdate
 }
 
-var errPassedOver = errors.New("its znode below " + changesPath + " was locked, and it could undo later changes; repeat the command if it is still needed")
+var errSkipped = errors.New("its znode below " + changesPath + " was locked, and it could undo later changes; repeat the command if it is still needed")
 
 // readChange determines which change the announcement r requests. It returns nil if there is
 // nothing to apply.
@@ -89,7 +89,7 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 			return nil, err
 		}
 		if passedOver > r.zxid {
-			m.logRefusal(change, errPassedOver)
+			m.logRefusal(change, errSkipped)
 			return nil, nil
 		}
 		if change, err = m.withoutOvertaken(s, change, r.zxid); err != nil {
@@ -138,7 +138,7 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r request, wai
 		return nil, err
 	}
 	if entity.stat == nil {
-		m.entities.spared[b.path] = sighting{since: time.Now(), urgent: true} // the tool may not have written the znode
+		m.entities.spared[b.path] = unexpectedData{since: time.Now(), urgent: true} // the tool may not have written the znode
 	} else if entity.stat.Mzxid < r.created || entity.stat.Mzxid == b.zxid {
 		// The change is not in the znode, so the baseline stays. Either the tool skipped a
 		// distrusted znode, or a controller has overwritten the znode since.

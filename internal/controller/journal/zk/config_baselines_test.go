@@ -246,8 +246,8 @@ func TestOutdatedSettingIsNamed(t *testing.T) {
 	r.awaitLogged("settings=deleted")
 }
 
-// TestErasedCredential: a credential is deleted and leaves the copy between the read and the write of a tool.
-func TestErasedCredential(t *testing.T) {
+// A credential is deleted and leaves the copy between the read and the write of a tool.
+func TestToolDoesNotRestoreADeletedCredential(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ sha256, want512 string }{
 		"it does not return with another change": {"second", ""},

@@ -163,7 +163,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			err = m.emptyRequest(r, emptyChange)
 		}
 		if isStuck(err) {
-			if err := m.passOver(r); err != nil {
+			if err := m.skipAnnouncement(r); err != nil {
 				return err
 			}
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode, and repeat the command: %w", f.s.c.path(p), err)
@@ -186,9 +186,9 @@ func (m *Mirror) applyChanges(f *fence) error {
 	return nil
 }
 
-// passOver marks an announcement that cannot be applied as skipped. Later changes may now overwrite
+// skipAnnouncement marks an announcement that cannot be applied as skipped. Later changes may now overwrite
 // its settings, so the mark ensures that its values are never applied.
-func (m *Mirror) passOver(r request) error {
+func (m *Mirror) skipAnnouncement(r request) error {
 	if m.entities.stuck[r] {
 		return nil
 	}
@@ -196,7 +196,7 @@ func (m *Mirror) passOver(r request) error {
 		return err
 	}
 	m.entities.stuck[r] = true
-	m.doubtConfigs()
+	m.recheckConfigs()
 	return nil
 }
 
@@ -267,20 +267,20 @@ func (m *Mirror) logOutcome(change *announcedChange, changed bool, refusal error
 	}
 }
 
-// activeAgain is the pause between attempts to write while this node leads the log, but its
+// activePollInterval is the pause between attempts to write while this node leads the log, but its
 // controller is not active yet.
-const activeAgain = 20 * time.Millisecond
+const activePollInterval = 20 * time.Millisecond
 
 func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record) error {
 	for m.e.leading() == f {
 		if err := m.store.Write(m.ctx, records); !errors.Is(err, journal.ErrNotLeader) {
 			return err
 		}
-		if !clock.Sleep(m.ctx, activeAgain) {
+		if !clock.Sleep(m.ctx, activePollInterval) {
 			return ErrClosed
 		}
 	}
-	return errLost
+	return errLeadershipLost
 }
 
 // newestImage waits until the mirror has the newest metadata, and returns it. In contrast,

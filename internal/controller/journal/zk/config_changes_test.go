@@ -91,8 +91,8 @@ func (c changes) applyAll() {
 	})
 }
 
-// TestWaitingChanges: a new controller applies the changes that wait, unless something newer has replaced them.
-func TestWaitingChanges(t *testing.T) {
+// A new controller applies the changes that wait, unless something newer has replaced them.
+func TestNewControllerAppliesPendingChanges(t *testing.T) {
 	t.Parallel()
 	first, second, third := credential("first"), credential("second"), credential("third")
 	for name, test := range map[string]struct {
@@ -197,8 +197,8 @@ func TestAnnouncementThatIsWrittenAgainIsConfirmed(t *testing.T) {
 	c.awaitAnnouncements(0)
 }
 
-// TestChangeAfterCopy: a change counts although the controller overwrites its znode before it sees the announcement.
-func TestChangeAfterCopy(t *testing.T) {
+// A change counts although the controller overwrites its znode before it sees the announcement.
+func TestChangeSurvivesAnOverwrittenZnode(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
 	c.applyAll()
@@ -210,8 +210,8 @@ func TestChangeAfterCopy(t *testing.T) {
 	c.awaitPassword("second")
 }
 
-// TestChangeDuringComparison: the controller applies what Apache Kafka's tool writes while it compares the copy, and does not correct it.
-func TestChangeDuringComparison(t *testing.T) {
+// The controller applies what Apache Kafka's tool writes while it compares the copy, and does not correct it.
+func TestChangeDuringAComparisonIsApplied(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
 	c.applyAll()
@@ -223,8 +223,8 @@ func TestChangeDuringComparison(t *testing.T) {
 	c.awaitPassword("second")
 }
 
-// TestChangeBeforeCorrection: the same holds if the tool writes after the comparison, while the correction is on its way.
-func TestChangeBeforeCorrection(t *testing.T) {
+// The same holds if the tool writes after the comparison, while the correction is on its way.
+func TestChangeBeforeACorrectionIsApplied(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
 	c.applyAll()

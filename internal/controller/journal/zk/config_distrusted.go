@@ -32,9 +32,9 @@ func flatName(p string) string {
 	return strings.Replace(strings.TrimPrefix(p, configsPath+"/"), "/", ":", 1)
 }
 
-// isReadBack reports whether p is in /config/users or /config/brokers, the trees from which the
+// isInEntityTree reports whether p is in /config/users or /config/brokers, the trees from which the
 // controller accepts changes.
-func isReadBack(p string) bool { return slices.Contains(entityParents, kindOf(p)) }
+func isInEntityTree(p string) bool { return slices.Contains(entityParents, kindOf(p)) }
 
 func (s *session) readDistrusted(ctx context.Context) (subtrees, error) {
 	return s.listFlatNames(ctx, distrustedPath)
@@ -52,7 +52,7 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 		p := configsPath + "/" + strings.Replace(name, ":", "/", 1)
 		// Validate the path. The controller may delete the returned znodes, and anybody could
 		// create a child of parent while the cluster was open.
-		if config.IsZnodePath(p) && isReadBack(p) {
+		if config.IsZnodePath(p) && isInEntityTree(p) {
 			paths[p] = true
 		}
 	}
@@ -62,7 +62,7 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 // distrust marks the locked znode p as distrusted. It does nothing outside /config/users and
 // /config/brokers.
 func (s *session) distrust(ctx context.Context, p string) error {
-	if !isReadBack(p) {
+	if !isInEntityTree(p) {
 		return nil
 	}
 	marker := markerPath(itemOf(p))

@@ -16,10 +16,10 @@ import (
 const bobsPath = usersPath + "/bob"
 
 // lock gives a znode to the stranger, and some permissions to everybody. A child keeps the brokers from deleting the znode.
-func (r protectedRoot) lock(p string, everybodyMay int32) {
+func (r protectedRoot) lock(p string, publicPerms int32) {
 	r.succeeds(r.plain.AddAuth("digest", []byte("stranger:p")))
 	r.order(p+"/child", "", gozk.PermAll)
-	r.setACL(p, slices.Concat(strangerOwns, gozk.WorldACL(everybodyMay)))
+	r.setACL(p, slices.Concat(strangerOwns, gozk.WorldACL(publicPerms)))
 }
 
 func (r protectedRoot) unlock(p string) {
@@ -51,12 +51,12 @@ func (r protectedRoot) awaitOnlyPassword(user, password string) {
 
 func TestLockedUserHoldsUpNobody(t *testing.T) {
 	t.Parallel()
-	for name, everybodyMay := range map[string]int32{"readable": gozk.PermRead, "writable": gozk.PermWrite, "both": gozk.PermRead | gozk.PermWrite} {
+	for name, publicPerms := range map[string]int32{"readable": gozk.PermRead, "writable": gozk.PermWrite, "both": gozk.PermRead | gozk.PermWrite} {
 		t.Run(name, func(t *testing.T) {
 			r := newProtectedRoot(t)
 			r.mirror.Close()
 			r.openAndPlant()
-			r.lock(annsPath, everybodyMay)
+			r.lock(annsPath, publicPerms)
 			r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
 			r.byApachesToolAsOwner("bob", "other")
 			r.changes().applyAll()

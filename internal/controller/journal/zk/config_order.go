@@ -48,12 +48,12 @@ const (
 var errSlowReading = fmt.Errorf("changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
 	"nothing was changed, so try again later, or change at most %d in all concurrent requests together", fewEntities)
 
-// requestLine queues the client requests that must be checked against pending announcements. The
+// requestQueue queues the client requests that must be checked against pending announcements. The
 // requests keep their order, and all queued requests share one check.
-type requestLine struct {
+type requestQueue struct {
 	mu       sync.Mutex
 	requests []ClientRequest
-	// served is true while a goroutine runs serveLine.
+	// served is true while a goroutine runs serveQueue.
 	served bool
 }
 
@@ -66,16 +66,16 @@ func (m *Mirror) InOrderWithTools(r ClientRequest) {
 		r.Handle(r.Answer)
 		return
 	}
-	m.line.mu.Lock()
-	defer m.line.mu.Unlock()
-	m.line.requests = append(m.line.requests, r)
-	if !m.line.served {
-		m.line.served = true
-		go m.serveLine()
+	m.queue.mu.Lock()
+	defer m.queue.mu.Unlock()
+	m.queue.requests = append(m.queue.requests, r)
+	if !m.queue.served {
+		m.queue.served = true
+		go m.serveQueue()
 	}
 }
 
-func (l *requestLine) takeAll() []ClientRequest {
+func (l *requestQueue) takeAll() []ClientRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	requests := l.requests
@@ -84,11 +84,11 @@ func (l *requestLine) takeAll() []ClientRequest {
 	return requests
 }
 
-// serveLine handles queued requests until none is left. Each round takes all requests, and limits
+// serveQueue handles queued requests until none is left. Each round takes all requests, and limits
 // the time for reading znodes. Otherwise a request could stay queued after its client has given up,
 // and then undo a later change by a tool.
-func (m *Mirror) serveLine() {
-	for requests := m.line.takeAll(); len(requests) > 0; requests = m.line.takeAll() {
+func (m *Mirror) serveQueue() {
+	for requests := m.queue.takeAll(); len(requests) > 0; requests = m.queue.takeAll() {
 		err := m.serveRequests(requests)
 		if errors.Is(err, errSlowReading) {
 			requests = refuseAllButFew(requests)
@@ -124,7 +124,7 @@ func refuseAllButFew(requests []ClientRequest) (kept []ClientRequest) {
 func (m *Mirror) serveRequests(requests []ClientRequest) error {
 	f := m.e.leading()
 	if f == nil {
-		return errLost
+		return errLeadershipLost
 	}
 	entities := subtrees{}
 	for _, r := range requests {

@@ -136,7 +136,7 @@ func TestFewRequestsOvertakeIfZooKeeperIsSlow(t *testing.T) {
 	}
 }
 
-func TestRequestedSettings(t *testing.T) {
+func TestOnlyAcceptedSettingsCountAsChanged(t *testing.T) {
 	const broker, topic = kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeTopic
 	replaced := []kmsg.AlterConfigsRequestResource{{ResourceType: broker}, {ResourceType: topic}, {ResourceType: broker, ResourceName: "2"}}
 	key := []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "k"}}

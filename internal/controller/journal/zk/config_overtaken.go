@@ -44,7 +44,7 @@ type overtakenEntity struct {
 func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, error) {
 	before, err := m.newestImage(f)
 	if err != nil {
-		return nil, fmt.Errorf("%w (%w)", errLost, err)
+		return nil, fmt.Errorf("%w (%w)", errLeadershipLost, err)
 	}
 	if err := m.ensureBaselines(f); err != nil {
 		return nil, cmp.Or(f.verify(m.ctx), err)

@@ -16,17 +16,17 @@ const (
 
 // unannounced contains, by path, the znodes with unexpected data that the mirror does not correct
 // yet, because an announcement may follow.
-type unannounced map[string]sighting
+type unannounced map[string]unexpectedData
 
-// sighting records unexpected data in the znode of a user or a broker, and when the mirror first
+// unexpectedData records unexpected data in the znode of a user or a broker, and when the mirror first
 // saw it.
-type sighting struct {
+type unexpectedData struct {
 	prints fingerprints
 	since  time.Time
 	urgent bool
 }
 
-func (s sighting) deadline() time.Time {
+func (s unexpectedData) deadline() time.Time {
 	if s.urgent {
 		return s.since.Add(announcementWait)
 	}
@@ -37,7 +37,7 @@ func (s sighting) deadline() time.Time {
 // for an announcement. All announcements before appliedUntil have been applied. The wait starts
 // when the same data was first seen, so that repeated comparisons do not postpone the correction
 // forever.
-func (u unannounced) spares(p string, latest sighting, appliedUntil time.Time) bool {
+func (u unannounced) spares(p string, latest unexpectedData, appliedUntil time.Time) bool {
 	first, seen := u[p]
 	if seen && first.prints.equal(latest.prints) {
 		latest.since = first.since

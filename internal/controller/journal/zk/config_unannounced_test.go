@@ -57,23 +57,23 @@ func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
 	c.awaitPassword("first")
 }
 
-func TestSparingEnds(t *testing.T) {
+func TestWaitForAnAnnouncementIsLimited(t *testing.T) {
 	for urgent, want := range map[bool]time.Duration{false: lateAnnouncementWait, true: announcementWait} {
 		kit.Bubble(t, func(t *testing.T) {
 			u := unannounced{}
 			start := time.Now()
-			u.spares(annsPath, sighting{since: start, urgent: urgent}, start)
+			u.spares(annsPath, unexpectedData{since: start, urgent: urgent}, start)
 			end := <-u.nextDeadline()
 			if end.Sub(start) != want || !u.overdue(end)[annsPath] {
 				t.Errorf("after %v, the overdue znodes are %v", end.Sub(start), u.overdue(end))
 			}
-			if !u.spares(annsPath, sighting{since: end}, start) {
+			if !u.spares(annsPath, unexpectedData{since: end}, start) {
 				t.Error("the znode is corrected before the announcements have been read again")
 			}
-			if !maps.Clone(u).spares(annsPath, sighting{prints: fingerprints{}, since: end}, end) {
+			if !maps.Clone(u).spares(annsPath, unexpectedData{prints: fingerprints{}, since: end}, end) {
 				t.Error("new data is not spared")
 			}
-			if u.spares(annsPath, sighting{since: end}, end) {
+			if u.spares(annsPath, unexpectedData{since: end}, end) {
 				t.Error("the wait begins anew")
 			}
 		})

@@ -21,7 +21,7 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	if f := e.leading(); f != nil && f.s == s && e.controller.session == s.id() {
 		return 0, nil
 	} else if f != nil {
-		e.log.Warn("no longer the leader of the metadata log", "error", errLost, "controller", e.controller.id)
+		e.log.Warn("no longer the leader of the metadata log", "error", errLeadershipLost, "controller", e.controller.id)
 	}
 	e.endLeadership()
 	takeOver := int64(0)
@@ -205,7 +205,7 @@ func (e *Engine) becomeLeader(s *session, n znode, epochVersion int32) error {
 		return err
 	}
 	f := &fence{s: s, epoch: e.head.Epoch, epochVersion: epochVersion, baselinesSince: e.head.BaselinesSince}
-	if err := e.sweepBehind(f); err != nil {
+	if err := e.sweepUncommitted(f); err != nil {
 		return err
 	}
 	e.mu.Lock()
@@ -270,7 +270,7 @@ func (e *Engine) resign(ctx context.Context) (began bool, err error) {
 	if err == nil {
 		_, err = f.s.try(ctx, ops{f.check(), f.s.delete(controllerPath, anyVersion)})
 	}
-	if errors.Is(err, errLost) || errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrBadVersion) {
+	if errors.Is(err, errLeadershipLost) || errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrBadVersion) {
 		err = nil // another node has taken over already
 	}
 	// Run the election again. After an error, this node may have to lead again.

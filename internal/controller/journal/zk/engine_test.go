@@ -8,7 +8,7 @@ import (
 	"gregor/test/kit"
 )
 
-func TestOneNode(t *testing.T) {
+func TestSingleNodeLeadsAndGroupsItsAppends(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)
@@ -54,7 +54,7 @@ func TestOneNode(t *testing.T) {
 	w.check()
 }
 
-func TestThreeNodes(t *testing.T) {
+func TestAllNodesFollowOneLeader(t *testing.T) {
 	w := newWorld(t)
 	w.inFlight = 1
 	members := []*member{w.join(1), w.join(2), w.join(3)}

@@ -19,9 +19,9 @@ func holds(path string) func([]byte) bool {
 	return func(frame []byte) bool { return opOf(frame) == opMultiCode && bytes.Contains(frame, []byte(path)) }
 }
 
-// TestSessionExpires: a leader whose session has expired cannot append. Another one is elected, and brokers are
+// A leader whose session has expired cannot append. Another one is elected, and brokers are
 // registered again.
-func TestSessionExpires(t *testing.T) {
+func TestLeaderWithAnExpiredSessionIsReplaced(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.join(1), w.join(2)
 	for _, m := range []*member{a, b} {
@@ -59,8 +59,8 @@ func (w *world) stat(p string) *gozk.Stat {
 	return stat
 }
 
-// TestExpiredAtOnce: nothing is appended after the end of a session, even if the engine is busy.
-func TestExpiredAtOnce(t *testing.T) {
+// Nothing is appended after the end of a session, even if the engine is busy.
+func TestBusyLeaderStopsAppendingAtExpiry(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)
@@ -84,9 +84,9 @@ func TestExpiredAtOnce(t *testing.T) {
 	w.check()
 }
 
-// TestPausedLeader: a leader that was paused and replaced cannot write when it continues, whether or not the new
+// A leader that was paused and replaced cannot write when it continues, whether or not the new
 // leader has written at the same offset.
-func TestPausedLeader(t *testing.T) {
+func TestPausedLeaderCannotWrite(t *testing.T) {
 	for _, c := range []struct{ sessionEnds, written bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
 		t.Run(fmt.Sprintf("session ends %v, written %v", c.sessionEnds, c.written), func(t *testing.T) {
 			w := newWorld(t)
@@ -128,8 +128,8 @@ func TestPausedLeader(t *testing.T) {
 	}
 }
 
-// TestUnknownOutcome: the connection breaks during a multi, before or after ZooKeeper has received it.
-func TestUnknownOutcome(t *testing.T) {
+// The connection breaks during a multi, before or after ZooKeeper has received it.
+func TestWriteSurvivesABrokenConnection(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		fits func([]byte) bool
@@ -168,9 +168,9 @@ func TestUnknownOutcome(t *testing.T) {
 	}
 }
 
-// TestDeadLeader: the session of the leader has not expired, but its process is known to be dead, or this is a new
+// The session of the leader has not expired, but its process is known to be dead, or this is a new
 // process of the same node. So it is replaced at once.
-func TestDeadLeader(t *testing.T) {
+func TestDeadLeaderIsReplacedAtOnce(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)
@@ -212,9 +212,9 @@ func TestDeadLeader(t *testing.T) {
 	w.check()
 }
 
-// TestHeadGoesBack: if the ZooKeeper has an older log than before, the journal stops, so that no committed batch is
+// If the ZooKeeper has an older log than before, the journal stops, so that no committed batch is
 // overwritten.
-func TestHeadGoesBack(t *testing.T) {
+func TestOlderHeadStopsTheJournal(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.join(1), w.join(2)
 	l := w.settled(a, b)
@@ -235,8 +235,8 @@ func TestHeadGoesBack(t *testing.T) {
 	}
 }
 
-// TestOperator: which znodes people may delete or change, and which not.
-func TestOperator(t *testing.T) {
+// Which znodes people may delete or change, and which not.
+func TestLogSurvivesEditsOfTheControllerZnodes(t *testing.T) {
 	w := newWorld(t)
 	members := []*member{w.join(1), w.join(2), w.join(3)}
 	w.all(w.leader(members...).mustAppend("first"), members...)
@@ -285,8 +285,8 @@ func TestOperator(t *testing.T) {
 	}
 }
 
-// TestResign: another node becomes leader and has everything that was appended.
-func TestResign(t *testing.T) {
+// Another node becomes leader and has everything that was appended.
+func TestResignHandsOverAllAppends(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)
@@ -328,9 +328,9 @@ func TestResign(t *testing.T) {
 	w.check()
 }
 
-// TestFaults causes random faults, chosen by a seed: connections break or pause, sessions expire, processes are
+// TestRandomFaultsLoseNoCommittedBatch causes random faults, chosen by a seed: connections break or pause, sessions expire, processes are
 // reported as dead, /controller is deleted, nodes stop and start.
-func TestFaults(t *testing.T) {
+func TestRandomFaultsLoseNoCommittedBatch(t *testing.T) {
 	seed := kit.Seed()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 1))

@@ -36,12 +36,12 @@ func (f *fence) write(ctx context.Context, o ...any) error {
 	return f.s.multi(ctx, append(ops{f.check()}, o...))
 }
 
-// verify returns errLost if another leader has been elected. After a failed write, verify shows
+// verify returns errLeadershipLost if another leader has been elected. After a failed write, verify shows
 // whether the fence or another operation caused the failure.
 func (f *fence) verify(ctx context.Context) error { return lostIfRefused(f.write(ctx)) }
 
 // isDeposed reports whether an error says that this node no longer leads.
-func isDeposed(err error) bool { return ended(err) || errors.Is(err, errLost) }
+func isDeposed(err error) bool { return ended(err) || errors.Is(err, errLeadershipLost) }
 
 // put writes a znode, and creates it if it is missing. If the creation finds that the znode exists,
 // put assumes that its own earlier attempt succeeded and the response was lost.

@@ -169,9 +169,9 @@ func readFrame(c net.Conn) ([]byte, error) {
 	return frame, err
 }
 
-// TestLaggingServer: a broker whose session has expired starts a new one on a server that has fallen behind. It must
+// A broker whose session has expired starts a new one on a server that has fallen behind. It must
 // not mistake the old head of the log for a restored backup.
-func TestLaggingServer(t *testing.T) {
+func TestLaggingServerIsNotMistakenForABackup(t *testing.T) {
 	w := newWorld(t)
 	if w.server == nil {
 		t.Skip("needs its own server")

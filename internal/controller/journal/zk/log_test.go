@@ -23,9 +23,9 @@ func large(of string) []string {
 	return values
 }
 
-// TestLargeBatch: a batch that needs many znodes is committed as a whole or not at all. The next leader deletes an
+// A batch that needs many znodes is committed as a whole or not at all. The next leader deletes an
 // unfinished one.
-func TestLargeBatch(t *testing.T) {
+func TestLargeBatchIsCommittedAtomically(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.join(1), w.join(2)
 	l := w.settled(a, b)
@@ -79,9 +79,9 @@ func snapshotAt(m *member, offset int64, texts ...string) journal.Snapshot {
 	return journal.Snapshot{LastOffset: offset, Epoch: m.events.epoch, TimestampMs: 17, Values: values(texts...)}
 }
 
-// TestSnapshot: the log before a snapshot is deleted. New nodes, and nodes that have fallen behind, load the
+// The log before a snapshot is deleted. New nodes, and nodes that have fallen behind, load the
 // snapshot.
-func TestSnapshot(t *testing.T) {
+func TestSnapshotReplacesTheStartOfTheLog(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.join(1), w.join(2)
 	l := w.settled(a, b)
@@ -156,8 +156,8 @@ func TestSnapshot(t *testing.T) {
 	w.check()
 }
 
-// TestSnapshotOfDeadLeader: an unfinished snapshot is not used, and is deleted with the next one.
-func TestSnapshotOfDeadLeader(t *testing.T) {
+// An unfinished snapshot is not used, and is deleted with the next one.
+func TestUnfinishedSnapshotIsIgnoredAndDeleted(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)
@@ -211,9 +211,9 @@ func TestSnapshotOfDeadLeader(t *testing.T) {
 	w.check()
 }
 
-// TestDamage: if znodes were deleted or changed by somebody else, the error names the znode. There is never a gap in
+// If znodes were deleted or changed by somebody else, the error names the znode. There is never a gap in
 // the log.
-func TestDamage(t *testing.T) {
+func TestDamagedZnodeIsReported(t *testing.T) {
 	for name, damage := range map[string]func(w *world) string{
 		"a znode is gone":     func(w *world) string { p := entryPath(3); _ = w.plain.Delete(w.path(p), -1); return p },
 		"a byte is another":   func(w *world) string { return w.change(entryPath(3), func(b []byte) { b[len(b)-1] ^= 1 }) },

@@ -24,8 +24,8 @@ type owner struct {
 	version int32
 }
 
-// errLost is returned when this node has lost the leadership.
-var errLost = errors.New("another controller was elected, or somebody changed the znodes of the controller")
+// errLeadershipLost is returned when this node has lost the leadership.
+var errLeadershipLost = errors.New("another controller was elected, or somebody changed the znodes of the controller")
 
 var errLockedOut = errors.New("the controller has lost its permissions on the metadata log, and gives way to another broker")
 
@@ -120,7 +120,7 @@ func (e *Engine) serve(s *session) error {
 			// The election may have changed this node's role, so check the watches again.
 			continue
 		}
-		if err := e.work(); errors.Is(err, errLost) {
+		if err := e.work(); errors.Is(err, errLeadershipLost) {
 			e.log.Warn("no longer the leader of the metadata log", "error", err)
 			e.endLeadership()
 			controller, changes = nil, nil

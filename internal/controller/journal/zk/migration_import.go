@@ -32,7 +32,7 @@ func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys 
 			}
 		}
 	}})
-	if errors.Is(err, errLost) || errors.Is(err, errSessionOver) {
+	if errors.Is(err, errLeadershipLost) || errors.Is(err, errSessionOver) {
 		return ErrOvertaken
 	} else if err != nil {
 		return fmt.Errorf("znode %s: %w", m.c.path(snapshotPath(ref.Name)), err)

@@ -43,7 +43,7 @@ func manyRecords() (records []metadata.Versioned) {
 	return records
 }
 
-func TestImportWithLostAnswers(t *testing.T) {
+func TestImportSurvivesLostResponses(t *testing.T) {
 	t.Parallel()
 	w, l, ctx := apacheWorld(t), newLink(), t.Context()
 	m := w.migration(l)

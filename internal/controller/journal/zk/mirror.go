@@ -36,7 +36,7 @@ type Mirror struct {
 	// ordering.
 	rereadMarkers bool
 
-	line requestLine
+	queue requestQueue
 	// confirming is the set of finished requests whose znodes are scheduled for deletion.
 	confirming sync.Map
 	// foundOpen notifies the protector that everybody can write below /admin.
@@ -254,12 +254,12 @@ func (m *Mirror) startOver(f *fence) {
 func (m *Mirror) forgetCopy() {
 	m.topicsCopy.forget()
 	m.configsCopy.forget()
-	m.doubtConfigs()
+	m.recheckConfigs()
 }
 
-// doubtConfigs makes the mirror compare all znodes below /config, and correct unexpected data after
+// recheckConfigs makes the mirror compare all znodes below /config, and correct unexpected data after
 // only a short wait.
-func (m *Mirror) doubtConfigs() {
+func (m *Mirror) recheckConfigs() {
 	m.configsCopy.written = nil
 	m.entities.doubtful = true
 }

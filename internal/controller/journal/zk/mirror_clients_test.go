@@ -7,9 +7,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// TestClientsLikeKafka: quotas and SCRAM credentials are in the same znodes as in Apache Kafka 3.9, with the same
+// Quotas and SCRAM credentials are in the same znodes as in Apache Kafka 3.9, with the same
 // names and numbers.
-func TestClientsLikeKafka(t *testing.T) {
+func TestQuotaZnodesMatchKafka(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)

@@ -50,7 +50,7 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 	for locked := range c.lockedTrees() {
 		w.leftOut[itemOf(locked)] = true
 	}
-	return w.giveWay()
+	return w.yieldIfSlow()
 }
 
 // distrustAfterCorrection is the minimum time for which a znode stays distrusted after its

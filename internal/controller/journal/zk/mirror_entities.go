@@ -115,7 +115,7 @@ func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[st
 		return err
 	}
 	maps.Copy(entities, entitiesAmong(found, want))
-	maps.DeleteFunc(e.spared, func(p string, _ sighting) bool { return !entities[p] })
+	maps.DeleteFunc(e.spared, func(p string, _ unexpectedData) bool { return !entities[p] })
 	if err := w.compareEntities(entities, distrusted, found, want); err != nil {
 		return err
 	}
@@ -150,9 +150,9 @@ func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want
 		}
 		actual := fingerprintsAt(found, p)
 		wanted := fingerprintsAt(want, p)
-		byTool := !actual.equal(b.prints) && !actual.equal(wanted) && !distrusted.contains(p) && w.toolMayLeave(p, found)
+		byTool := !actual.equal(b.prints) && !actual.equal(wanted) && !distrusted.contains(p) && w.mayBeToolResult(p, found)
 		urgent := e.doubtful || !wanted.equal(b.prints)
-		if byTool && e.spared.spares(p, sighting{actual, now, urgent}, e.appliedUntil) {
+		if byTool && e.spared.spares(p, unexpectedData{actual, now, urgent}, e.appliedUntil) {
 			delete(found, p)
 			delete(want, p)
 			continue
@@ -186,10 +186,10 @@ func (w *mirrorWrite) baselineOp(b baseline, actual, wanted fingerprints) mirror
 	return o
 }
 
-// toolMayLeave reports whether the state of the znode p could be the result of Apache Kafka's
+// mayBeToolResult reports whether the state of the znode p could be the result of Apache Kafka's
 // kafka-configs. That tool writes valid JSON, and deletes the znode of a user together with the
 // last credential, unless the znode has children.
-func (w *mirrorWrite) toolMayLeave(p string, found map[string][]byte) bool {
+func (w *mirrorWrite) mayBeToolResult(p string, found map[string][]byte) bool {
 	data, exists := found[p]
 	if !exists {
 		return path.Dir(p) == usersPath && w.m.clients[p+"/clients"] == nil

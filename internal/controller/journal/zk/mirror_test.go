@@ -146,8 +146,8 @@ func configRecord(kind metadata.ConfigKind, resource, name, value string) *metad
 	return &metadata.ConfigRecord{ResourceType: int8(kind), ResourceName: resource, Name: name, Value: &value}
 }
 
-// TestLikeKafka: the znodes are the same as those of an Apache Kafka 3.9.2 broker after the same requests.
-func TestLikeKafka(t *testing.T) {
+// The znodes are the same as those of an Apache Kafka 3.9.2 broker after the same requests.
+func TestMirroredZnodesMatchKafka(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)
@@ -182,7 +182,7 @@ func TestLikeKafka(t *testing.T) {
 	c.fromEmpty()
 }
 
-func TestBrokerLikeKafka(t *testing.T) {
+func TestBrokerZnodeMatchesKafka(t *testing.T) {
 	golden, err := os.ReadFile("testdata/kafka-3.9.2-listeners.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -197,9 +197,9 @@ func TestBrokerLikeKafka(t *testing.T) {
 	}
 }
 
-// TestMirrorFollows: the mirror writes all changes of topics and configurations, including deletions, and repairs
+// The mirror writes all changes of topics and configurations, including deletions, and repairs
 // changes by others.
-func TestMirrorFollows(t *testing.T) {
+func TestMirrorWritesAndRepairsAllChanges(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)
@@ -280,9 +280,9 @@ func TestMirrorFollows(t *testing.T) {
 	}
 }
 
-// TestMirrorOfMany has 10,000 partitions. The mirror of another controller takes over, and the old one writes
+// TestNextMirrorTakesOverManyPartitions has 10,000 partitions. The mirror of another controller takes over, and the old one writes
 // nothing.
-func TestMirrorOfMany(t *testing.T) {
+func TestNextMirrorTakesOverManyPartitions(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)
@@ -329,8 +329,8 @@ func TestMirrorOfMany(t *testing.T) {
 	}
 }
 
-// TestMirrorOfTooMuch: an assignment that is too large for a znode is omitted, everything else is written.
-func TestMirrorOfTooMuch(t *testing.T) {
+// An assignment that is too large for a znode is omitted, everything else is written.
+func TestOversizedAssignmentIsOmitted(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
 	w.leader(a)

@@ -20,10 +20,10 @@ func (r protectedRoot) exists(p string) bool {
 func TestLockedTopicHoldsUpNoOther(t *testing.T) {
 	t.Parallel()
 	for _, p := range []string{topicPath("t"), partitionsPath("t"), statePath("t", 0), topicConfigPath("t")} {
-		for name, everybodyMay := range map[string]int32{"readable": gozk.PermRead, "unreadable": gozk.PermWrite} {
+		for name, publicPerms := range map[string]int32{"readable": gozk.PermRead, "unreadable": gozk.PermWrite} {
 			t.Run(name+strings.ReplaceAll(p, "/", " "), func(t *testing.T) {
 				r := newProtectedRoot(t)
-				r.lock(p, everybodyMay)
+				r.lock(p, publicPerms)
 				r.changes().applyAll()
 				r.settle()
 				r.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}}, &metadata.TopicRecord{Name: "u", TopicID: metadata.UUID{2}})

@@ -117,7 +117,7 @@ func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 		if err := w.leaveOut(p); err != nil {
 			return err
 		}
-		return w.giveWay()
+		return w.yieldIfSlow()
 	case isEntity(p):
 		w.m.entities.touched[p] = true
 		w.m.signal()
@@ -129,10 +129,10 @@ func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 	return refusal
 }
 
-// giveWay counts a locked znode, each of which costs several requests. After manyLocked such
+// yieldIfSlow counts a locked znode, each of which costs several requests. After manyLocked such
 // znodes, it interrupts the attempt if an announcement is pending. The next attempt skips the known
 // locked znodes, so the mirror still makes progress.
-func (w *mirrorWrite) giveWay() error {
+func (w *mirrorWrite) yieldIfSlow() error {
 	w.slowItems++
 	if w.slowItems > manyLocked && len(w.m.changes) > 0 {
 		return errChangesWaiting

@@ -82,7 +82,7 @@ func (r *Rebuilder) WriteMove(ctx context.Context, st *Stored, step MoveStep) er
 	h.Move = step.Move
 	h.Epoch = max(h.Epoch, st.head.Epoch, step.Epoch)
 	results, err := s.try(ctx, ops{s.set(headPath, h.encode(), st.headVersion)})
-	if errors.Is(lostIfRefused(err), errLost) {
+	if errors.Is(lostIfRefused(err), errLeadershipLost) {
 		return ErrChanged
 	}
 	if err != nil {

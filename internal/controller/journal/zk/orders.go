@@ -31,9 +31,9 @@ func isOrder(p string) bool {
 // Ask sends a request to the active controller, which is on this node, and waits for the answer.
 type Ask func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 
-// maxAsked is the largest number of topics or partitions in one request to the controller, which
+// maxPerRequest is the largest number of topics or partitions in one request to the controller, which
 // refuses a request that needs too many records.
-const maxAsked = 1000
+const maxPerRequest = 1000
 
 // orders executes one kind of request below /admin during one leadership of this node.
 type orders struct {

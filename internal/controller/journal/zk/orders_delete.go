@@ -82,7 +82,7 @@ func (o *deleteOrders) carryOut() error {
 		failure = cmp.Or(failure, d.stuck)
 	}
 	deletions = slices.DeleteFunc(deletions, func(d deletion) bool { return !isBinding(d.data) })
-	for some := range slices.Chunk(deletions, maxAsked) {
+	for some := range slices.Chunk(deletions, maxPerRequest) {
 		if err := o.deleteTopics(some); err != nil {
 			return err
 		}

@@ -25,7 +25,7 @@ func (o *electOrders) carryOut() error {
 		return err
 	}
 	if list != nil && n.stat.Mzxid != o.done {
-		for partitions := range slices.Chunk(list.Partitions, maxAsked) {
+		for partitions := range slices.Chunk(list.Partitions, maxPerRequest) {
 			if err := o.elect(partitions); err != nil {
 				return err
 			}

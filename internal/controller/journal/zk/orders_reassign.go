@@ -35,7 +35,7 @@ func (o *reassignOrders) carryOut() error {
 		o.started = nil
 		return nil
 	}
-	for partitions := range slices.Chunk(o.notStarted(list.Partitions), maxAsked) {
+	for partitions := range slices.Chunk(o.notStarted(list.Partitions), maxPerRequest) {
 		if err := o.start(partitions); err != nil {
 			return err
 		}

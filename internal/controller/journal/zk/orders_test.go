@@ -312,7 +312,7 @@ func TestOrderThatReplacesARunningOneCounts(t *testing.T) {
 func TestLargeOrderIsSplit(t *testing.T) {
 	d := newDesk(t)
 	var list orderList
-	for i := range int32(maxAsked + 1) {
+	for i := range int32(maxPerRequest + 1) {
 		list.Partitions = append(list.Partitions, ordered{Topic: "u", Partition: i})
 	}
 	data, err := json.Marshal(list)
@@ -321,7 +321,7 @@ func TestLargeOrderIsSplit(t *testing.T) {
 		d.sizes = nil
 		d.order(p, string(data), gozk.PermAll)
 		d.carryOut(kind, nil)
-		if want := []int{maxAsked, 1}; !slices.Equal(d.sizes, want) {
+		if want := []int{maxPerRequest, 1}; !slices.Equal(d.sizes, want) {
 			t.Errorf("%s: got requests with %v partitions, want %v", p, d.sizes, want)
 		}
 	}

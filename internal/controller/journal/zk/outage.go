@@ -91,11 +91,11 @@ func (c *Client) reportOutage(report health.Report) {
 		report(health.Problem{Kind: health.ZooKeeperOutdated, Subject: c.o.Connect, Detail: outdated, Since: since})
 		return
 	}
-	report(health.Problem{Kind: health.ZooKeeperUnreachable, Subject: c.o.Connect, Detail: s.whyAway(), Since: since})
+	report(health.Problem{Kind: health.ZooKeeperUnreachable, Subject: c.o.Connect, Detail: s.outageReason(), Since: since})
 }
 
-// whyAway describes why the last attempt to connect has failed.
-func (s *session) whyAway() string {
+// outageReason describes why the last attempt to connect has failed.
+func (s *session) outageReason() string {
 	err := s.dialer.failed()
 	switch {
 	case err == nil:

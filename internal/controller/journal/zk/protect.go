@@ -274,7 +274,7 @@ func (c *aclChange) change(p string) (*gozk.Stat, error) {
 		return nil, c.removeOrReport(p)
 	}
 	want := aclFor(p, c.owners)
-	if sameACL(found.acl, want) || !c.replaces(p) && everybodyMay(found.acl)&^strangersMay(p) == 0 {
+	if sameACL(found.acl, want) || !c.replaces(p) && publicPerms(found.acl)&^publicPermsFor(p) == 0 {
 		return found.stat, nil
 	}
 	return c.set(p, want)
@@ -359,7 +359,7 @@ func (c *aclChange) protectParent() error {
 		return err
 	case c.s.c.chroot != "":
 		_, err = c.change("/")
-	case everybodyMay(found.acl)&gozk.PermDelete != 0:
+	case publicPerms(found.acl)&gozk.PermDelete != 0:
 		c.Neighbors, err = c.neighbors()
 		if err == nil && len(c.Neighbors) == 0 {
 			_, err = c.set("/", slices.Concat(c.owners, gozk.WorldACL(gozk.PermRead|gozk.PermCreate)))
@@ -379,7 +379,7 @@ func (c *aclChange) protectParent() error {
 func (c *aclChange) openParent(own []gozk.ACL) error {
 	found, err := c.s.getACL(c.ctx, "/")
 	if err == nil && !sameACL(found.acl, openACL) {
-		if c.s.c.chroot != "" || everybodyMay(found.acl)&gozk.PermCreate != 0 || containsAll(own, ownersOf(found.acl)) {
+		if c.s.c.chroot != "" || publicPerms(found.acl)&gozk.PermCreate != 0 || containsAll(own, ownersOf(found.acl)) {
 			_, err = c.set("/", openACL)
 		}
 	}

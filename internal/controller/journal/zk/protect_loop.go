@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// protectAgain is how often a broker looks at a cluster that is not protected yet, besides when brokers come and go.
-	protectAgain = 30 * time.Second
-	// warnAgain is the interval at which the protector repeats the same warning.
-	warnAgain = 10 * time.Minute
+	// protectInterval is how often a broker looks at a cluster that is not protected yet, besides when brokers come and go.
+	protectInterval = 30 * time.Second
+	// warnInterval is the interval at which the protector repeats the same warning.
+	warnInterval = 10 * time.Minute
 	// absentBrokerWait is how long the protection waits for a stopped broker without replicas. The
 	// wait is limited, because a decommissioned broker stays in the metadata.
 	absentBrokerWait = 5 * time.Minute
@@ -94,7 +94,7 @@ func (p *protector) run(led <-chan struct{}) {
 			foundOpen = p.m.foundOpen
 		}
 		if !done {
-			again = time.After(protectAgain)
+			again = time.After(protectInterval)
 		}
 		select {
 		case <-foundOpen:
@@ -211,7 +211,7 @@ func (p *protector) awaitController() {
 	if p.idle.IsZero() {
 		p.idle = now
 	}
-	if now.Sub(p.idle) >= protectAgain {
+	if now.Sub(p.idle) >= protectInterval {
 		p.warn(stillOpen, "the controller has not protected them; see its log, and upgrade it if it runs an older release")
 	}
 }
@@ -224,7 +224,7 @@ func (p *protector) warn(message, why string) {
 
 func (p *protector) log(message, why string) {
 	now := p.m.e.o.Now()
-	if why == p.warning && now.Sub(p.warnedAt) < warnAgain {
+	if why == p.warning && now.Sub(p.warnedAt) < warnInterval {
 		return
 	}
 	p.warning, p.warnedAt = why, now
@@ -295,7 +295,7 @@ func (p *protector) closeOrdersAgain(f *fence, st protection) error {
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true, replace: true}
 	if c.owners == nil {
 		// zookeeper-security-migration has just opened the cluster, and deposed the controller.
-		return errLost
+		return errLeadershipLost
 	}
 	defer p.report(c)
 	if err := c.markOrdersOpen(st); err != nil {

@@ -70,10 +70,10 @@ func TestLockedOrderDoesNotCountWhenTheProtectionEnds(t *testing.T) {
 
 func TestOrderBelowALockedParentDoesNotCountWhenTheProtectionEnds(t *testing.T) {
 	t.Parallel()
-	for name, everybodyMay := range map[string]int32{"the parent is open": gozk.PermRead | gozk.PermDelete, "the parent is closed": gozk.PermRead} {
+	for name, publicPerms := range map[string]int32{"the parent is open": gozk.PermRead | gozk.PermDelete, "the parent is closed": gozk.PermRead} {
 		t.Run(name, func(t *testing.T) {
 			r := newLockedOrder(t)
-			r.lock(deleteTopicsPath, everybodyMay)
+			r.lock(deleteTopicsPath, publicPerms)
 			r.protectByTool()
 			r.mirror.Close()
 			r.close()

@@ -191,7 +191,7 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	}
 	_, err = s.try(ctx, o)
 	switch {
-	case errors.Is(lostIfRefused(err), errLost):
+	case errors.Is(lostIfRefused(err), errLeadershipLost):
 		return ErrChanged
 	case err != nil && !answered(err):
 		return fmt.Errorf("ZooKeeper did not confirm the last step, so it has the old metadata or the new: %w", err)

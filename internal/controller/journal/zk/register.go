@@ -122,7 +122,7 @@ func (c *Client) reregister(r *registration, s *session) {
 			}
 			c.log.Error("cannot register this broker in ZooKeeper again, retrying; another process may use the same broker.id", "broker", r.info.ID, "error", err)
 			select {
-			case <-time.After(registerAgain):
+			case <-time.After(registerRetryPause):
 			case <-s.over:
 			case <-c.ctx.Done():
 				return
@@ -131,7 +131,7 @@ func (c *Client) reregister(r *registration, s *session) {
 	}
 }
 
-const registerAgain = 5 * time.Second
+const registerRetryPause = 5 * time.Second
 
 // register creates the broker's znode in the session s. If another session owns the znode and its
 // process may be running, register waits up to timeout for that session to end.

@@ -190,7 +190,7 @@ func (c *Client) watch(s *session) {
 		case away >= firstReminder && time.Since(reminded) >= nextReminders:
 			reminded = time.Now()
 			c.log.Warn("ZooKeeper does not answer, retrying; this broker continues with its current metadata, which cannot change until then",
-				"connect", c.o.Connect, "away", away.Round(time.Second), "error", s.whyAway())
+				"connect", c.o.Connect, "away", away.Round(time.Second), "error", s.outageReason())
 		}
 	}
 }

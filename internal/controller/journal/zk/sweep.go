@@ -8,10 +8,10 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// sweepBehind deletes the znodes of the log whose numbers are above head.Last. They are chunks of a
+// sweepUncommitted deletes the znodes of the log whose numbers are above head.Last. They are chunks of a
 // batch that an earlier leader did not commit, and never can, because the election has fenced it. A
-// new leader must call sweepBehind before its first write, which reuses these numbers.
-func (e *Engine) sweepBehind(f *fence) error {
+// new leader must call sweepUncommitted before its first write, which reuses these numbers.
+func (e *Engine) sweepUncommitted(f *fence) error {
 	stat, err := f.s.exists(e.ctx, logPath)
 	if stat == nil {
 		return e.explain(logPath, errors.Join(err, gozk.ErrNoNode))

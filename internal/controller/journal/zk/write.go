@@ -11,7 +11,7 @@ import (
 )
 
 // write commits the next group of appended batches: as many as fit into one znode, or a single
-// larger batch. It returns errLost if this node no longer leads.
+// larger batch. It returns errLeadershipLost if this node no longer leads.
 //
 // Only one group is written at a time. Batches that are appended meanwhile form the next group, so
 // a slow ZooKeeper leads to larger groups instead of a growing queue.
@@ -26,7 +26,7 @@ func (e *Engine) write(f *fence) error {
 	h.EndOffset = group[len(group)-1].batch.LastOffset + 1
 	// A batch may be larger than a ZooKeeper request, but must be committed atomically. So all
 	// chunks except the last are written first, in any order. Readers never look beyond head.Last,
-	// and do not see them. If this leader dies here, its successor deletes them in sweepBehind.
+	// and do not see them. If this leader dies here, its successor deletes them in sweepUncommitted.
 	// Each chunk is fenced, so a delayed chunk cannot appear after that sweep and take the place of
 	// the successor's data.
 	if err := parallel(int(h.Last-first), window, func(i int) error {
@@ -83,13 +83,13 @@ func (e *Engine) writePart(f *fence, entry int64, data []byte) error {
 			// An earlier attempt succeeded, but its response was lost.
 			return nil
 		}
-		return fmt.Errorf("%w: znode %s", errLost, e.c.path(entryPath(entry)))
+		return fmt.Errorf("%w: znode %s", errLeadershipLost, e.c.path(entryPath(entry)))
 	}
 	return lostIfRefused(err)
 }
 
 // moveHead atomically writes the head together with the operations in o, and returns the new
-// version of the head. It returns errLost if this node no longer leads.
+// version of the head. It returns errLeadershipLost if this node no longer leads.
 func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	o = append(append(ops{f.check()}, o...), f.s.set(headPath, h.encode(), e.headVersion))
 	unknown := false
@@ -122,11 +122,11 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	return 0, lostIfRefused(err)
 }
 
-// lostIfRefused wraps a conflict in errLost, and returns other errors unchanged. A leader is the
+// lostIfRefused wraps a conflict in errLeadershipLost, and returns other errors unchanged. A leader is the
 // only writer of the log, so a conflict means that it no longer leads.
 func lostIfRefused(err error) error {
 	if isConflict(err) {
-		return fmt.Errorf("%w (%w)", errLost, err)
+		return fmt.Errorf("%w (%w)", errLeadershipLost, err)
 	}
 	return err
 }
