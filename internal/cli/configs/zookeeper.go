@@ -18,6 +18,7 @@ import (
 	"gregor/internal/cli/zkadmin"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal/zk"
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/node/controlplane"
 )
 
@@ -97,9 +98,9 @@ func znodeName(e configEntity) string {
 	case !e.hasName:
 		return ""
 	case e.name == "":
-		return zk.DefaultEntity
+		return zkdata.DefaultEntity
 	case e.kind == userEntities:
-		return zk.EntityName(e.name)
+		return zkdata.EntityName(e.name)
 	}
 	id, _ := strconv.Atoi(e.name) // options.check has parsed it
 	return strconv.Itoa(id)
@@ -115,7 +116,7 @@ func (e znodeEntity) String() string {
 			name = plain
 		}
 	}
-	if e.name == zk.DefaultEntity {
+	if e.name == zkdata.DefaultEntity {
 		return "default " + kind
 	}
 	return fmt.Sprintf("%s '%s'", kind, name)
@@ -150,7 +151,7 @@ func storedValues(e configEntity, change configChange) (map[string]string, error
 		if err != nil {
 			return nil, err
 		}
-		set[key] = zk.ScramText(c.Salt, c.StoredKey, c.ServerKey, c.Iterations)
+		set[key] = zkdata.ScramText(c.Salt, c.StoredKey, c.ServerKey, c.Iterations)
 	}
 	return set, nil
 }
@@ -188,7 +189,7 @@ func (e znodeEntity) checkChange(change configChange) func(before, after map[str
 			return fmt.Errorf("Invalid config(s): %s", strings.Join(missing, ",")) //nolint:staticcheck // Kafka's words
 		}
 		if e.kind == brokerEntities {
-			return controlplane.CheckBrokerConfig(after, e.name != zk.DefaultEntity)
+			return controlplane.CheckBrokerConfig(after, e.name != zkdata.DefaultEntity)
 		}
 		return nil
 	}
@@ -202,7 +203,7 @@ func checkNotRunning(ctx context.Context, t *zk.Tool, e znodeEntity) error {
 		return err
 	case slices.Contains(running, e.name):
 		who = "broker " + e.name + " is"
-	case len(running) > 0 && (e.name == "" || e.name == zk.DefaultEntity):
+	case len(running) > 0 && (e.name == "" || e.name == zkdata.DefaultEntity):
 		who = fmt.Sprint(len(running), " brokers are")
 	default:
 		return nil

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"gregor/internal/controller/journal/zk"
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +16,7 @@ var scramMechanisms = map[string]int8{"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
 
 // scram converts a credential: salt=...,stored_key=...,server_key=...,iterations=N.
 func (c *conversion) scram(path, user, mechanism, text string) {
-	r, err := zk.ParseScramCredential(user, scramMechanisms[mechanism], text)
+	r, err := zkdata.ParseScramCredential(user, scramMechanisms[mechanism], text)
 	if err != nil {
 		c.problem(path, "%v", err)
 		return

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/controller/journal/zk/transport"
 	"gregor/internal/network/peer"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -123,7 +124,7 @@ func Connect(ctx context.Context, o Options) (*Client, error) {
 // connect starts a session, and calls prepare within the connection timeout.
 func connect(ctx context.Context, o Options, prepare func(*Client, context.Context) error) (*Client, error) {
 	o.setDefaults()
-	addrs, chroot, err := ParseConnect(o.Connect)
+	addrs, chroot, err := transport.ParseConnect(o.Connect)
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +208,7 @@ func (c *Client) lastError() error {
 	if s == nil {
 		return nil
 	}
-	return s.dialer.failed()
+	return s.dialer.LastError()
 }
 
 // Close ends the session. ZooKeeper then deletes everything that was registered in it.

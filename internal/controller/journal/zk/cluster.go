@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"path"
 
+	"gregor/internal/controller/journal/zk/zkdata"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -83,7 +85,7 @@ func (c *Client) check(ctx context.Context, s *session) error {
 	var found Cluster
 	n, err := s.get(ctx, clusterIDPath)
 	if err == nil {
-		found.ID, err = parseClusterID(n.data)
+		found.ID, err = zkdata.ParseClusterID(n.data)
 	}
 	if err != nil && !errors.Is(err, gozk.ErrNoNode) {
 		return fmt.Errorf("znode %s: %w", c.path(clusterIDPath), err)
@@ -171,13 +173,13 @@ func (c *Client) ClusterID(ctx context.Context, propose func() string) (string, 
 		}
 		n, err := s.get(ctx, clusterIDPath)
 		if err == nil {
-			return parseClusterID(n.data)
+			return zkdata.ParseClusterID(n.data)
 		}
 		if errors.Is(err, gozk.ErrNoNode) {
 			if proposed == "" {
 				proposed = propose()
 			}
-			err = s.ensure(ctx, clusterIDPath, clusterIDJSON(proposed))
+			err = s.ensure(ctx, clusterIDPath, zkdata.ClusterIDJSON(proposed))
 		}
 		if err != nil && !errors.Is(err, errSessionOver) {
 			return "", fmt.Errorf("znode %s: %w", c.path(clusterIDPath), err)

@@ -5,37 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
 )
-
-func TestConnectStringIsSplitIntoHostsAndChroot(t *testing.T) {
-	for _, c := range []struct {
-		connect string
-		hosts   []string
-		chroot  string
-	}{
-		{"localhost:2181", []string{"localhost:2181"}, ""},
-		{"a,b:1, c:2/kafka/one/", []string{"a:2181", "b:1", "c:2"}, "/kafka/one"},
-		{"[::1]:2182,::2/x", []string{"[::1]:2182", "[::2]:2181"}, "/x"},
-		{"a:1/", []string{"a:1"}, ""},
-		{"", nil, ""}, {"/x", nil, ""}, {"a:1//x", nil, ""}, {"a:1/./x", nil, ""}, {"a:1/x/..", nil, ""}, {"a:1/x\x00", nil, ""},
-		{"a:1/x\ty", nil, ""},
-	} {
-		hosts, chroot, err := ParseConnect(c.connect)
-		if !slices.Equal(hosts, c.hosts) || c.hosts != nil && chroot != c.chroot || (err == nil) != (c.hosts != nil) {
-			t.Errorf("%q: %q, %q, %v", c.connect, hosts, chroot, err)
-		}
-	}
-}
 
 // The error has the address, the setting, and the error of the operating system.
 func TestConnectErrorNamesAddressAndSetting(t *testing.T) {
@@ -133,7 +113,7 @@ func TestRegisterReplacesOnlyADeadProcess(t *testing.T) {
 	}
 	b := w.connect(1)
 	another := BrokerInfo{ID: 1, Endpoints: []metadata.Endpoint{elsewhere}, Directory: "dir-b"}
-	if err := b.client.Register(t.Context(), another); !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), endpointURL(there)[len("PLAINTEXT://"):]) {
+	if err := b.client.Register(t.Context(), another); !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), zkdata.Address(there)) {
 		t.Errorf("a second process: %v", err)
 	}
 	owner := func() int64 { return w.stat(brokerPath(1)).EphemeralOwner }

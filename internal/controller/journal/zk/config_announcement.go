@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/controller/journal/zk/zkdata"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -46,7 +47,7 @@ func (w waitingChanges) overwritten(entity znode, change configChange, announcem
 	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
 	}
-	values, _ := parseConfig(entity.data) // invalid data has no values
+	values, _ := zkdata.ParseConfig(entity.data) // invalid data has no values
 	if prints := fingerprintsOf(values); prints.after(change).equal(prints) {
 		return false
 	}
@@ -155,7 +156,7 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r request, wai
 func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request) (*announcedChange, error) {
 	s := r.under.s
 	p := change.path()
-	values, err := parseConfig(entity.data)
+	values, err := zkdata.ParseConfig(entity.data)
 	if err != nil {
 		m.log.Warn("ignoring an invalid change in ZooKeeper", "znode", s.c.path(p), "error", err)
 		return nil, nil
@@ -197,7 +198,7 @@ func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r
 	if change.isOfBroker() {
 		actual = settingsOf(image, change.path())
 	} else if change.isOfUser() {
-		actual = credentialsOf(image, path.Base(change.Entity))
+		actual = zkdata.CredentialsOf(image, path.Base(change.Entity))
 	}
 	rest := configChange{Entity: change.Entity}
 	rest.Set, rest.Delete = fingerprintsOf(actual).after(change).changeTo(values)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 )
 
@@ -51,7 +52,7 @@ func fingerprintsAt(znodes map[string][]byte, p string) fingerprints {
 	if !exists {
 		return nil
 	}
-	values, _ := parseConfig(data) // invalid data has no values
+	values, _ := zkdata.ParseConfig(data) // invalid data has no values
 	return fingerprintsOf(values)
 }
 
@@ -102,7 +103,7 @@ func (s *session) readBaseline(ctx context.Context, p string) (baseline, error) 
 	}
 	b.zxid = n.stat.Mzxid
 	b.version = n.stat.Version
-	if b.prints, err = parseConfig(n.data); err != nil {
+	if b.prints, err = zkdata.ParseConfig(n.data); err != nil {
 		// The mirror repairs the invalid baseline when it next compares this znode.
 		b.prints = fingerprints{}
 	}
@@ -131,7 +132,7 @@ func (b baseline) updateIfUnchanged(s *session, next fingerprints) mirrorOp {
 // rewrite is like update, but writes the baseline even if the fingerprints are unchanged.
 func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	o := mirrorOp{path: b.path}
-	data := configJSON(next)
+	data := zkdata.ConfigJSON(next)
 	p := baselinePath(b.path)
 	switch {
 	case b.prints == nil && next == nil:
@@ -214,7 +215,7 @@ func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error
 	if err := w.create(baselinesPath, nil); err != nil {
 		return err
 	}
-	znodes := configZnodes(image, clientZnodes{})
+	znodes := configZnodes(image, zkdata.ClientZnodes{})
 	for p := range entitiesAmong(znodes) {
 		if err := w.add(baseline{path: p}.update(w.s, fingerprintsAt(znodes, p))); err != nil {
 			return err

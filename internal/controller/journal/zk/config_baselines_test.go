@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -35,7 +36,7 @@ func (c changes) copied() map[string]string {
 		return nil
 	}
 	c.succeeds(err)
-	values, err := parseConfig(data)
+	values, err := zkdata.ParseConfig(data)
 	c.succeeds(err)
 	return values
 }
@@ -55,7 +56,7 @@ func (c changes) awaitUser(sha256, sha512 string) {
 // TestOutdatedCopyUndoesNothing: the controller crashes between a change and its copy, and Apache Kafka's tool builds on that copy.
 func TestOutdatedCopyUndoesNothing(t *testing.T) {
 	t.Parallel()
-	renewal, _ := ParseScramCredential("ann", 2, credential("new"))
+	renewal, _ := zkdata.ParseScramCredential("ann", 2, credential("new"))
 	for name, test := range map[string]struct {
 		copied, notCopied metadata.Record
 		want              string
@@ -129,7 +130,7 @@ func TestCopyWithoutTopicsCountsAfterARecovery(t *testing.T) {
 	c.mirror.Close()
 	s := c.engine.leading().s
 	c.succeeds(s.ensure(t.Context(), clusterIDPath, nil))
-	c.succeeds(c.engine.leading().put(t.Context(), clusterIDPath, clusterIDJSON("recovered")))
+	c.succeeds(c.engine.leading().put(t.Context(), clusterIDPath, zkdata.ClusterIDJSON("recovered")))
 	c.close()
 	deleteTree(c.plain, c.path(headPath))
 	c.rebuildLog()
@@ -193,7 +194,7 @@ func TestDeletionFollowsAnUnfinishedChange(t *testing.T) {
 			c.awaitLogged(errEnded.Error())
 		},
 		"our tool replaces a credential that was not copied": func(c changes) {
-			notCopied, _ := ParseScramCredential("ann", 2, credential("old"))
+			notCopied, _ := zkdata.ParseScramCredential("ann", 2, credential("old"))
 			c.apply(notCopied)
 			c.byOurTool(added)
 		},
@@ -237,7 +238,7 @@ func TestOutdatedSettingIsNamed(t *testing.T) {
 	r.settle()
 	r.mirror.Close()
 	r.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: "1", Name: "deleted"})
-	r.succeeds(r.owner.multi(t.Context(), ops{r.owner.set(p, configJSON(map[string]string{"deleted": "1", "new": "2"}), anyVersion)}))
+	r.succeeds(r.owner.multi(t.Context(), ops{r.owner.set(p, zkdata.ConfigJSON(map[string]string{"deleted": "1", "new": "2"}), anyVersion)}))
 	r.order(changePrefix+"0", `{"version":2,"entity_path":"brokers/1"}`, gozk.PermAll)
 	r.changes().applyAll()
 	if got := settingsOf(r.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"new": "2"}) {

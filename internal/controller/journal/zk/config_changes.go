@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -296,9 +297,9 @@ func settingsOf(image *metadata.Image, p string) map[string]string {
 	case topicConfigsPath + "/":
 		return image.Config(metadata.TopicConfig, name)
 	case brokerConfigsPath + "/":
-		return image.Config(metadata.BrokerConfig, strings.TrimSuffix(name, DefaultEntity))
+		return image.Config(metadata.BrokerConfig, strings.TrimSuffix(name, zkdata.DefaultEntity))
 	}
 	// The data was just encoded, so parsing cannot fail.
-	values, _ := parseConfig(clientZnodes{}.load(image)[p])
+	values, _ := zkdata.ParseConfig(zkdata.ClientZnodes{}.Load(image)[p])
 	return values
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/config"
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -22,7 +23,7 @@ const (
 
 // credential returns the text of a SCRAM credential that represents a password.
 func credential(password string) string {
-	return ScramText([]byte("salt"), []byte(password), []byte("key"), 4096)
+	return zkdata.ScramText([]byte("salt"), []byte(password), []byte("key"), 4096)
 }
 
 // changes is a cluster in which the user ann has a credential of SCRAM-SHA-256. Its mirror ignores announcements, as those of
@@ -44,7 +45,7 @@ func newChanges(t *testing.T) changes {
 
 // inLog sets a password as a request to a broker does.
 func (c changes) inLog(mechanism int8, password string) {
-	r, err := ParseScramCredential("ann", mechanism, credential(password))
+	r, err := zkdata.ParseScramCredential("ann", mechanism, credential(password))
 	c.succeeds(err)
 	c.apply(r)
 	c.settle()
@@ -67,7 +68,7 @@ func (c changes) writeUnannounced(values map[string]string) {
 	if len(values) == 0 {
 		c.succeeds(c.plain.Delete(c.path(annsPath), -1))
 	} else {
-		_, err := c.plain.Set(c.path(annsPath), configJSON(values), -1)
+		_, err := c.plain.Set(c.path(annsPath), zkdata.ConfigJSON(values), -1)
 		c.succeeds(err)
 	}
 }
@@ -120,7 +121,7 @@ func TestNewControllerAppliesPendingChanges(t *testing.T) {
 		}, nil},
 		"Apache's tool, then a change of the copy without an announcement": {func(c changes) {
 			c.byApachesTool(map[string]string{sha256Name: second})
-			_, err := c.plain.Set(c.path(annsPath), configJSON(map[string]string{sha256Name: third}), -1)
+			_, err := c.plain.Set(c.path(annsPath), zkdata.ConfigJSON(map[string]string{sha256Name: third}), -1)
 			c.succeeds(err)
 		}, map[string]string{sha256Name: third}}, // Apache Kafka's brokers also take what the znode has by then
 		"an announcement that cannot be deleted, and would count again and again": {func(c changes) {

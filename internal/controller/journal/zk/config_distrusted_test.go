@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -34,7 +35,7 @@ func (r protectedRoot) byApachesToolAsOwner(user, password string) {
 	_, values, err := r.owner.readConfig(r.t.Context(), p)
 	r.succeeds(err)
 	values[sha256Name] = credential(password)
-	r.succeeds(r.owner.multi(r.t.Context(), ops{r.owner.set(p, configJSON(values), anyVersion)}))
+	r.succeeds(r.owner.multi(r.t.Context(), ops{r.owner.set(p, zkdata.ConfigJSON(values), anyVersion)}))
 	announcement := []byte(`{"version":2,"entity_path":"users/` + user + `"}`)
 	r.succeeds(r.owner.multi(r.t.Context(), ops{r.owner.create(changePrefix, announcement, gozk.FlagSequence)}))
 }

@@ -3,6 +3,8 @@ package zk
 import (
 	"maps"
 	"time"
+
+	"gregor/internal/controller/journal/zk/zkdata"
 )
 
 // erasedCredentials records when the mirror removed each credential from the znode of its user.
@@ -16,7 +18,7 @@ type erasedCredential struct{ path, fingerprint string }
 // note records the credentials that are in before but not in after. The mirror calls note before it
 // writes the znode p.
 func (e erasedCredentials) note(p string, before, after fingerprints, now time.Time) {
-	for _, key := range scramNames {
+	for _, key := range zkdata.ScramNames {
 		if old, had := before[key]; had && old != after[key] {
 			e[erasedCredential{p, old}] = now
 		}

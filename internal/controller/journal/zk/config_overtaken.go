@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -83,7 +84,7 @@ func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntit
 	if err == nil {
 		n, err = s.find(ctx, p)
 	}
-	values, _ := parseConfig(n.data) // invalid data has no values
+	values, _ := zkdata.ParseConfig(n.data) // invalid data has no values
 	e.actual = fingerprintsOf(values)
 	e.unreadable = errors.Is(err, gozk.ErrNoAuth)
 	if e.unreadable || errors.Is(err, gozk.ErrInvalidPath) { // no tool can have written an invalid path

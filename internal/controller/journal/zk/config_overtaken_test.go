@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -34,7 +35,7 @@ var passwordTools = map[string]func(c changes, key, password string){
 }
 
 func (c changes) setByRequest(password string) {
-	record, err := ParseScramCredential("ann", 2, credential(password))
+	record, err := zkdata.ParseScramCredential("ann", 2, credential(password))
 	c.succeeds(err)
 	req := &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{{Name: "ann", Mechanism: 2}}}
 	c.succeeds(<-c.send(req, func() kmsg.Response {

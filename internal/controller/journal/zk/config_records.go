@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"encoding/json"
 	"errors"
 	"maps"
 	"math"
@@ -10,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 )
 
@@ -40,7 +40,7 @@ func (c configChange) keys() []string {
 func (c configChange) supportedKeys() []string {
 	switch {
 	case c.isOfUser():
-		return slices.DeleteFunc(c.keys(), func(key string) bool { return !isCredential(key) })
+		return slices.DeleteFunc(c.keys(), func(key string) bool { return !zkdata.IsCredential(key) })
 	case c.isOfBroker():
 		return c.keys()
 	}
@@ -57,22 +57,10 @@ func (c configChange) without(keys []string) configChange {
 }
 
 func (c configChange) isOfUser() bool {
-	return path.Dir(c.path()) == usersPath && path.Base(c.Entity) != DefaultEntity
+	return path.Dir(c.path()) == usersPath && path.Base(c.Entity) != zkdata.DefaultEntity
 }
 
 func (c configChange) isOfBroker() bool { return path.Dir(c.path()) == brokerConfigsPath }
-
-// parseConfig reads the data of a znode below configsPath. The error does not show the data, which may be a secret.
-func parseConfig(data []byte) (map[string]string, error) {
-	var v struct{ Config map[string]string }
-	if len(data) > 0 && json.Unmarshal(data, &v) != nil {
-		return nil, errors.New(`the data is not of the form {"version":1,"config":{"key":"value"}}`)
-	}
-	if v.Config == nil {
-		v.Config = map[string]string{}
-	}
-	return v.Config, nil
-}
 
 // records returns the metadata records that apply the change to image. Only changes of users and
 // brokers result in records.
@@ -91,16 +79,16 @@ func (c configChange) userRecords(image *metadata.Image, name string) (records [
 	if err != nil || len(user) > math.MaxInt16 {
 		return nil, errors.New("this is not the URL-encoded name of a user")
 	}
-	for _, mechanism := range slices.Sorted(maps.Keys(scramNames)) {
-		key, old := scramNames[mechanism], image.ScramCredential(mechanism, user)
+	for _, mechanism := range slices.Sorted(maps.Keys(zkdata.ScramNames)) {
+		key, old := zkdata.ScramNames[mechanism], image.ScramCredential(mechanism, user)
 		text, set := c.Set[key]
 		switch {
 		case set && !slices.Contains(c.Delete, key):
-			r, err := ParseScramCredential(user, mechanism, text)
+			r, err := zkdata.ParseScramCredential(user, mechanism, text)
 			if err != nil {
 				return nil, err
 			}
-			if old == nil || scramText(r) != scramText(old) {
+			if old == nil || zkdata.ScramRecordText(r) != zkdata.ScramRecordText(old) {
 				records = append(records, r)
 			}
 		case old != nil && slices.Contains(c.Delete, key):
@@ -111,7 +99,7 @@ func (c configChange) userRecords(image *metadata.Image, name string) (records [
 }
 
 func (c configChange) brokerRecords(image *metadata.Image, name string, store ConfigStore) (records []metadata.Record, err error) {
-	if name == DefaultEntity {
+	if name == zkdata.DefaultEntity {
 		name = ""
 	} else if id, err := strconv.ParseUint(name, 10, 31); err != nil || strconv.FormatUint(id, 10) != name {
 		return nil, errors.New("this is not a broker id")

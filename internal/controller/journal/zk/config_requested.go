@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,7 +41,7 @@ func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, r
 	}
 	add := func(user string, mechanism int8) {
 		if user != "" && !refused[user] {
-			k.add(userPath(user), scramNames[mechanism])
+			k.add(zkdata.UserPath(user), zkdata.ScramNames[mechanism])
 		}
 	}
 	for _, d := range req.Deletions {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -15,7 +16,7 @@ import (
 // awaitCorrection announces a change of another user that is refused, and waits until the mirror has corrected the copy.
 func (c changes) awaitCorrection() {
 	bob := c.path(usersPath + "/bob")
-	_, err := c.plain.Create(bob, configJSON(map[string]string{sha256Name: "invalid"}), 0, openACL)
+	_, err := c.plain.Create(bob, zkdata.ConfigJSON(map[string]string{sha256Name: "invalid"}), 0, openACL)
 	c.succeeds(err)
 	c.announce("users/bob")
 	c.announce("topics/t") // makes the mirror compare all znodes

@@ -5,6 +5,8 @@ import (
 	"context"
 	"path"
 	"slices"
+
+	"gregor/internal/controller/journal/zk/zkdata"
 )
 
 // withheld is a placeholder in the znode of a user or a broker. It stands for the value that the
@@ -75,22 +77,22 @@ func (s *session) withholdValuesOf(ctx context.Context, p string, check any) err
 }
 
 func withheldData(p string, data []byte) []byte {
-	found, _ := parseConfig(data) // invalid data has no values
+	found, _ := zkdata.ParseConfig(data) // invalid data has no values
 	values := map[string]string{}
 	if path.Dir(p) == brokerConfigsPath {
 		values[numericSetting] = withheld
 	}
 	for key, value := range found {
 		// Quotas can stay, because the controller never accepts them from a znode.
-		if path.Dir(p) != usersPath || isCredential(key) {
+		if path.Dir(p) != usersPath || zkdata.IsCredential(key) {
 			value = withheld
 		}
 		values[key] = value
 	}
-	data = configJSON(values)
+	data = zkdata.ConfigJSON(values)
 	// No legitimate client writes this many keys.
 	if len(data) > maxZnodeBytes {
-		return configJSON(nil)
+		return zkdata.ConfigJSON(nil)
 	}
 	return data
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"testing"
 
+	"gregor/internal/controller/journal/zk/zkdata"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -28,7 +30,7 @@ func TestApachesToolTakesOverNoPlantedCredential(t *testing.T) {
 			_, values, err := r.owner.readConfig(t.Context(), annsPath)
 			r.succeeds(err)
 			values[changed] = second
-			r.succeeds(r.owner.multi(t.Context(), ops{r.owner.set(annsPath, configJSON(values), anyVersion)}))
+			r.succeeds(r.owner.multi(t.Context(), ops{r.owner.set(annsPath, zkdata.ConfigJSON(values), anyVersion)}))
 			r.succeeds(r.owner.ensure(t.Context(), changePrefix+"0", []byte(`{"version":2,"entity_path":"users/ann"}`)))
 			r.changes().applyAll()
 			r.settle()
@@ -44,7 +46,7 @@ func TestApachesToolTakesOverNoPlantedCredential(t *testing.T) {
 func TestWithheldSettingsAreNotChecked(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
-	r.succeeds(r.owner.ensure(t.Context(), brokerConfigsPath+"/2", configJSON(map[string]string{"old": "planted"})))
+	r.succeeds(r.owner.ensure(t.Context(), brokerConfigsPath+"/2", zkdata.ConfigJSON(map[string]string{"old": "planted"})))
 	r.setACL(brokerConfigsPath, openACL)
 	change := configChange{Entity: "brokers/2", Set: map[string]string{"new": "1"}}
 	_, _, err := r.owner.announce(t.Context(), change, func(before, after map[string]string) error {

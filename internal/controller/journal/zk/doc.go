@@ -7,6 +7,8 @@
 // and [Rebuilder]. The caller must close a Mirror before its Engine, and an Engine before its
 // Client.
 //
+// Package transport provides the connections, and package zkdata the format of Kafka's znodes.
+//
 // # The log
 //
 // The log is a stream of record batches, cut into numbered znodes below /gregor/log. The head,

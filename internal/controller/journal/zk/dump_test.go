@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/controller/journal/zk/transport"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -52,7 +54,7 @@ func TestDump(t *testing.T) {
 		t.Skip("GREGOR_ZOOKEEPER_DUMP is not set")
 	}
 	connect, file, _ := strings.Cut(v, "=")
-	servers, root, err := ParseConnect(connect)
+	servers, root, err := transport.ParseConnect(connect)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/wake"
+	"gregor/internal/controller/journal/zk/zkdata"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -155,7 +156,7 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 			o = append(o, s.delete(controllerPath, e.controller.version))
 		}
 		o = append(o,
-			s.create(controllerPath, controllerJSON(e.o.NodeID, e.o.Now().UnixMilli()), gozk.FlagEphemeral),
+			s.create(controllerPath, zkdata.ControllerJSON(e.o.NodeID, e.o.Now().UnixMilli()), gozk.FlagEphemeral),
 			s.set(controllerEpochPath, strconv.AppendInt(nil, int64(epoch), 10), epochVersion),
 			s.set(headPath, h.encode(), n.stat.Version))
 		results, err := s.try(e.ctx, o)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/controller/journal"
 	"gregor/test/kit"
@@ -405,5 +406,26 @@ func TestRandomFaultsLoseNoCommittedBatch(t *testing.T) {
 		if err := m.failure(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestWatchesFireAfterAReconnect(t *testing.T) {
+	m := newWorld(t).connect(1)
+	s, err := m.client.live(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := s.getW(t.Context(), "/brokers")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.link.cut()
+	select {
+	case event := <-n.watch:
+		if event.Type != gozk.EventNodeDataChanged {
+			t.Errorf("the watch reports %v, want a change of the data", event)
+		}
+	case <-time.After(kit.Patience):
+		t.Error("the watch did not fire")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/zk/zkdata"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -187,7 +188,7 @@ func (e *Engine) readController(s *session) (<-chan gozk.Event, error) {
 	for {
 		n, err := s.getW(e.ctx, controllerPath)
 		if err == nil {
-			e.controller = owner{true, parseController(n.data), n.stat.EphemeralOwner, n.stat.Czxid, n.stat.Version}
+			e.controller = owner{true, zkdata.ParseController(n.data), n.stat.EphemeralOwner, n.stat.Czxid, n.stat.Version}
 			return n.watch, nil
 		}
 		if !errors.Is(err, gozk.ErrNoNode) {
@@ -209,7 +210,7 @@ func (e *Engine) readControllerOnce(s *session) error {
 	n, err := s.get(e.ctx, controllerPath)
 	switch {
 	case err == nil:
-		e.controller = owner{true, parseController(n.data), n.stat.EphemeralOwner, n.stat.Czxid, n.stat.Version}
+		e.controller = owner{true, zkdata.ParseController(n.data), n.stat.EphemeralOwner, n.stat.Czxid, n.stat.Version}
 	case errors.Is(err, gozk.ErrNoNode):
 		e.controller = owner{id: -1}
 	default:

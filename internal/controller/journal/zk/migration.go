@@ -7,6 +7,8 @@ import (
 	"math"
 	"strconv"
 
+	"gregor/internal/controller/journal/zk/zkdata"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -80,7 +82,7 @@ func (m *Migration) State(ctx context.Context) (st MigrationState, err error) {
 			st.Phase, st.Step = phaseOf(st.own.data), st.own.stat.Mzxid
 		}
 		if id.stat != nil {
-			st.ClusterID, err = parseClusterID(id.data)
+			st.ClusterID, err = zkdata.ParseClusterID(id.data)
 		}
 		return err
 	})
@@ -158,12 +160,12 @@ func (m *Migration) Freeze(ctx context.Context) (MigrationState, error) {
 		o := ops{
 			s.set(ownPath, aboutJSON(PhaseFrozen), st.own.stat.Version),
 			s.set(controllerEpochPath, strconv.AppendInt(nil, int64(epoch)+1, 10), st.epoch.stat.Version),
-			s.set(clusterIDPath, guardedClusterIDJSON(st.ClusterID), anyVersion),
+			s.set(clusterIDPath, zkdata.GuardedClusterIDJSON(st.ClusterID), anyVersion),
 		}
 		if st.controller.stat != nil {
 			o = append(o, s.delete(controllerPath, anyVersion))
 		}
-		return append(o, s.create(controllerPath, controllerJSON(migrationController, m.c.o.Now().UnixMilli()), gozk.FlagEphemeral)), nil
+		return append(o, s.create(controllerPath, zkdata.ControllerJSON(migrationController, m.c.o.Now().UnixMilli()), gozk.FlagEphemeral)), nil
 	})
 }
 
@@ -184,8 +186,8 @@ func (st MigrationState) thaw() ops {
 		return nil
 	}
 	s := st.s
-	o := ops{s.set(ownPath, aboutJSON(PhaseWaiting), st.own.stat.Version), s.set(clusterIDPath, clusterIDJSON(st.ClusterID), anyVersion)}
-	if parseController(st.controller.data) == migrationController {
+	o := ops{s.set(ownPath, aboutJSON(PhaseWaiting), st.own.stat.Version), s.set(clusterIDPath, zkdata.ClusterIDJSON(st.ClusterID), anyVersion)}
+	if zkdata.ParseController(st.controller.data) == migrationController {
 		o = append(o, s.delete(controllerPath, anyVersion))
 	}
 	return o

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -20,7 +21,7 @@ func (w *world) succeeds(err error) {
 // apacheWorld has the znodes of a cluster whose controller has just stopped.
 func apacheWorld(t *testing.T) *world {
 	w := newWorld(t)
-	for _, n := range [][2]string{{""}, {"/cluster"}, {clusterIDPath, string(clusterIDJSON("abc"))}, {controllerEpochPath, "7"}} {
+	for _, n := range [][2]string{{""}, {"/cluster"}, {clusterIDPath, string(zkdata.ClusterIDJSON("abc"))}, {controllerEpochPath, "7"}} {
 		_, err := w.plain.Create(w.path(n[0]), []byte(n[1]), 0, openACL)
 		w.succeeds(err)
 	}
@@ -94,7 +95,7 @@ func TestImportIsFenced(t *testing.T) {
 			w.succeeds(other.Rollback(ctx))
 			w.sync()
 			names, _, _ := w.plain.Children(w.chroot)
-			if id, _, _ := w.plain.Get(w.path(clusterIDPath)); len(names) != 2 || string(id) != string(clusterIDJSON("abc")) {
+			if id, _, _ := w.plain.Get(w.path(clusterIDPath)); len(names) != 2 || string(id) != string(zkdata.ClusterIDJSON("abc")) {
 				t.Errorf("after the rollback there are %v, and the id %s", names, id)
 			}
 		})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/wake"
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -70,7 +71,7 @@ type Mirror struct {
 
 	configsCopy copiedTree
 	// clients contains the znodes for the quotas and credentials of configsCopy.written.
-	clients clientZnodes
+	clients zkdata.ClientZnodes
 	// root identifies the znode /config, so that a replacement is noticed.
 	root        ownedRoot
 	entities    copiedEntities

@@ -5,11 +5,12 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 )
 
 // configParents are the znodes below which the mirror writes settings.
-var configParents = append([]string{topicConfigsPath, brokerConfigsPath}, clientParents...)
+var configParents = append([]string{topicConfigsPath, brokerConfigsPath}, zkdata.ClientParents...)
 
 func topicConfigPath(name string) string { return topicConfigsPath + "/" + name }
 
@@ -20,7 +21,7 @@ func configPath(r metadata.ConfigResource) (p string, ok bool) {
 	case r.Kind == metadata.TopicConfig && r.Name != "":
 		return topicConfigPath(r.Name), true
 	case r.Kind == metadata.BrokerConfig && r.Name == "":
-		return brokerConfigsPath + "/" + DefaultEntity, true
+		return brokerConfigsPath + "/" + zkdata.DefaultEntity, true
 	case r.Kind == metadata.BrokerConfig:
 		return brokerConfigsPath + "/" + r.Name, true
 	}
@@ -28,14 +29,14 @@ func configPath(r metadata.ConfigResource) (p string, ok bool) {
 }
 
 // configZnodes returns the data of all znodes below configParents, by path. It also fills clients, which must be empty.
-func configZnodes(image *metadata.Image, clients clientZnodes) map[string][]byte {
-	all := clients.load(image)
+func configZnodes(image *metadata.Image, clients zkdata.ClientZnodes) map[string][]byte {
+	all := clients.Load(image)
 	for t := range image.Topics() {
-		all[topicConfigPath(t.Name)] = configJSON(nil)
+		all[topicConfigPath(t.Name)] = zkdata.ConfigJSON(nil)
 	}
 	for r, values := range image.Configs() {
 		if p, ok := configPath(r); ok {
-			all[p] = configJSON(values)
+			all[p] = zkdata.ConfigJSON(values)
 		}
 	}
 	return all
@@ -55,7 +56,7 @@ func (w *mirrorWrite) copyConfigs(old, image *metadata.Image, configs map[metada
 }
 
 func (w *mirrorWrite) changeConfigs(old, image *metadata.Image, configs map[metadata.ConfigResource]struct{}) error {
-	found, want := w.m.clients.advance(old, image)
+	found, want := w.m.clients.Advance(old, image)
 	maps.Copy(found, resourceZnodes(old, configs))
 	maps.Copy(want, resourceZnodes(image, configs))
 	entities, err := w.rereadEntities(image, found, want)
@@ -110,7 +111,7 @@ func resourceZnodes(image *metadata.Image, resources map[metadata.ConfigResource
 		values := image.Config(r.Kind, r.Name)
 		isTopic := r.Kind == metadata.TopicConfig && image.Topic(r.Name) != nil
 		if p, ok := configPath(r); ok && (values != nil || isTopic) {
-			znodes[p] = configJSON(values)
+			znodes[p] = zkdata.ConfigJSON(values)
 		}
 	}
 	return znodes
@@ -125,7 +126,7 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 	if err := w.reclaimDistrusted(distrusted); err != nil {
 		return err
 	}
-	w.m.clients = clientZnodes{}
+	w.m.clients = zkdata.ClientZnodes{}
 	want := configZnodes(image, w.m.clients)
 	if err := w.leaveOutNewAndUnreadable(want); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 )
 
@@ -67,10 +68,10 @@ func (w *mirrorWrite) rereadEntities(image *metadata.Image, old, want map[string
 	maps.Copy(entities, e.spared.overdue(e.appliedUntil))
 	for p := range entities {
 		delete(old, p)
-		if data, exists := w.m.clients.dataOf(p); exists {
+		if data, exists := w.m.clients.DataOf(p); exists {
 			want[p] = data
 		} else if path.Dir(p) == brokerConfigsPath && settingsOf(image, p) != nil {
-			want[p] = configJSON(settingsOf(image, p))
+			want[p] = zkdata.ConfigJSON(settingsOf(image, p))
 		}
 	}
 	if err := w.leaveOutNewAndUnreadable(want); err != nil {
@@ -194,6 +195,6 @@ func (w *mirrorWrite) mayBeToolResult(p string, found map[string][]byte) bool {
 	if !exists {
 		return path.Dir(p) == usersPath && w.m.clients[p+"/clients"] == nil
 	}
-	_, err := parseConfig(data)
+	_, err := zkdata.ParseConfig(data)
 	return err == nil
 }

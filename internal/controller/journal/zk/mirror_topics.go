@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -24,7 +25,7 @@ func statePath(name string, id int) string { return partitionPath(name, id) + "/
 // topic returns the data of a topic's znode. If the replica assignment is too large for a znode, it
 // is omitted. The state znodes of the partitions are still written.
 func (w *mirrorWrite) topic(t *metadata.Topic) []byte {
-	data := topicJSON(t)
+	data := zkdata.TopicJSON(t)
 	if len(data) <= maxZnodeBytes {
 		return data
 	}
@@ -32,7 +33,7 @@ func (w *mirrorWrite) topic(t *metadata.Topic) []byte {
 		w.m.warned[t.Name] = struct{}{}
 		w.m.log.Warn("the assignment of a topic is too large for a znode and is not written; only people and tools that read it are affected", "znode", topicPath(t.Name), "partitions", len(t.Partitions), "bytes", len(data))
 	}
-	return topicJSON(&metadata.Topic{Name: t.Name, ID: t.ID})
+	return zkdata.TopicJSON(&metadata.Topic{Name: t.Name, ID: t.ID})
 }
 
 // copyTopics writes the topics that have changed since an older image. If that image is nil, it compares all znodes.
@@ -82,7 +83,7 @@ func (w *mirrorWrite) changeTopic(old, image *metadata.Image, name string) error
 				return err
 			}
 		case p != was.Partitions[i] && !sameState(p, was.Partitions[i]):
-			if err := w.set(statePath(name, i), stateJSON(p, w.f.epoch)); err != nil {
+			if err := w.set(statePath(name, i), zkdata.StateJSON(p, w.f.epoch)); err != nil {
 				return err
 			}
 		}
@@ -120,7 +121,7 @@ func (w *mirrorWrite) createPartition(name string, i int, p *metadata.Partition)
 	if err := w.create(partitionPath(name, i), nil); err != nil {
 		return err
 	}
-	return w.create(statePath(name, i), stateJSON(p, w.f.epoch))
+	return w.create(statePath(name, i), zkdata.StateJSON(p, w.f.epoch))
 }
 
 func (w *mirrorWrite) deleteTopic(name string, partitions int) error {
@@ -221,9 +222,9 @@ func (w *mirrorWrite) reconcileTopic(t *metadata.Topic) error {
 		case !there[i]:
 			err = w.createPartition(t.Name, i, p)
 		case states[i] == nil:
-			err = w.create(statePath(t.Name, i), stateJSON(p, w.f.epoch))
-		case !bytes.Equal(states[i], stateJSON(p, epochOf(states[i]))):
-			err = w.set(statePath(t.Name, i), stateJSON(p, w.f.epoch))
+			err = w.create(statePath(t.Name, i), zkdata.StateJSON(p, w.f.epoch))
+		case !bytes.Equal(states[i], zkdata.StateJSON(p, epochOf(states[i]))):
+			err = w.set(statePath(t.Name, i), zkdata.StateJSON(p, w.f.epoch))
 		}
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -75,7 +76,7 @@ func TestInterruptedSearchForLockedZnodesGoesOn(t *testing.T) {
 func TestNamesThatZooKeeperRefusesHoldUpNobody(t *testing.T) {
 	c := newCopiedUser(t)
 	for _, name := range []string{".", ".."} {
-		user, err := ParseScramCredential(name, 1, credential("first"))
+		user, err := zkdata.ParseScramCredential(name, 1, credential("first"))
 		c.succeeds(err)
 		c.apply(user, &metadata.ClientQuotaRecord{Entity: []metadata.QuotaEntity{{EntityType: "client-id", EntityName: &name}}, Key: "producer_byte_rate", Value: 1})
 		c.settle()

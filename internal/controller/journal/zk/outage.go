@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/internal/base/neterr"
+	"gregor/internal/controller/journal/zk/transport"
 )
 
 // A server that has lost its data, or was restored from a backup, refuses the session of a client
@@ -28,16 +28,11 @@ const (
 	maxSrvrBytes = 4 << 10
 )
 
-// refusesSession reports whether a connection was accepted, and closed before the first answer.
-func refusesSession(err error) bool {
-	return errors.Is(err, io.EOF) || neterr.IsReset(err)
-}
-
 // examine checks whether the servers refuse the session because they have lost transactions, and if
 // so returns an explanation. It returns "" if the cause is unknown, or if any server is up to date.
 func (c *Client) examine(s *session) (outdated string) {
-	seen := s.lastZxid.Load()
-	if seen == 0 || !s.dialer.wasRefused() {
+	seen := s.dialer.LastZxid()
+	if seen == 0 || !s.dialer.WasRefused() {
 		return ""
 	}
 	for _, addr := range c.hosts {
@@ -56,7 +51,7 @@ func (c *Client) examine(s *session) (outdated string) {
 // lastTransaction returns the last zxid of a server. It uses the command srvr, which ZooKeeper
 // allows by default.
 func (c *Client) lastTransaction(addr string) (zxid int64, err error) {
-	ctx, cancel := context.WithTimeout(c.ctx, minDial)
+	ctx, cancel := context.WithTimeout(c.ctx, transport.MinDialTimeout)
 	defer cancel()
 	conn, err := c.o.DialWithoutLogin(ctx, addr)
 	if err != nil {
@@ -96,11 +91,11 @@ func (c *Client) reportOutage(report health.Report) {
 
 // outageReason describes why the last attempt to connect has failed.
 func (s *session) outageReason() string {
-	err := s.dialer.failed()
+	err := s.dialer.LastError()
 	switch {
 	case err == nil:
 		return "there is no answer"
-	case refusesSession(err) && s.lastZxid.Load() > 0:
+	case transport.RefusesSession(err) && s.dialer.LastZxid() > 0:
 		return "the server closes the connection: it is starting, has no quorum, or refuses the session because its data is older than what this broker has seen"
 	}
 	return err.Error()

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -129,7 +130,7 @@ func TestAddedIdentityMayAnnounce(t *testing.T) {
 		r.setACL(p, aclFor(p, twoOwners))
 	}
 	r.succeeds(r.plain.AddAuth("digest", []byte("backup:p")))
-	_, err := r.plain.Create(annsPath, configJSON(map[string]string{sha256Name: credential("first")}), 0, twoOwners)
+	_, err := r.plain.Create(annsPath, zkdata.ConfigJSON(map[string]string{sha256Name: credential("first")}), 0, twoOwners)
 	r.succeeds(err)
 	r.changes().announce("users/ann")
 	r.changes().awaitPassword("first")

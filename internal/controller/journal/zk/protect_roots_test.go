@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -108,7 +109,7 @@ var (
 	strangerOwns = gozk.DigestACL(gozk.PermAll, "stranger", "p")
 	plantedOrder = map[string]string{deleteT: ""}
 	plantedUser  = map[string]string{
-		annsPath:              string(configJSON(map[string]string{sha512Name: credential("planted")})),
+		annsPath:              string(zkdata.ConfigJSON(map[string]string{sha512Name: credential("planted")})),
 		changePrefix + "0":    `{"version":2,"entity_path":"users/ann"}`,
 		"/config/application": "",
 	}

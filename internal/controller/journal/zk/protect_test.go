@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 	"gregor/internal/zookeeper"
 	"gregor/internal/zookeeper/secure"
@@ -135,7 +136,7 @@ func TestProtectionCorrectsTheCopy(t *testing.T) {
 	c.apply()
 	c.settle()
 	_, s := w.toolAsKafka()
-	w.succeeds(s.ensure(t.Context(), annsPath, configJSON(map[string]string{sha512Name: credential("planted")})))
+	w.succeeds(s.ensure(t.Context(), annsPath, zkdata.ConfigJSON(map[string]string{sha512Name: credential("planted")})))
 	c.mirror.ProtectZnodes(t.Context())
 	kit.Until(t, "the credential is removed", func() bool {
 		stat, err := s.exists(t.Context(), annsPath)

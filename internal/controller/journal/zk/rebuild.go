@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/zk/zkdata"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -87,12 +88,12 @@ func (r *Rebuilder) look(ctx context.Context, s *session) (st Stored, err error)
 		return st, err
 	}
 	if n, ok := found[controllerPath]; ok && n.stat.EphemeralOwner != 0 {
-		st.Running = append(st.Running, strconv.Itoa(int(parseController(n.data))))
+		st.Running = append(st.Running, strconv.Itoa(int(zkdata.ParseController(n.data))))
 	}
 	slices.Sort(st.Running)
 	st.Running = slices.Compact(st.Running)
 	if n, ok := found[clusterIDPath]; ok {
-		if st.ClusterID, err = parseClusterID(n.data); err != nil {
+		if st.ClusterID, err = zkdata.ParseClusterID(n.data); err != nil {
 			st.Damage = append(st.Damage, err.Error())
 		}
 	}
@@ -178,7 +179,7 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	for _, n := range []struct {
 		path string
 		data []byte
-	}{{headPath, h.encode()}, {clusterIDPath, clusterIDJSON(next.ClusterID)}} {
+	}{{headPath, h.encode()}, {clusterIDPath, zkdata.ClusterIDJSON(next.ClusterID)}} {
 		stat, err := s.exists(ctx, n.path)
 		switch {
 		case err != nil:

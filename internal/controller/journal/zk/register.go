@@ -5,13 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"path"
 	"strconv"
 	"strings"
 	"time"
 
 	"gregor/internal/base/neterr"
+	"gregor/internal/controller/journal/zk/transport"
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 
@@ -46,8 +47,6 @@ type process struct {
 	Directory string `json:"directory"`
 }
 
-func joinHostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
-
 func brokerPath(id int32) string  { return path.Join(brokerIDsPath, strconv.Itoa(int(id))) }
 func processPath(id int32) string { return path.Join(processesPath, strconv.Itoa(int(id))) }
 
@@ -58,7 +57,7 @@ func processPath(id int32) string { return path.Join(processesPath, strconv.Itoa
 // Register returns ErrInUse with its address. If neither can be proven, Register waits for the
 // other session to expire, and returns ErrInUse if it does not.
 func (c *Client) Register(ctx context.Context, info BrokerInfo) error {
-	r := &registration{info: info, data: brokerJSON(info, c.o.Now().UnixMilli())}
+	r := &registration{info: info, data: zkdata.BrokerJSON(info.Rack, info.Endpoints, c.o.Now().UnixMilli())}
 	for {
 		s, err := c.live(ctx)
 		if err != nil {
@@ -232,11 +231,11 @@ func (c *Client) isDead(ctx context.Context, s *session, r *registration, old zn
 	for _, url := range v.Endpoints {
 		_, addr, _ := strings.Cut(url, "://")
 		for _, own := range r.info.Endpoints {
-			if joinHostPort(own.Host, int(own.Port)) == addr {
+			if zkdata.Address(own) == addr {
 				return true, "", nil // this process now uses its address
 			}
 		}
-		limit, cancel := context.WithTimeout(ctx, minDial)
+		limit, cancel := context.WithTimeout(ctx, transport.MinDialTimeout)
 		conn, err := dial(limit, addr)
 		cancel()
 		if err == nil {

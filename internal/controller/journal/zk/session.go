@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/backoff"
+	"gregor/internal/controller/journal/zk/transport"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -20,7 +20,7 @@ import (
 type session struct {
 	c      *Client
 	conn   *gozk.Conn
-	dialer *dialer
+	dialer *transport.Dialer
 	over   chan struct{} // closed when the session has expired or the client was closed
 
 	// Client.mu guards the following fields.
@@ -34,9 +34,9 @@ type session struct {
 	// outdated explains that the servers have lost transactions, if examine has found that. It is
 	// "" while connected.
 	outdated string
-
-	lastZxid atomic.Int64 // see zxidHider
 }
+
+var errSessionOver = errors.New("the session with ZooKeeper has ended")
 
 // run creates one session after the other.
 func (c *Client) run() {
@@ -44,7 +44,7 @@ func (c *Client) run() {
 	defer unwatch()
 	for c.ctx.Err() == nil {
 		s, ended, err := c.open()
-		if err != nil { // ParseConnect has already refused what the library refuses
+		if err != nil { // transport.ParseConnect has already refused what the library refuses
 			c.log.Error("cannot create a session with ZooKeeper", "error", err)
 			return
 		}
@@ -52,12 +52,12 @@ func (c *Client) run() {
 		expired := s.ended()
 		s.end(nil)
 		if expired {
-			s.dialer.close() // the session has expired, so do not wait for a clean end
+			s.dialer.Close() // the session has expired, so do not wait for a clean end
 			c.wg.Go(s.conn.Close)
 			continue
 		}
 		s.conn.Close()
-		s.dialer.close()
+		s.dialer.Close()
 		<-ended
 	}
 }
@@ -65,12 +65,12 @@ func (c *Client) run() {
 // open starts a session. ended is closed when the library has stopped all its goroutines.
 func (c *Client) open() (s *session, ended chan struct{}, err error) {
 	s = &session{c: c, over: make(chan struct{}), since: time.Now()}
-	s.dialer = newDialer(c.o.Dial, c.o.SessionTimeout*2/3)
+	s.dialer = transport.NewDialer(c.o.Dial, c.o.SessionTimeout*2/3)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	conn, events, err := gozk.Connect(c.hosts, c.o.SessionTimeout,
-		gozk.WithDialer(s.dial),
-		gozk.WithHostProvider(&hosts{}),
+		gozk.WithDialer(s.dialer.Dial),
+		gozk.WithHostProvider(&transport.Hosts{}),
 		gozk.WithLogger(libraryLog{c.log}),
 		gozk.WithEventCallback(s.event),
 		gozk.WithMaxBufferSize(maxReply),
@@ -133,7 +133,7 @@ func (s *session) setConnected(connected bool, server string) {
 // end marks the session as ended. When end returns, a leader in this session no longer leads, and no more requests
 // are sent.
 func (s *session) end(why error) {
-	s.dialer.deny()
+	s.dialer.Deny()
 	c := s.c
 	c.mu.Lock()
 	if s.isOver {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -40,7 +41,7 @@ func (t *Tool) Brokers(ctx context.Context) (ids []string, err error) {
 	return ids, err
 }
 
-// Entities returns the names below a path such as users or users/ann/clients, in order. They are encoded as by EntityName.
+// Entities returns the names below a path such as users or users/ann/clients, in order. They are encoded as by zkdata.EntityName.
 func (t *Tool) Entities(ctx context.Context, parent string) (names []string, err error) {
 	err = t.c.inSession(ctx, func(s *session) error {
 		p := configsPath + "/" + parent
@@ -90,7 +91,7 @@ func (s *session) readConfig(ctx context.Context, p string) (znode, map[string]s
 	if err != nil {
 		return n, nil, err
 	}
-	values, err := parseConfig(n.data)
+	values, err := zkdata.ParseConfig(n.data)
 	if err != nil {
 		return n, nil, fmt.Errorf("znode %s: %w", s.c.path(p), err)
 	}
@@ -127,7 +128,7 @@ func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]st
 // SetScramCredential is like AlterConfig, but sets one credential, and does not wait for a
 // controller.
 func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCredentialRecord) error {
-	change := configChange{Version: changeVersion, Entity: "users/" + EntityName(r.Name), Set: map[string]string{scramNames[r.Mechanism]: scramText(r)}}
+	change := configChange{Version: changeVersion, Entity: "users/" + zkdata.EntityName(r.Name), Set: map[string]string{zkdata.ScramNames[r.Mechanism]: zkdata.ScramRecordText(r)}}
 	return t.c.inSession(ctx, func(s *session) error {
 		_, _, err := s.announce(ctx, change, func(_, _ map[string]string) error { return nil })
 		return err
@@ -217,14 +218,14 @@ func (s *session) prepareEntity(ctx context.Context, change configChange, check 
 		return nil, fmt.Errorf("znode %s: %w", s.c.path(path.Dir(p)), err)
 	}
 	if n.stat == nil {
-		return s.create(p, configJSON(after), 0), nil
+		return s.create(p, zkdata.ConfigJSON(after), 0), nil
 	}
 	if owners := s.c.currentOwners(); owners != nil {
 		if _, err := (&aclChange{s: s, ctx: ctx, owners: owners}).change(p); err != nil {
 			return nil, fmt.Errorf("znode %s: %w", s.c.path(p), err)
 		}
 	}
-	return s.set(p, configJSON(after), n.stat.Version), nil
+	return s.set(p, zkdata.ConfigJSON(after), n.stat.Version), nil
 }
 
 // checkWithoutZnode validates a change when the current settings are unknown. It assumes that the

@@ -1,10 +1,12 @@
-package zk
+package zkdata
 
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 
@@ -53,22 +55,22 @@ func appendIDs(b []byte, ids []int32) []byte {
 	return append(b, ']')
 }
 
-// clusterIDJSON returns the data of /cluster/id.
-func clusterIDJSON(id string) []byte {
+// ClusterIDJSON returns the data of /cluster/id.
+func ClusterIDJSON(id string) []byte {
 	return newObject().text("version", "1").text("id", id).end()
 }
 
-// guardedClusterIDJSON is like clusterIDJSON, but returns data that keeps Apache Kafka from
+// GuardedClusterIDJSON is like ClusterIDJSON, but returns data that keeps Apache Kafka from
 // starting. Kafka's broker reads the znode before it opens its log directories, and stops with an
 // error that shows the value of "id". A merely different id would not do: the broker would advise
 // changing meta.properties, and would start if its directories were empty.
-func guardedClusterIDJSON(id string) []byte {
+func GuardedClusterIDJSON(id string) []byte {
 	return newObject().text("version", "1").
 		raw("id", []byte(`["gregor has taken over this cluster; do not start Apache Kafka"]`)).text("gregor_id", id).end()
 }
 
-// parseClusterID returns the id in the result of clusterIDJSON or guardedClusterIDJSON.
-func parseClusterID(b []byte) (string, error) {
+// ParseClusterID returns the id in the result of ClusterIDJSON or GuardedClusterIDJSON.
+func ParseClusterID(b []byte) (string, error) {
 	var v struct {
 		ID      any    `json:"id"`
 		Guarded string `json:"gregor_id"`
@@ -79,19 +81,19 @@ func parseClusterID(b []byte) (string, error) {
 		id = v.Guarded
 	}
 	if err != nil || id == "" {
-		return "", fmt.Errorf("znode %s has no valid cluster id: %q", clusterIDPath, b)
+		return "", fmt.Errorf("znode /cluster/id has no valid cluster id: %q", b)
 	}
 	return id, nil
 }
 
-// controllerJSON returns the data of /controller.
-func controllerJSON(broker int32, nowMs int64) []byte {
+// ControllerJSON returns the data of /controller.
+func ControllerJSON(broker int32, nowMs int64) []byte {
 	return newObject().number("version", 2).number("brokerid", int64(broker)).
 		text("timestamp", strconv.FormatInt(nowMs, 10)).number("kraftControllerEpoch", -1).end()
 }
 
-// parseController returns the broker id in a controller znode, or -1 if it is invalid.
-func parseController(b []byte) int32 {
+// ParseController returns the broker id in a controller znode, or -1 if it is invalid.
+func ParseController(b []byte) int32 {
 	v := struct {
 		BrokerID int32 `json:"brokerid"`
 	}{-1}
@@ -101,37 +103,37 @@ func parseController(b []byte) int32 {
 	return v.BrokerID
 }
 
-// brokerJSON returns the data of a broker's registration below /brokers/ids.
-func brokerJSON(b BrokerInfo, nowMs int64) []byte {
+// BrokerJSON returns the data of a broker's registration below /brokers/ids.
+func BrokerJSON(rack string, listeners []metadata.Endpoint, nowMs int64) []byte {
 	protocols, endpoints := newObject(), []byte{'['}
 	// Kafka uses null if there is no PLAINTEXT listener.
 	host, port := []byte("null"), int64(-1)
-	for i, e := range b.Endpoints {
+	for i, e := range listeners {
 		protocols.text(e.Name, e.SecurityProtocol.Name())
 		if i > 0 {
 			endpoints = append(endpoints, ',')
 		}
-		endpoints = appendJSON(endpoints, endpointURL(e))
+		endpoints = appendJSON(endpoints, e.Name+"://"+Address(e))
 		if e.SecurityProtocol == metadata.Plaintext && port < 0 {
 			host, port = appendJSON(nil, e.Host), int64(e.Port)
 		}
 	}
 	o := newObject().raw("features", []byte("{}")).raw("listener_security_protocol_map", protocols.end())
 	o.raw("endpoints", append(endpoints, ']'))
-	if b.Rack != "" {
-		o.text("rack", b.Rack)
+	if rack != "" {
+		o.text("rack", rack)
 	}
 	return o.number("jmx_port", -1).number("port", port).raw("host", host).number("version", 5).text("timestamp", strconv.FormatInt(nowMs, 10)).end()
 }
 
-// endpointURL formats an endpoint like Kafka, with brackets around an IPv6 address.
-func endpointURL(e metadata.Endpoint) string {
-	return e.Name + "://" + joinHostPort(e.Host, int(e.Port))
+// Address formats an endpoint as host:port, with brackets around an IPv6 address.
+func Address(e metadata.Endpoint) string {
+	return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 }
 
-// topicJSON returns the data of a topic's znode below /brokers/topics: its id and its replica
+// TopicJSON returns the data of a topic's znode below /brokers/topics: its id and its replica
 // assignment.
-func topicJSON(t *metadata.Topic) []byte {
+func TopicJSON(t *metadata.Topic) []byte {
 	partitions, adding, removing := newObject(), newObject(), newObject()
 	for i, p := range t.Partitions {
 		id := strconv.Itoa(i)
@@ -147,8 +149,8 @@ func topicJSON(t *metadata.Topic) []byte {
 		raw("adding_replicas", adding.end()).raw("removing_replicas", removing.end()).number("version", 3).end()
 }
 
-// stateJSON returns the data of a partition's state znode: its leader and its ISR.
-func stateJSON(p *metadata.Partition, controllerEpoch int32) []byte {
+// StateJSON returns the data of a partition's state znode: its leader and its ISR.
+func StateJSON(p *metadata.Partition, controllerEpoch int32) []byte {
 	o := newObject().number("controller_epoch", int64(controllerEpoch)).number("leader", int64(p.Leader)).number("version", 1).
 		number("leader_epoch", int64(p.LeaderEpoch)).ids("isr", p.ISR)
 	if p.RecoveryState == metadata.LeaderRecovering {
@@ -157,11 +159,23 @@ func stateJSON(p *metadata.Partition, controllerEpoch int32) []byte {
 	return o.end()
 }
 
-// configJSON returns the data of a znode below /config with the given settings.
-func configJSON(values map[string]string) []byte {
+// ConfigJSON returns the data of a znode below /config with the given settings.
+func ConfigJSON(values map[string]string) []byte {
 	config := newObject()
 	for _, k := range slices.Sorted(maps.Keys(values)) {
 		config.text(k, values[k])
 	}
 	return newObject().number("version", 1).raw("config", config.end()).end()
+}
+
+// ParseConfig reads the data of a znode below /config. The error does not show the data, which may be a secret.
+func ParseConfig(data []byte) (map[string]string, error) {
+	var v struct{ Config map[string]string }
+	if len(data) > 0 && json.Unmarshal(data, &v) != nil {
+		return nil, errors.New(`the data is not of the form {"version":1,"config":{"key":"value"}}`)
+	}
+	if v.Config == nil {
+		v.Config = map[string]string{}
+	}
+	return v.Config, nil
 }

@@ -1,4 +1,4 @@
-package zk
+package zkdata
 
 import (
 	"encoding/base64"
@@ -13,34 +13,34 @@ import (
 	"gregor/internal/metadata"
 )
 
-// clientParents are the znodes below which Kafka 3.9 stores quotas and SCRAM credentials: in
+// ClientParents are the znodes below which Kafka 3.9 stores quotas and SCRAM credentials: in
 // /config/clients/C, /config/users/U, /config/users/U/clients/C and /config/ips/IP. The names are
 // encoded by EntityName.
 
-var clientParents = []string{"/config/clients", usersPath, "/config/ips"}
+var ClientParents = []string{"/config/clients", "/config/users", "/config/ips"}
 
-// scramNames maps the number of a SCRAM mechanism to its key in the znode of a user.
-var scramNames = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
+// ScramNames maps the number of a SCRAM mechanism to its key in the znode of a user.
+var ScramNames = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 
-// isCredential reports whether a key in the znode of a user names a SCRAM credential.
-func isCredential(key string) bool {
-	return slices.Contains(slices.Collect(maps.Values(scramNames)), key)
+// IsCredential reports whether a key in the znode of a user names a SCRAM credential.
+func IsCredential(key string) bool {
+	return slices.Contains(slices.Collect(maps.Values(ScramNames)), key)
 }
 
-// credentialsOf returns the credentials that the znode of a user should contain according to image.
-func credentialsOf(image *metadata.Image, znodeName string) map[string]string {
+// CredentialsOf returns the credentials that the znode of a user should contain according to image.
+func CredentialsOf(image *metadata.Image, znodeName string) map[string]string {
 	user, _ := url.QueryUnescape(znodeName) // an invalid name has no credentials
 	credentials := map[string]string{}
-	for mechanism, key := range scramNames {
+	for mechanism, key := range ScramNames {
 		if r := image.ScramCredential(mechanism, user); r != nil {
-			credentials[key] = scramText(r)
+			credentials[key] = ScramRecordText(r)
 		}
 	}
 	return credentials
 }
 
-// scramText is like ScramText, but formats a metadata record.
-func scramText(r *metadata.UserScramCredentialRecord) string {
+// ScramRecordText is like ScramText, but formats a metadata record.
+func ScramRecordText(r *metadata.UserScramCredentialRecord) string {
 	return ScramText(r.Salt, r.StoredKey, r.ServerKey, r.Iterations)
 }
 
@@ -67,7 +67,7 @@ func ParseScramCredential(user string, mechanism int8, text string) (*metadata.U
 	r := &metadata.UserScramCredentialRecord{Name: user, Mechanism: mechanism,
 		Salt: decode("salt"), StoredKey: decode("stored_key"), ServerKey: decode("server_key"), Iterations: int32(iterations)}
 	if !valid {
-		return nil, fmt.Errorf("the credential of %s is invalid; set the password again with kafka-configs", scramNames[mechanism])
+		return nil, fmt.Errorf("the credential of %s is invalid; set the password again with kafka-configs", ScramNames[mechanism])
 	}
 	return r, nil
 }
@@ -98,8 +98,8 @@ func quotaPath(entity []metadata.QuotaEntity) string {
 // or addresses.
 const DefaultEntity = "<default>"
 
-// userPath returns the path of a user's znode.
-func userPath(name string) string { return usersPath + "/" + EntityName(name) }
+// UserPath returns the path of a user's znode.
+func UserPath(name string) string { return "/config/users/" + EntityName(name) }
 
 func entityName(name *string) string {
 	if name == nil {

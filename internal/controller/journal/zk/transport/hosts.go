@@ -1,14 +1,17 @@
-package zk
+package transport
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/neterr"
 	"gregor/internal/config"
 )
 
@@ -40,9 +43,9 @@ func ParseConnect(connect string) (hosts []string, chroot string, err error) {
 	return hosts, chroot, nil
 }
 
-// hosts is the list of servers for the client library. Names are resolved for each connection, because addresses may
+// Hosts is the list of servers for the client library. Names are resolved for each connection, because addresses may
 // change. After a working connection is lost, the next server is tried without a pause.
-type hosts struct {
+type Hosts struct {
 	mu        sync.Mutex
 	addrs     []string
 	at        int
@@ -52,12 +55,15 @@ type hosts struct {
 	quick int
 }
 
-func (h *hosts) Init(servers []string) error { h.addrs = servers; return nil }
-func (h *hosts) Len() int                    { return len(h.addrs) }
+// Init sets the addresses of the servers.
+func (h *Hosts) Init(servers []string) error { h.addrs = servers; return nil }
+
+// Len returns the number of servers.
+func (h *Hosts) Len() int { return len(h.addrs) }
 
 // Next returns the next server to try. If pause is true, the library first fails all pending
 // requests and sleeps for a second.
-func (h *hosts) Next() (server string, pause bool) {
+func (h *Hosts) Next() (server string, pause bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	server = h.addrs[h.at%len(h.addrs)]
@@ -77,20 +83,23 @@ func (h *hosts) Next() (server string, pause bool) {
 // maxQuick is how many short-lived connections in a row are replaced without a pause.
 const maxQuick = 5
 
-func (h *hosts) Connected() {
+// Connected records that a server has accepted the session.
+func (h *Hosts) Connected() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tried, h.connected = 0, time.Now()
 }
 
-// dialer opens the connections of one session. After the session has ended, it refuses to connect.
+// Dialer opens the connections of one session. After the session has ended, it refuses to connect.
 // Otherwise the library would start a new session by itself, and send requests of the old session
 // in the new session.
-type dialer struct {
+type Dialer struct {
 	dial func(ctx context.Context, addr string) (net.Conn, error)
 	// limit is the longest read timeout. The library would wait ten times as long for the response
 	// to its handshake.
 	limit time.Duration
+
+	lastZxid atomic.Int64
 
 	mu     sync.Mutex
 	conn   net.Conn
@@ -104,60 +113,65 @@ type dialer struct {
 	cancel  context.CancelFunc
 }
 
-var errSessionOver = errors.New("the session with ZooKeeper has ended")
-
-func newDialer(dial func(context.Context, string) (net.Conn, error), limit time.Duration) *dialer {
-	d := &dialer{dial: dial, limit: limit}
+// NewDialer returns a Dialer that connects with dial, and caps each read timeout at limit.
+func NewDialer(dial func(context.Context, string) (net.Conn, error), limit time.Duration) *Dialer {
+	d := &Dialer{dial: dial, limit: limit}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	return d
 }
 
-// minDial is the smallest timeout for opening a connection. The library alone would allow only one
+// MinDialTimeout is the smallest timeout for opening a connection. The library alone would allow only one
 // second.
-const minDial = 2 * time.Second
+const MinDialTimeout = 2 * time.Second
 
-func (d *dialer) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(d.ctx, max(timeout, minDial))
+// Dial opens a connection for the library. It fails after Deny or Close.
+func (d *Dialer) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(d.ctx, max(timeout, MinDialTimeout))
 	defer cancel()
 	c, err := d.dial(ctx, addr)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil && d.closed {
 		_ = c.Close()
-		err = errSessionOver
+		err = net.ErrClosed
 	}
 	if err != nil {
 		d.err = err
 		return nil, err
 	}
 	d.conn = c
-	return &limitedConn{Conn: c, dialer: d}, nil
+	return &zxidHider{Conn: &limitedConn{Conn: c, dialer: d}, last: &d.lastZxid}, nil
 }
+
+// LastZxid returns the newest zxid that the session has seen, or 0.
+func (d *Dialer) LastZxid() int64 { return d.lastZxid.Load() }
 
 // heard records the result of the first read on a connection. That result includes any failure of
 // the login.
-func (d *dialer) heard(err error) {
+func (d *Dialer) heard(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.err = err
-	d.refused = err != nil && (d.refused || refusesSession(err))
+	d.refused = err != nil && (d.refused || RefusesSession(err))
 }
 
-func (d *dialer) wasRefused() bool {
+// WasRefused reports whether, since the last successful attempt to connect, a server has closed
+// a connection without answering.
+func (d *Dialer) WasRefused() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.refused
 }
 
-// failed returns the error of the last attempt to connect.
-func (d *dialer) failed() error {
+// LastError returns the error of the last attempt to connect.
+func (d *Dialer) LastError() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.err
 }
 
-// close closes the current connection and prevents new ones.
-func (d *dialer) close() {
+// Close closes the current connection and prevents new ones.
+func (d *Dialer) Close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.closed = true
@@ -167,8 +181,8 @@ func (d *dialer) close() {
 	}
 }
 
-// deny prevents new connections, but keeps the current one.
-func (d *dialer) deny() {
+// Deny prevents new connections, but keeps the current one.
+func (d *Dialer) Deny() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.closed = true
@@ -178,7 +192,7 @@ func (d *dialer) deny() {
 // limitedConn caps the read deadlines of a connection, and reports the result of its first read.
 type limitedConn struct {
 	net.Conn
-	dialer *dialer
+	dialer *Dialer
 	heard  bool
 }
 
@@ -196,4 +210,9 @@ func (c *limitedConn) SetReadDeadline(t time.Time) error {
 		t = latest
 	}
 	return c.Conn.SetReadDeadline(t)
+}
+
+// RefusesSession reports whether a connection was accepted, and closed before the first answer.
+func RefusesSession(err error) bool {
+	return errors.Is(err, io.EOF) || neterr.IsReset(err)
 }

@@ -1,4 +1,4 @@
-package zk
+package transport
 
 import (
 	"bytes"
@@ -9,11 +9,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
-	"time"
-
-	"gregor/test/kit"
-
-	gozk "github.com/go-zookeeper/zk"
 )
 
 // scripted is a connection with prepared answers.
@@ -52,26 +47,5 @@ func TestOnlyTheHandshakeHasTheZxid(t *testing.T) {
 	}
 	if _, err := io.ReadAll(hider); err == nil {
 		t.Error("an answer of no bytes is accepted")
-	}
-}
-
-func TestWatchesFireAfterAReconnect(t *testing.T) {
-	m := newWorld(t).connect(1)
-	s, err := m.client.live(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	n, err := s.getW(t.Context(), "/brokers")
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.link.cut()
-	select {
-	case event := <-n.watch:
-		if event.Type != gozk.EventNodeDataChanged {
-			t.Errorf("the watch reports %v, want a change of the data", event)
-		}
-	case <-time.After(kit.Patience):
-		t.Error("the watch did not fire")
 	}
 }

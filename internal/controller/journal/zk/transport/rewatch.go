@@ -1,4 +1,4 @@
-package zk
+package transport
 
 import (
 	"encoding/binary"
@@ -7,7 +7,6 @@ import (
 	"net"
 	"slices"
 	"sync/atomic"
-	"time"
 )
 
 // After a reconnect the library sets its watches again, and sends the last zxid that it has seen,
@@ -88,13 +87,4 @@ func (h *zxidHider) readHeader() error {
 	}
 	clear(h.header[zxidStart:])
 	return nil
-}
-
-// dial connects for the library.
-func (s *session) dial(network, address string, timeout time.Duration) (net.Conn, error) {
-	c, err := s.dialer.Dial(network, address, timeout)
-	if err != nil {
-		return nil, err
-	}
-	return &zxidHider{Conn: c, last: &s.lastZxid}, nil
 }

@@ -1,4 +1,4 @@
-package zk
+package zkdata
 
 import (
 	"slices"
@@ -8,9 +8,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// clientZnodes contains, by path, the znodes that store the quotas and SCRAM credentials of an
+// ClientZnodes contains, by path, the znodes that store the quotas and SCRAM credentials of an
 // image.
-type clientZnodes map[string]*clientZnode
+type ClientZnodes map[string]*clientZnode
 
 type clientZnode struct {
 	values map[string]string
@@ -25,15 +25,15 @@ type clientSetting struct{ path, key, value string }
 // hasNoZnode reports whether the path is invalid in ZooKeeper, as for a user named "." or "..".
 func (s clientSetting) hasNoZnode() bool { return !config.IsZnodePath(s.path) }
 
-// load fills z, which must be empty, from image. It returns the data of all znodes by path.
-func (z clientZnodes) load(image *metadata.Image) map[string][]byte {
-	_, all := z.advance(metadata.NewImage(""), image)
+// Load fills z, which must be empty, from image. It returns the data of all znodes by path.
+func (z ClientZnodes) Load(image *metadata.Image) map[string][]byte {
+	_, all := z.Advance(metadata.NewImage(""), image)
 	return all
 }
 
-// advance updates z from one image to another. It returns the old and the new data of the znodes
+// Advance updates z from one image to another. It returns the old and the new data of the znodes
 // that may have changed.
-func (z clientZnodes) advance(from, to *metadata.Image) (before, after map[string][]byte) {
+func (z ClientZnodes) Advance(from, to *metadata.Image) (before, after map[string][]byte) {
 	var removed, added []clientSetting
 	for old, now := range to.QuotasSince(from) {
 		removed = appendQuota(removed, old)
@@ -56,7 +56,7 @@ func (z clientZnodes) advance(from, to *metadata.Image) (before, after map[strin
 	return before, z.data(changed)
 }
 
-func (z clientZnodes) add(s clientSetting) {
+func (z ClientZnodes) add(s clientSetting) {
 	for _, p := range s.znodes() {
 		if z[p] == nil {
 			z[p] = &clientZnode{values: map[string]string{}}
@@ -66,7 +66,7 @@ func (z clientZnodes) add(s clientSetting) {
 	z[s.path].values[s.key] = s.value
 }
 
-func (z clientZnodes) remove(s clientSetting) {
+func (z ClientZnodes) remove(s clientSetting) {
 	delete(z[s.path].values, s.key)
 	for _, p := range s.znodes() {
 		z[p].uses--
@@ -78,11 +78,11 @@ func (z clientZnodes) remove(s clientSetting) {
 
 // data returns, by path, the data of the existing znodes that store the given settings, and of
 // their parents.
-func (z clientZnodes) data(settings []clientSetting) map[string][]byte {
+func (z ClientZnodes) data(settings []clientSetting) map[string][]byte {
 	all := map[string][]byte{}
 	for _, s := range settings {
 		for _, p := range s.znodes() {
-			if data, exists := z.dataOf(p); exists {
+			if data, exists := z.DataOf(p); exists {
 				all[p] = data
 			}
 		}
@@ -90,19 +90,19 @@ func (z clientZnodes) data(settings []clientSetting) map[string][]byte {
 	return all
 }
 
-// dataOf returns the data of the znode p, and whether it exists. The data is nil for a znode that
+// DataOf returns the data of the znode p, and whether it exists. The data is nil for a znode that
 // only has children.
-func (z clientZnodes) dataOf(p string) (data []byte, exists bool) {
+func (z ClientZnodes) DataOf(p string) (data []byte, exists bool) {
 	n := z[p]
 	if n == nil || len(n.values) == 0 {
 		return nil, n != nil
 	}
-	return configJSON(n.values), true
+	return ConfigJSON(n.values), true
 }
 
-// znodes returns the path of a setting, and its parents below clientParents.
+// znodes returns the path of a setting, and its parents below ClientParents.
 func (s clientSetting) znodes() (paths []string) {
-	for p := s.path; !slices.Contains(clientParents, p); p = p[:strings.LastIndexByte(p, '/')] {
+	for p := s.path; !slices.Contains(ClientParents, p); p = p[:strings.LastIndexByte(p, '/')] {
 		paths = append(paths, p)
 	}
 	return paths
@@ -121,8 +121,8 @@ func appendQuota(settings []clientSetting, q *metadata.Quota) []clientSetting {
 }
 
 func appendCredential(settings []clientSetting, r *metadata.UserScramCredentialRecord) []clientSetting {
-	if r == nil || scramNames[r.Mechanism] == "" {
+	if r == nil || ScramNames[r.Mechanism] == "" {
 		return settings
 	}
-	return append(settings, clientSetting{userPath(r.Name), scramNames[r.Mechanism], scramText(r)})
+	return append(settings, clientSetting{UserPath(r.Name), ScramNames[r.Mechanism], ScramRecordText(r)})
 }
