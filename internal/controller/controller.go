@@ -91,7 +91,9 @@ type Controller struct {
 	waiting   []pendingReply
 	postponed []postponed
 	committed int64 // last offset that the loader has applied
-	changed   int64 // last offset on which a reply may depend
+	// changed is the offset of the last appended record that changes the metadata. Replies wait
+	// until it is committed.
+	changed int64
 	// tickAfter pauses the machine's ticks until the loader has applied this offset.
 	tickAfter int64
 	commits   commitTimer

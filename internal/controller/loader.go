@@ -26,7 +26,8 @@ type loader struct {
 	onFail   func(error)
 	saver    saver
 	tenures  tenures
-	stepped  bool // no goroutine, see Controller.StepLoader
+	// stepped is true if the loader has no goroutine, and is driven by Controller.StepLoader.
+	stepped bool
 
 	mu     sync.Mutex // guards queue and closed
 	queue  []any      // each item is a []journal.Batch or a func() error

@@ -13,7 +13,7 @@ import (
 // mutationQuota limits the partitions that one request creates or deletes: the quota controller_mutation_rate (KIP-599). The zero value has
 // no limit.
 type mutationQuota struct {
-	buckets *quota.Buckets // nil: no client has such a quota
+	buckets *quota.Buckets // nil if no client has a mutation quota
 	limits  quota.Limits
 	window  quota.Window
 	client  quota.Client

@@ -45,10 +45,12 @@ type partitionChange struct {
 	replicas, adding, removing []int32
 	isr                        []int32
 	recovery                   metadata.LeaderRecoveryState
-	dir                        func(broker int32) metadata.UUID // nil: replicas keep their log directories
-	unclean                    int32                            // a broker that may have lost records, or none
-	logReplaced                bool                             // a replica lost its log and gets a new one
-	notLast                    int32                            // a broker that must not count as the last leader, or none
+	// dir returns the new log directory of a replica. If dir is nil, replicas keep their
+	// directories.
+	dir         func(broker int32) metadata.UUID
+	unclean     int32 // a broker that may have lost records, or none
+	logReplaced bool  // a replica lost its log and gets a new one
+	notLast     int32 // a broker that must not count as the last leader, or none
 	// staysInISR keeps the broker in the field unclean electable if it is the last member of the
 	// ISR, as Kafka does without the ELR feature.
 	staysInISR bool

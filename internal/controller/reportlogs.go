@@ -166,7 +166,7 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	next := m.hard.image.NextProducerID()
 	if req.NextProducerID > next || older.partitions.count > 0 {
 		older.nextProducerID = max(next, min(req.NextProducerID, maxReportedProducerID)) + metadata.ProducerIDMargin
-		if older.nextProducerID > next { // no overflow
+		if older.nextProducerID > next { // false only if the addition has overflowed
 			// This record comes first, because no partition may get a leader while producer ids can
 			// still be allocated twice.
 			raise := &metadata.ProducerIdsRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, NextProducerID: older.nextProducerID}

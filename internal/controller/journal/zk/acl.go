@@ -172,7 +172,8 @@ func (s *session) findOwners(ctx context.Context) ([]gozk.ACL, error) {
 	o := &s.c.o
 	found, err := s.getACL(ctx, ownPath)
 	if errors.Is(err, gozk.ErrNoNode) && !o.OwnZnodes {
-		// A new cluster whose first users were protected by kafka-configs must not copy their keys into an open log.
+		// There is no log yet. If kafka-configs has protected the first users of this new cluster,
+		// protect the log too, because their keys will be copied into it.
 		found, err = s.getACL(ctx, usersPath)
 	}
 	switch {
@@ -206,7 +207,7 @@ func (s *session) withKnownSchemes(ctx context.Context, owners []gozk.ACL) (know
 		}
 	}
 	if known == nil {
-		return owners, nil // nil would open the new znodes
+		return owners, nil // returning nil would make new znodes open to everybody
 	}
 	return known, nil
 }

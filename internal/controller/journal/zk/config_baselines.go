@@ -137,7 +137,8 @@ func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	switch {
 	case b.prints == nil && next == nil:
 		return o
-	case len(data) > maxZnodeBytes: // no broker has so many settings, and ZooKeeper might refuse the request
+	// No real broker has this many settings. Skip the write, which ZooKeeper might refuse.
+	case len(data) > maxZnodeBytes:
 		return o
 	case next == nil:
 		o.ops = ops{s.delete(p, anyVersion)}

@@ -125,7 +125,9 @@ func (o *overtaking) record(ctx context.Context, changed entityKeys) error {
 	writeBaseline := func(write mirrorOp) error {
 		err := o.f.writeBaseline(ctx, write.path, write.ops)
 		if isConflict(err) && !isDeposed(err) {
-			return nil // the mirror has corrected the znode, so the overtaken values are gone
+			// The mirror has rewritten the znode meanwhile, so it no longer contains the superseded
+			// values.
+			return nil
 		}
 		return err
 	}

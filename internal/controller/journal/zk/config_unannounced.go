@@ -18,7 +18,7 @@ const (
 // yet, because an announcement may follow.
 type unannounced map[string]unexpectedData
 
-// unexpectedData records unexpected data in the znode of a user or a broker, and when the mirror first
+// unexpectedData records values that somebody else wrote to the znode of a user or a broker, and when the mirror first
 // saw it.
 type unexpectedData struct {
 	prints fingerprints

@@ -15,7 +15,7 @@ import (
 // Phase is the progress of a migration from Apache Kafka to gregor.
 type Phase string
 
-// The phases, in their order.
+// A migration passes through these phases in this order.
 const (
 	PhaseNone    Phase = "none"    // nothing of gregor is in ZooKeeper
 	PhaseWaiting Phase = "waiting" // gregor's brokers may wait for the switch; Apache Kafka is not affected

@@ -79,13 +79,15 @@ type Mirror struct {
 
 	// changes is the watch on changesPath, or nil if the announcements must be listed again.
 	changes      <-chan gozk.Event
-	changesUnder *fence // the fence under which the watch was set
+	changesUnder *fence // the leadership in which the watch on changesPath was set
 	// listed contains the paths of the announcements that existed when the watch was set.
 	listed []string
 	// nextPoll fires when the announcements and their ACLs must be checked again. It is nil while
 	// that check is due.
-	nextPoll    <-chan time.Time
-	closingZxid int64 // the last result of keepConfigsClosed
+	nextPoll <-chan time.Time
+	// closingZxid is the zxid at which /config was last protected after being found open. Older
+	// announcements are ignored.
+	closingZxid int64
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)

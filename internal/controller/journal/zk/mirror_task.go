@@ -32,8 +32,11 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 		m.configsCopy.written = nil
 	}
 	switch {
-	case errors.Is(err, errChangesWaiting): // the watch or a signal starts the next step
-	case err == nil || isDeposed(err): // a signal comes when this node leads again
+	// Not a failure: the pending announcement wakes the mirror for its next step.
+	case errors.Is(err, errChangesWaiting):
+	// A lost leadership needs no retry, because the engine wakes the mirror when this node leads
+	// again.
+	case err == nil || isDeposed(err):
 		m.forgetFailure(t)
 	default:
 		m.pauseAfter(t, err)

@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Up to Kafka 3.9, people and tools can give the controller orders by writing znodes below /admin. The active
-// controller carries them out and then deletes the znodes.
+// Up to Kafka 3.9, operators and tools can send requests to the controller by writing znodes below
+// /admin. This package calls such a request an order. The active controller executes it, and then
+// deletes its znode.
 const (
 	adminPath        = "/admin"
 	deleteTopicsPath = "/admin/delete_topics" // one child for each topic
@@ -46,15 +47,18 @@ type orders struct {
 	trusted bool
 	// ignored lists the requests that must never be executed. See protection.leftOrders.
 	ignored []string
-	invalid int64 // the zxid of the last invalid list that was logged
+	// invalid is the zxid of the last malformed request, so that each is logged only once.
+	invalid int64
 }
 
 // orderKind implements one kind of request below /admin: topic deletions, elections or
 // reassignments.
 type orderKind interface {
-	// watch sets a watch that a new order fires. The error is gozk.ErrNoNode if the parent of the orders is missing.
+	// watch sets a watch that fires when a request is written. It returns gozk.ErrNoNode if the
+	// parent znode is missing.
 	watch() (<-chan gozk.Event, error)
-	// carryOut reads the orders and carries them out. It may be repeated at any time, and must then do nothing twice.
+	// carryOut reads and executes the pending requests. It must be idempotent, because it may be
+	// called again at any time.
 	carryOut() error
 	// isDue reports whether carryOut must run although the watch has not fired.
 	isDue() bool
@@ -163,7 +167,8 @@ func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
 	return o.controller(o.m.ctx, req)
 }
 
-// checkTrust finds out whether the orders that are read from now on come from an owner of the znodes.
+// checkTrust determines whether the requests that are read below /admin from now on come from
+// authorized clients.
 func (o *orders) checkTrust() error {
 	st, err := o.f.s.readProtection(o.m.ctx)
 	o.trusted = err == nil && !st.ordersOpen
@@ -188,7 +193,7 @@ func (o *orders) dropLeft() error {
 	return err
 }
 
-// drop deletes all orders without carrying them out.
+// drop deletes all requests below /admin without executing them.
 func (o *orders) drop() error {
 	paths, err := o.f.s.listOrders(o.m.ctx)
 	if err != nil {

@@ -42,7 +42,7 @@ func bindingOf(t *metadata.Topic) string {
 // deleteOrders deletes the topics with a znode below deleteTopicsPath.
 type deleteOrders struct{ *orders }
 
-// deletion is an order below deleteTopicsPath.
+// deletion is a request below /admin/delete_topics.
 type deletion struct {
 	request
 	// id identifies the topic that currently has the requested name. It is zero if there is no such

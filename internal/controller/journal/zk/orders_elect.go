@@ -14,7 +14,7 @@ import (
 // electOrders elects the preferred leaders of the partitions in electPath.
 type electOrders struct {
 	*orders
-	done int64 // the zxid of the last order that was carried out
+	done int64 // the zxid of the last executed request
 }
 
 func (o *electOrders) watch() (<-chan gozk.Event, error) { return o.watchList(electPath) }
@@ -32,7 +32,7 @@ func (o *electOrders) carryOut() error {
 		}
 		o.done = n.stat.Mzxid
 	}
-	return o.finishList(electPath, n) // like Kafka, also delete an invalid order
+	return o.finishList(electPath, n) // like Kafka, delete even a malformed request
 }
 
 func (o *electOrders) elect(partitions []ordered) error {

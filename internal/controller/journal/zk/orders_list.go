@@ -42,7 +42,8 @@ func (o *orders) watchList(p string) (<-chan gozk.Event, error) {
 	}
 }
 
-// readList reads the list in a znode. n.stat is nil if there is no order, or if it is dropped. list is also nil if the data is invalid.
+// readList reads the partitions of a reassignment or election request. n.stat is nil if there is no
+// request, or if it is dropped as untrusted. list is also nil if the data is malformed.
 func (o *orders) readList(p string) (n znode, list *orderList, err error) {
 	if slices.Contains(o.ignored, p) {
 		return znode{}, nil, nil

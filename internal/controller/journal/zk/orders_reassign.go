@@ -31,7 +31,7 @@ func (o *reassignOrders) carryOut() error {
 	if err != nil {
 		return err
 	}
-	if list == nil { // like Kafka, keep an invalid order
+	if list == nil { // like Kafka, leave a malformed request in place
 		o.started = nil
 		return nil
 	}

@@ -27,7 +27,8 @@ func (b storedBinding) mayBelongTo(r request) bool {
 	return b.Zxid == r.zxid || b.Zxid == 0 || !r.isReadable()
 }
 
-// readStoredBindings returns the stored bindings of open orders, by the paths of the orders. It deletes all other stored bindings.
+// readStoredBindings returns the topic bindings that are stored below bindingsPath for the given
+// pending deletions, by the path of the request. It deletes all other stored bindings.
 func (o *deleteOrders) readStoredBindings(open []request) (map[string]string, error) {
 	names, err := o.f.s.list(o.m.ctx, bindingsPath)
 	if err != nil || len(names) == 0 {

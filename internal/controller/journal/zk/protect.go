@@ -118,7 +118,8 @@ func (s *session) readProtection(ctx context.Context) (st protection, err error)
 		return st, nil
 	}
 	marker, err := s.find(ctx, protectingPath)
-	if st.ordersOpen && errors.Is(err, gozk.ErrNoAuth) { // markOrdersOpen replaces the znode
+	// An unreadable protectingPath is no error here, because markOrdersOpen will replace it.
+	if st.ordersOpen && errors.Is(err, gozk.ErrNoAuth) {
 		return protection{ordersOpen: true, unfinished: true, closing: true}, nil
 	}
 	lines := strings.Split(string(marker.data), "\n")

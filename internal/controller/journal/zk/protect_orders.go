@@ -72,7 +72,7 @@ func (c *aclChange) resumeClosing() (protection, error) {
 	return st, c.closeOrders(protection{ordersOpen: st.closing, leftOrders: st.leftOrders})
 }
 
-// warnOfDrops logs the orders that were deleted.
+// warnOfDrops logs the requests below /admin that were deleted without being executed.
 func (c *aclChange) warnOfDrops(log *slog.Logger) {
 	if len(c.Dropped) > 0 {
 		log.Warn("requests below /admin in ZooKeeper are dropped, because anybody could have written them while the znodes were open; use Kafka's tools",
@@ -96,7 +96,7 @@ func (c *aclChange) closeParentsOfOrders() ([]string, error) {
 	return c.s.listOrders(c.ctx)
 }
 
-// listOrders returns the paths of all orders that may exist.
+// listOrders returns the paths of all requests that may exist below /admin.
 func (s *session) listOrders(ctx context.Context) ([]string, error) {
 	names, err := s.list(ctx, deleteTopicsPath)
 	return append([]string{reassignPath, electPath}, childPaths(deleteTopicsPath, names)...), err

@@ -162,7 +162,7 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 	}
 	created := strconv.FormatInt(stat.Czxid, 10)
 	if created == string(record.data) {
-		return nil // the root was only unreadable
+		return nil // the root was not replaced; only its ACL was wrong
 	}
 	for _, p := range childPaths(root, kafkaChildren[root]) {
 		if _, err := s.removeTree(ctx, p, unchanged); err != nil {

@@ -232,7 +232,7 @@ func (c *Client) isDead(ctx context.Context, s *session, r *registration, old zn
 		_, addr, _ := strings.Cut(url, "://")
 		for _, own := range r.info.Endpoints {
 			if zkdata.Address(own) == addr {
-				return true, "", nil // this process now uses its address
+				return true, "", nil // this process listens at the old process's address
 			}
 		}
 		limit, cancel := context.WithTimeout(ctx, transport.MinDialTimeout)
