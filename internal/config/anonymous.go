@@ -17,9 +17,10 @@ func IsLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || err == nil && addr.IsLoopback()
 }
 
-// OpenListeners returns the listeners where every client of the network is a super user: User:ANONYMOUS is one, and they let clients in
-// without a login or a certificate. setting returns the value of a broker's setting, or "", so this also works with the answer to
-// DescribeConfigs.
+// OpenListeners returns the listeners on which any client from the network is a super user. That is
+// the case if User:ANONYMOUS is a super user, and the listener requires neither a login nor a
+// certificate. setting returns the value of a broker setting, or "", so callers can also pass the
+// result of DescribeConfigs.
 func OpenListeners(setting func(key string) string) (open []Listener) {
 	if setting(authorizerKey) == "" || !slices.Contains(splitPrincipals(setting(superUsersKey)), "User:ANONYMOUS") {
 		return nil
@@ -49,7 +50,7 @@ func OpenListeners(setting func(key string) string) (open []Listener) {
 	return open
 }
 
-// ClientAuthKey is the listener's own setting for certificates of clients.
+// ClientAuthKey returns the name of the setting that overrides ssl.client.auth for this listener.
 func (l Listener) ClientAuthKey() string {
 	return "listener.name." + strings.ToLower(l.Name) + ".ssl.client.auth"
 }

@@ -7,7 +7,8 @@ const (
 	superUsersKey = "super.users"
 	// standardAuthorizer keeps its access control entries in the metadata log.
 	standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-	// zooKeeperAuthorizer is what brokers of Apache Kafka on ZooKeeper use. It has the same rules.
+	// zooKeeperAuthorizer is the class that Apache Kafka uses in ZooKeeper mode. It applies the
+	// same rules as standardAuthorizer.
 	zooKeeperAuthorizer = "kafka.security.authorizer.AclAuthorizer"
 )
 
@@ -18,7 +19,8 @@ func (v *Values) HasAuthorizer() bool { return v.String(authorizerKey) != "" }
 func (v *Values) SuperUsers() []string { return splitPrincipals(v.String(superUsersKey)) }
 
 func splitPrincipals(text string) (users []string) {
-	for user := range strings.SplitSeq(text, ";") { // names of certificates have commas
+	// The separator is a semicolon, because the distinguished names of certificates contain commas.
+	for user := range strings.SplitSeq(text, ";") {
 		user = strings.TrimSpace(user)
 		if user != "" {
 			users = append(users, user)

@@ -14,8 +14,9 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// Java reads log.dirs=C:\kafka\logs as C:kafkalogs, and so does this package. Such a file is refused. But a server that has already run
-// with it has its data under the wrong name and must still start, so it only gets a warning.
+// Java reads log.dirs=C:\kafka\logs as C:kafkalogs, and so does this package. A file with such a
+// path is refused. But a server that has already run with the file has its data under the mangled
+// name and must still start, so in that case there is only a warning.
 
 // ErrBackslashes is returned for a properties file with a path that loses its backslashes.
 var ErrBackslashes = errors.New("a single backslash is an escape character in a properties file")
@@ -37,14 +38,17 @@ func dataKeys() []string {
 	return []string{"log.dirs", "log.dir", "metadata.log.dir", "dataDir", "dataLogDir"}
 }
 
-// damagedPath is a path that is not read as it was meant.
+// damagedPath is a path whose backslashes the parser consumes as escapes.
 type damagedPath struct {
-	readAs  string
-	problem string // it never has the next line or the rest of the value, which may have a password
+	readAs string
+	// problem describes the mistake. It never quotes the next line or the rest of the value, which
+	// may contain a password.
+	problem string
 }
 
-// checkBackslashes checks the paths of a properties file, except for those whose keys a command line overrides. props are the
-// settings with those overrides.
+// checkBackslashes looks for paths in a properties file that lose their backslashes. It skips the
+// keys in overrides, which come from the command line. props contains the settings with the
+// overrides applied.
 func checkBackslashes(data []byte, props, overrides map[string]string) (warnings []Warning, _ error) {
 	if bytes.IndexByte(data, '\\') < 0 {
 		return nil, nil
@@ -106,7 +110,7 @@ func serverHasData(props map[string]string) bool {
 
 // hasContent reports whether a path is a file, or a directory that is not empty.
 func hasContent(path string) bool {
-	entries, _ := os.ReadDir(trim(path)) // a file has none
+	entries, _ := os.ReadDir(trim(path)) // For a regular file this fails, and Stat decides.
 	info, err := os.Stat(trim(path))
 	return err == nil && (!info.IsDir() || len(entries) > 0)
 }

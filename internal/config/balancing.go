@@ -5,12 +5,14 @@ import (
 	"strings"
 )
 
-// ControllerBalancingKey is the cluster-wide setting in which an active controller that is no broker passes the settings balance.auto.*
-// of its file on, as NAME=VALUE. A broker balances for it. They are not written under their own names, because they would then outlast
-// their removal from the file, and override the files of the brokers.
+// ControllerBalancingKey is the cluster-wide setting through which a dedicated active controller
+// passes the balance.auto.* settings of its properties file to the broker that does the balancing.
+// Its value is a list of NAME=VALUE. If the controller stored the settings under their own names,
+// they would stay after their removal from its file, and would override the files of the brokers.
 const ControllerBalancingKey = "balance.auto.controller.settings"
 
-// BalancingForBrokers returns the value that ControllerBalancingKey must have while this node is the active controller; "" for none.
+// BalancingForBrokers returns the value that ControllerBalancingKey must have while this node is
+// the active controller. An empty result means that the setting must be absent.
 func (v *Values) BalancingForBrokers() string {
 	if v.Roles().Broker {
 		return ""
@@ -24,8 +26,8 @@ func (v *Values) BalancingForBrokers() string {
 	return strings.Join(entries, ",")
 }
 
-// Balancing returns a setting balance.auto.* as a bool, an int64, or nil if it has no value. Where neither this broker nor the cluster
-// sets it, the file of the active controller does.
+// Balancing returns a balance.auto.* setting as a bool or an int64, or nil if it has no value. If
+// neither this broker nor the cluster sets it, the value from the active controller's file applies.
 func (v *Values) Balancing(name string) any {
 	fromController := v.BalancingOfController(name)
 	if fromController != nil && v.Source(name) == SourceDefault {
@@ -34,7 +36,8 @@ func (v *Values) Balancing(name string) any {
 	return v.value(name, TypeBoolean, TypeInt, TypeLong)
 }
 
-// BalancingOfController returns what ControllerBalancingKey has for a setting, or nil. It ignores an invalid value.
+// BalancingOfController returns the value that the active controller has published for a setting in
+// ControllerBalancingKey, or nil if that value is missing or invalid.
 func (v *Values) BalancingOfController(name string) any {
 	for _, entry := range v.List(ControllerBalancingKey) {
 		key, text, _ := strings.Cut(entry, "=")

@@ -159,7 +159,7 @@ func (v *Values) MetadataDir() string {
 	return v.LogDirs()[0]
 }
 
-// Directories returns log.dirs and the metadata directory, if it is a separate one.
+// Directories returns the log directories, plus the metadata directory if that is not one of them.
 func (v *Values) Directories() []string {
 	dirs := v.LogDirs()
 	if v.OnZooKeeper() {
@@ -189,11 +189,11 @@ func (v *Values) Set(props map[string]string) (*Values, error) {
 	return n, err
 }
 
-// Static returns the properties from the start of the broker.
+// Static returns a copy of the properties that the broker was started with.
 func (v *Values) Static() map[string]string { return maps.Clone(v.layers[len(v.layers)-1].props) }
 
 func warnings(v *Values, props map[string]string) []Warning {
-	list, _ := CheckJava(props, v.javaUses()) // checkRefused has returned the error
+	list, _ := CheckJava(props, v.javaUses()) // checkRefused has already reported any error.
 	for _, name := range sortedKeys(props) {
 		k := Lookup(ScopeBroker, name)
 		switch {
@@ -220,8 +220,9 @@ func warnings(v *Values, props map[string]string) []Warning {
 	return append(list, v.doubts()...)
 }
 
-// mayBeSecret reports whether an unknown setting looks like a line that has lost its value's beginning: a password, or a line of a
-// private key.
+// mayBeSecret reports whether an unknown setting looks like a fragment of the previous value, such
+// as a password or a line of a private key after a missing backslash. The name of such a setting
+// must not be shown.
 func mayBeSecret(name, value string) bool {
 	return !strings.Contains(name, ".") && strings.Trim(value, "= ") == ""
 }

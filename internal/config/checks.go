@@ -6,13 +6,15 @@ import (
 	"strings"
 )
 
-// number returns the error for a number that conflicts with another key.
+// conflictError returns the error for a numeric setting that is out of range or conflicts with
+// another setting.
 func number(v *Values, key, reason string, args ...any) error {
 	text, _ := v.Text(key)
 	return &Error{Key: key, Value: &text, Reason: fmt.Sprintf(reason, args...)}
 }
 
-// whole returns an error with Kafka's own message.
+// verbatimError returns an Error whose text is exactly the formatted message, without the usual
+// prefix "Invalid value".
 func whole(key, message string, args ...any) error {
 	return &Error{Key: key, Reason: fmt.Sprintf(message, args...), whole: true}
 }

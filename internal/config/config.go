@@ -21,7 +21,7 @@ func (s Scope) String() string {
 	return [...]string{"broker", "topic", "group", "client-metrics"}[s]
 }
 
-// Type is the type of a value. The numbers are those of DescribeConfigs responses.
+// Type is the type of a setting's value. The constants have the numbers that DescribeConfigs uses.
 type Type int8
 
 const (
@@ -54,12 +54,13 @@ func (t Type) String() string {
 type Update int8
 
 const (
-	ReadOnly    Update = iota // only in the properties file
-	PerBroker                 // for one broker
-	ClusterWide               // for all brokers, or for one
+	ReadOnly    Update = iota // The key can be set only in the properties file.
+	PerBroker                 // The key can be changed for a single broker.
+	ClusterWide               // The key can be changed for all brokers, or for a single broker.
 )
 
-// Source says where a value comes from. The numbers are those of DescribeConfigs responses.
+// Source identifies where a value comes from. The constants have the numbers that DescribeConfigs
+// uses.
 type Source int8
 
 const (
@@ -96,39 +97,54 @@ func (s Source) String() string {
 	return "UNKNOWN"
 }
 
-// Key is one row of the table.
+// Key defines one setting. It is a row of a table in the folder facts.
 type Key struct {
-	Scope     Scope
-	Name      string
-	Type      Type
-	Default   *string // nil: no value
-	ValidText string  // valid values in the words of Kafka's documentation; "" if all values of the type are valid
-	High      bool    // importance HIGH
-	Internal  bool    // not part of Kafka's documented interface
-	Update    Update
-	Status    Status
-	Why       string    // reason for the status; for Later, a key of laterBrings
-	Removed   bool      // Kafka 3.9 has this key, 4.x does not
-	Own       bool      // Kafka does not have this key
-	Inherits  []Inherit // for topic and group keys: broker keys with the default value; the first one that is set wins
+	Scope   Scope
+	Name    string
+	Type    Type
+	Default *string // Default is nil if the key has no default.
+	// ValidText describes the valid values as Kafka's documentation does. It is empty if every
+	// value of the type is valid.
+	ValidText string
+	// High is set if Kafka's documentation gives the key the importance HIGH.
+	High bool
+	// Internal is set for keys that Kafka does not document.
+	Internal bool
+	Update   Update
+	Status   Status
+	// Why explains the Status. For the status Later, it is a key of missingFeatures.
+	Why string
+	// Removed is set for keys that exist in Kafka 3.9, but not in 4.x.
+	Removed bool
+	// Own is set for keys that are not in Kafka's own table of settings.
+	Own bool
+	// Inherits lists the broker keys that provide the default of a topic or group key. The first
+	// broker key that is set wins.
+	Inherits []Inherit
 
 	valid  rule
 	parsed any // the parsed Default
 }
 
-// Status says whether a key works.
+// Status describes how far gregor supports a key.
 type Status int8
 
 const (
-	Used       Status = iota // works as in Kafka
-	Refused                  // values other than the default are refused, because ignoring them would cost security, durability or data
-	Irrelevant               // has no meaning in this program
-	Later                    // accepted with a warning, because this version does not have the feature
+	// Used keys work as in Kafka.
+	Used Status = iota
+	// Refused keys accept only their default, because ignoring another value would cost security,
+	// durability or data.
+	Refused
+	// Irrelevant keys have no meaning in gregor, and are ignored.
+	Irrelevant
+	// Later keys belong to a feature that this version lacks. They are accepted with a warning.
+	Later
 )
 
 var statusNames = map[string]Status{"used": Used, "refused": Refused, "irrelevant": Irrelevant, "later": Later}
 
-// laterBrings names the features that keys with the status Later belong to, by the word in the table.
+// missingFeatures maps Key.Why of a key with the status Later to a description of the missing
+// feature.
 var laterBrings = map[string]string{
 	"metrics": "JMX and Java reporters of metrics (web.listener serves Prometheus)",
 }
@@ -142,15 +158,15 @@ type Inherit struct {
 // Sensitive reports whether the value must never be shown.
 func (k *Key) Sensitive() bool { return k.Type == TypePassword }
 
-// An Error is an invalid value. Nothing was changed.
+// Error describes an invalid setting. The operation that returns it has changed nothing.
 type Error struct {
 	Key    string
-	Value  *string // nil: no value
-	Reason string  // what is wrong, in Kafka's words if it has a message
-	Valid  string  // the valid values; "" if Reason is enough
+	Value  *string // Value is nil if the setting has no value.
+	Reason string  // Reason explains the error, with Kafka's message if there is one.
+	Valid  string  // Valid describes the valid values, and may be empty.
 
-	whole bool // Reason is the whole message, as in Kafka
-	long  bool // the message also lists the valid values
+	whole bool // whole means that Reason is the complete message.
+	long  bool // long means that the message also lists the valid values.
 }
 
 // Error returns the message of Apache Kafka's broker and tools. [ParseBroker] adds the valid values.
@@ -169,7 +185,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// A Warning is about a key that is accepted but has no effect.
+// Warning describes a setting that is accepted, but has no effect or is probably a mistake.
 type Warning struct {
 	Key     string
 	Message string
@@ -230,7 +246,8 @@ func (k *Key) parseType(text string) (any, error) {
 	}
 }
 
-// once removes duplicates from a list, as Kafka does (KIP-1161).
+// withoutDuplicates keeps only the first occurrence of each element, as Kafka does for lists
+// (KIP-1161).
 func once(list []string) []string {
 	var kept []string
 	for _, s := range list {

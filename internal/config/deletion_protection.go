@@ -10,10 +10,12 @@ import (
 	"gregor/internal/base/words"
 )
 
-// DeletionProtectionKey is the topic setting that refuses whatever would remove the topic's records before their time.
+// DeletionProtectionKey is the topic setting that makes the cluster refuse any operation that would
+// remove the topic's records early.
 const DeletionProtectionKey = "deletion.protection"
 
-// RecoveryTimeoutKey is the topic setting after whose time a new leader gives up the remote records that it cannot read.
+// RecoveryTimeoutKey is the topic setting that limits how long a new leader waits for remote
+// records that it cannot read. After that time the leader gives these records up.
 const RecoveryTimeoutKey = "remote.log.recovery.timeout.ms"
 
 // GivesUpSooner reports whether a change of a topic's overrides sets or lowers the limit of [RecoveryTimeoutKey].
@@ -31,7 +33,8 @@ func GivesUpSooner(before, after map[string]string) bool {
 // IsProtected reports whether the overrides of a topic turn [DeletionProtectionKey] on.
 func IsProtected(overrides map[string]string) bool { return isTrue(overrides[DeletionProtectionKey]) }
 
-// checkBrokerProtection refuses the settings of a broker that ask to keep topics, but would be ignored like any unknown name.
+// checkBrokerProtection refuses broker settings that are evidently meant to protect topics from
+// deletion, but that would be ignored as unknown names.
 func checkBrokerProtection(props map[string]string) error {
 	for _, name := range sortedKeys(props) {
 		meant := strings.TrimPrefix(name, "log.")
@@ -45,7 +48,8 @@ func checkBrokerProtection(props map[string]string) error {
 	return nil
 }
 
-// ShortestCleanup keeps less than any other. It stands for a broker whose file is unknown.
+// ShortestCleanup returns the Cleanup that removes records soonest. Callers assume it for a broker
+// whose settings they do not know.
 func ShortestCleanup() Cleanup {
 	return InheritedCleanup().With(map[string]string{
 		"cleanup.policy": "compact,delete", "retention.ms": "0", "retention.bytes": "0",
@@ -53,26 +57,34 @@ func ShortestCleanup() Cleanup {
 	})
 }
 
-// ProtectionRefusal says that a topic is protected, and how to lift that. reason continues the first sentence.
+// ProtectionRefusal returns the error message for an operation that deletion protection forbids,
+// with the command that lifts the protection. reason completes the sentence "Topic T has
+// deletion.protection=true, ...".
 func ProtectionRefusal(topic, reason string) string {
 	lift := words.Command("kafka-configs", "--bootstrap-server", "HOST:PORT", "--alter", "--topic", topic, "--add-config", DeletionProtectionKey+"=false")
 	return fmt.Sprintf("Topic %s has %s=true, %s. To lift the protection, run: %s", topic, DeletionProtectionKey, reason, lift)
 }
 
-// DeleteRecordsRefusal is the [ProtectionRefusal] for DeleteRecords. That response has no field for a text, so the tool and the console add it.
+// DeleteRecordsRefusal returns the [ProtectionRefusal] for DeleteRecords. That response has no
+// field for a message, so the command line tool and the console produce the text themselves.
 func DeleteRecordsRefusal(topic string) string {
 	return ProtectionRefusal(topic, "so its records cannot be deleted")
 }
 
-// Pins returns the overrides that a topic needs so that no cleanup in after removes a record which one in before keeps.
+// Pins returns the overrides that keep a topic from losing records sooner when the brokers'
+// defaults change. before and after list the topic's effective Cleanup on the brokers, before and
+// after the change. With the overrides, no Cleanup in after removes a record that any Cleanup in
+// before keeps.
 //
-// undecided names a setting of which before has no value that keeps all of them, as with the policies delete and compact. That
-// setting gets the value of before[0], if it can be read.
+// undecided names a setting for which no value in before achieves that, for example if one broker
+// deletes and another compacts. Pins then uses the value of before[0], if it is valid.
 func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
-	// A broker does not apply a default of compact to a tiered topic, so that is nothing to preserve.
+	// A broker never compacts a tiered topic, even if compact is its default policy, so ignore such
+	// a Cleanup.
 	before = slices.DeleteFunc(slices.Clone(before), func(c Cleanup) bool { return isTrue(c.text(TieredKey)) && c.hasPolicy("compact", false) })
 	pins = map[string]string{}
-	for _, name := range cleanupKeys { // the policy comes first, because it decides which limits count
+	// cleanup.policy is the first key, because it determines which of the limits apply.
+	for _, name := range cleanupKeys {
 		keepsLess := func(c Cleanup) bool {
 			return slices.ContainsFunc(before, func(b Cleanup) bool { return changeRemovesSooner(name, b.With(pins), c.With(pins)) })
 		}
@@ -88,7 +100,7 @@ func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
 			best = 0
 		}
 		if before[best].isUnlimited(name) {
-			pins[name] = "-1" // a broker may have any negative number
+			pins[name] = "-1" // On a broker any negative number means no limit; normalize it.
 		} else if before[best].value(name) != nil {
 			pins[name] = before[best].text(name)
 		}

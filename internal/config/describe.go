@@ -12,12 +12,12 @@ import (
 // Entry describes one key of a resource for DescribeConfigs.
 type Entry struct {
 	Name      string
-	Value     *string // nil: null, or a secret
+	Value     *string // Value is nil if the value is null or secret.
 	Source    Source
 	Type      Type
 	Sensitive bool
 	ReadOnly  bool
-	Synonyms  []Synonym // all sources of the value, the strongest first
+	Synonyms  []Synonym // Synonyms lists all sources of the value, in order of precedence.
 	Doc       string    // "" if there is no documentation
 }
 
@@ -28,8 +28,8 @@ type Synonym struct {
 	Source Source
 }
 
-// DescribeBroker describes the documented keys of a running broker, and its unknown properties. It leaves out the keys that Kafka does
-// not have, unless they are set or among those asked for by name.
+// DescribeBroker describes the documented keys of a running broker, and its unknown properties. It
+// omits gregor's own keys, unless they are set or are named in asked.
 func (l *Live) DescribeBroker(asked ...string) []Entry {
 	v := l.Load()
 	var entries []Entry
@@ -61,7 +61,7 @@ func (l *Live) DescribeBroker(asked ...string) []Entry {
 		if Lookup(ScopeBroker, name) != nil || mayBeSecret(name, others[name]) && v.synonyms(name)[0].Source == SourceStatic {
 			continue
 		}
-		synonyms := v.synonyms(name) // without values: an unknown property may be a secret
+		synonyms := v.synonyms(name) // These have no values, because an unknown property may be a secret.
 		source := synonyms[0].Source
 		entries = append(entries, Entry{Name: name, Source: source, Sensitive: true, ReadOnly: source == SourceStatic, Synonyms: synonyms})
 	}
@@ -148,7 +148,8 @@ var groupsOfSynonyms = [][]string{
 }
 
 func brokerSynonyms(name string) []string {
-	if name == "log.flush.interval.ms" { // the interval of the scheduler is its default, but not the other way round
+	// log.flush.interval.ms falls back to log.flush.scheduler.interval.ms, but not vice versa.
+	if name == "log.flush.interval.ms" {
 		return []string{name, "log.flush.scheduler.interval.ms"}
 	}
 	for _, group := range groupsOfSynonyms {
@@ -161,8 +162,9 @@ func brokerSynonyms(name string) []string {
 	return []string{name}
 }
 
-// synonyms lists the sources of a broker key's value. Like Kafka it omits everything before the first source that has
-// exactly this key, so log.retention.hours is not listed for log.retention.ms.
+// synonyms lists the sources of a broker key's value, in order of precedence. Like Kafka it drops
+// all entries before the first entry with exactly this name. So if log.retention.ms is not set
+// anywhere, its list is empty even if log.retention.hours is set.
 func (v *Values) synonyms(name string) []Synonym {
 	var all []Synonym
 	add := func(name, value string, source Source) {
@@ -176,7 +178,9 @@ func (v *Values) synonyms(name string) []Synonym {
 	for _, l := range v.layers {
 		for _, n := range group {
 			if r, ok := v.references[l.source][n]; ok {
-				add(n, r.written, l.source) // its value would show any file of the broker to those who may change settings
+				// Show the reference and not its resolved value. Otherwise a user who may alter
+				// settings could read any file of the broker.
+				add(n, r.written, l.source)
 			} else if text, ok := l.props[n]; ok {
 				add(n, text, l.source)
 			}

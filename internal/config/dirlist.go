@@ -8,16 +8,18 @@ import (
 	"unicode/utf8"
 )
 
-// Kafka cannot name a log directory whose path has a comma or a ${, or ends with a blank. Here such a directory is written as a file
-// URL: file:///srv/Acme%2C%20Inc. An entry without a percent sign is never taken for a URL.
+// Kafka's settings cannot name a log directory whose path contains a comma or "${", or ends with a
+// blank. gregor accepts a file URL for such a directory: file:///srv/Acme%2C%20Inc. An entry counts
+// as a URL only if it contains a percent sign.
 
 // SplitDirs returns the directories in the value of a setting such as log.dirs.
 func SplitDirs(text string) []string {
 	return slices.DeleteFunc(decodeDirs(splitList(text)), func(dir string) bool { return dir == "" })
 }
 
-// JoinDirs is the opposite of [SplitDirs]. It writes a URL only for a path that needs one, which must be absolute. Other paths stay as
-// they are, because a broker compares cordoned.log.dirs with log.dirs by their spelling.
+// JoinDirs is the inverse of [SplitDirs]. It encodes a path as a file URL only if necessary, and
+// such a path must be absolute. Other paths stay unchanged, because a broker compares
+// cordoned.log.dirs with log.dirs as text.
 func JoinDirs(dirs ...string) string {
 	entries := make([]string, len(dirs))
 	for i, dir := range dirs {
@@ -36,7 +38,7 @@ func decodeDirs(entries []string) (dirs []string) {
 	return dirs
 }
 
-// DecodeDir returns the directory that one entry names.
+// DecodeDir returns the path for one entry of a list such as log.dirs. The entry may be a file URL.
 func DecodeDir(entry string) string {
 	if path, isURL := PathOfURL(entry); isURL && strings.Contains(entry, "%") {
 		return path
@@ -44,7 +46,8 @@ func DecodeDir(entry string) string {
 	return entry
 }
 
-// FileURL returns the URL of an absolute path. It has no comma.
+// FileURL returns the file URL of an absolute path. It escapes commas, so the URL can be an element
+// of a list.
 func FileURL(path string) string {
 	location := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/")}
 	return strings.ReplaceAll(location.String(), ",", "%2C")

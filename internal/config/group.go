@@ -51,9 +51,10 @@ var groupBounds = []struct{ key, low, high string }{
 	{"streams.task.offset.interval.ms", "group.streams.min.task.offset.interval.ms", ""},
 }
 
-// EffectiveGroup returns the settings that a group works with. They were checked when they were stored, but with the bounds of that
-// time and of the controller. So, as in Kafka, a number outside this broker's bounds is replaced by the nearest bound. A value that
-// is invalid here is left out, and the others still apply. There is a warning for each.
+// EffectiveGroup returns the settings that apply to a group on this broker. The controller
+// validated the overrides when it stored them, but against its own bounds at that time. So, as in
+// Kafka, a number outside this broker's bounds is clamped. An invalid override is ignored, and the
+// other overrides still apply. Each correction produces a warning.
 func EffectiveGroup(broker *Values, overrides map[string]string) (*Values, []Warning) {
 	var warnings []Warning
 	valid := map[string]string{}
@@ -68,7 +69,7 @@ func EffectiveGroup(broker *Values, overrides map[string]string) (*Values, []War
 		}
 		valid[name] = overrides[name]
 	}
-	stored, _ := Group(broker, valid) // each value has been parsed
+	stored, _ := Group(broker, valid) // This cannot fail: every value was parsed above.
 	for _, b := range groupBounds {
 		if stored.Source(b.key) != SourceGroup {
 			continue
@@ -87,7 +88,8 @@ func EffectiveGroup(broker *Values, overrides map[string]string) (*Values, []War
 	}
 	bounded, _ := Group(broker, valid)
 	for _, kind := range []string{"consumer", "share", "streams"} {
-		// Such a group would lose its members again and again. Kafka only warns of it.
+		// If the heartbeat interval is not below the session timeout, members would expire again
+		// and again. Kafka only warns; gregor also shortens the interval.
 		beat, session := kind+".heartbeat.interval.ms", kind+".session.timeout.ms"
 		if timeoutMs := bounded.Int64(session); bounded.Int64(beat) >= timeoutMs {
 			valid[beat] = strconv.FormatInt(max(timeoutMs/3, 1), 10)
@@ -126,7 +128,8 @@ func checkGroup(v *Values) error {
 	return nil
 }
 
-// Assignors returns the names of the built-in assignors in a list of names and classes, or the default if it has none.
+// Assignors returns the built-in assignors that a setting lists, by name or by Java class. If it
+// lists no built-in assignor, Assignors returns the setting's default.
 func (v *Values) Assignors(key string) []string {
 	known, _ := v.splitAssignors(key)
 	return known
@@ -151,7 +154,8 @@ func (v *Values) splitAssignors(key string) (known, unknown []string) {
 	return known, unknown
 }
 
-// groupWarnings names the Java classes that are configured for groups.
+// groupWarnings returns warnings for custom assignors and plugins, which are Java classes that
+// gregor cannot run.
 func groupWarnings(v *Values) (all []Warning) {
 	for _, key := range []string{"group.consumer.assignors", "group.share.assignors", "group.streams.assignors"} {
 		if known, unknown := v.splitAssignors(key); unknown != nil {
@@ -165,13 +169,14 @@ func groupWarnings(v *Values) (all []Warning) {
 	return all
 }
 
-// ResetDuration returns the duration in share.auto.offset.reset of a group, at most 200 years, or 0.
+// ResetDuration returns the duration in a group's share.auto.offset.reset=by_duration:..., capped
+// at 200 years. It returns 0 for earliest and latest.
 func (v *Values) ResetDuration() time.Duration {
 	text, _ := strings.CutPrefix(strings.ToUpper(v.String("share.auto.offset.reset")), "BY_DURATION:P")
 	seconds := 0.0
 	for i, unit := range []string{"D", "H", "M", "S"} {
 		if count, rest, found := strings.Cut(strings.TrimPrefix(text, "T"), unit); found {
-			n, _ := strconv.ParseFloat(count, 64) // 0 for earliest and latest
+			n, _ := strconv.ParseFloat(count, 64) // For "earliest" and "latest" this fails, and n is 0.
 			seconds, text = seconds+n*[...]float64{86400, 3600, 60, 1}[i], rest
 		}
 	}

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Apache Kafka ignores a setting that it does not know or that fits no listener, and so does this program. If the setting is about
-// security, the broker is then more open than its owner thinks. The warnings of this file say so.
+// Like Apache Kafka, gregor ignores a setting that is unknown or whose prefix matches no listener.
+// If the setting concerns security, the broker is then less protected than its operator believes.
+// The warnings in this file point that out.
 
 // IsAboutSecurity reports whether the name of a setting is about encryption, logins or permissions.
 func IsAboutSecurity(name string) bool {
@@ -18,7 +19,8 @@ func IsAboutSecurity(name string) bool {
 
 var securityWords = []string{"ssl", "tls", "sasl", "jaas", "oauth", "kerberos", "ldap", "acl", "acls", "security", "super", "principal", "keystore", "truststore"}
 
-// unknownWarning is the warning for a name that is no setting.
+// unknownWarning returns the warning for an unknown setting, and suggests a similar known name if
+// there is one.
 func unknownWarning(name string) string {
 	near := nearest(strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(name)))
 	if m := listenerPrefix.FindStringSubmatch(name); m != nil && nearest(m[2]) != "" {
@@ -34,7 +36,8 @@ func unknownWarning(name string) string {
 	return message
 }
 
-// listenerWarning says why a setting about security with the prefix of a listener has no effect. It returns "" if it may have one.
+// listenerWarning explains why a security setting with the prefix listener.name. is ignored. It
+// returns "" if the setting may take effect.
 func (v *Values) listenerWarning(name string) string {
 	const prefix = "listener.name."
 	ls, err := v.Listeners()
@@ -63,7 +66,7 @@ func (v *Values) listenerWarning(name string) string {
 		return "this setting is ignored, so it protects nothing: write " + meant
 	}
 	if !v.Roles().Broker {
-		return "" // controllers often have the file of the brokers
+		return "" // Controllers often share their properties file with the brokers.
 	}
 	return "this setting is ignored, so it protects nothing: this node has no such listener; the prefix has the name of a listener, not its protocol"
 }
@@ -76,7 +79,8 @@ func hasOtherListener(known []Listener, name string, l Listener) bool {
 	})
 }
 
-// keyWarning judges what follows the prefix of a listener: a key, or a mechanism and a key.
+// keyWarning explains why a setting for listener l is ignored, or returns "". rest is the name
+// after the listener's prefix: a key, or a SASL mechanism and a key.
 func keyWarning(l Listener, rest string) string {
 	const ignored = "this setting is ignored, so it protects nothing: "
 	mechanism, key := "", rest
@@ -96,7 +100,8 @@ func keyWarning(l Listener, rest string) string {
 	return ""
 }
 
-// openDoubts warns about general settings that ask for a protection which no listener has.
+// openDoubts warns about global security settings that have no effect, because no listener uses the
+// protocol or no authorizer is configured.
 func (v *Values) openDoubts() (list []Warning) {
 	ls, err := v.Listeners()
 	if err != nil || !v.Roles().Broker {
@@ -132,7 +137,8 @@ var confluentProtections = []struct{ key, off, instead string }{
 	{"enable.fips", "false", "this program is not validated for FIPS 140"},
 }
 
-// checkConfluent refuses them: whoever sets one comes from a server where it works.
+// checkConfluent refuses the settings in confluentProtections. An operator who sets one of them
+// comes from Confluent Server, and relies on that protection.
 func checkConfluent(v *Values) error {
 	for _, p := range confluentProtections {
 		text := trim(v.staticProps()[p.key])

@@ -6,7 +6,7 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// InternalTopic is how a broker creates a topic in which a coordinator keeps its state.
+// InternalTopic describes how a broker creates the topic in which a coordinator stores its state.
 type InternalTopic struct {
 	PartitionsKey string // the setting with the number of partitions
 	ReplicasKey   string // the setting with the replication factor

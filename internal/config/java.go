@@ -11,16 +11,25 @@ import (
 	"gregor/internal/config/jvm"
 )
 
-// Java's system and security properties are settings under their own names. They come from Java's options, or from a properties
-// file. They count for the whole process: never for one listener, and never as a change at run time.
+// gregor treats Java's system and security properties as settings with the same names. They come
+// from JVM options or from a properties file. They apply to the whole process, and cannot be set
+// for one listener or changed at run time.
 
-// JavaKey is a row of facts/java.tsv.
+// JavaKey describes how gregor treats one Java property. It is a row of facts/java.tsv.
 type JavaKey struct {
-	Name     string   // with * at the end, all names that begin so and have no row of their own
-	Kind     string   // where Java reads it: system, security or both; see ignores for "only system" and "only security"
-	Subject  Uses     // it decides something only in a process with one of these
-	Status   Status   // Used, Refused or Irrelevant
-	Harmless []string // values that ask for nothing, or for what this program does anyway; * stands for all
+	// Name is the name of the property. A final * matches all names with that prefix that have no
+	// row of their own.
+	Name string
+	// Kind is where Java reads the property: "system", "security" or "both". For "only system" and
+	// "only security", see JavaKey.ignores.
+	Kind string
+	// Subject is the set of features that the property affects. It is checked only in a process
+	// that uses one of them.
+	Subject Uses
+	Status  Status // Used, Refused or Irrelevant
+	// Harmless lists values that are always accepted, because they request nothing, or only
+	// gregor's normal behaviour. * matches any value.
+	Harmless []string
 	Why      string
 }
 
@@ -79,7 +88,8 @@ func parseJavaKey(line string) (*JavaKey, error) {
 // JavaKeys returns the rows of the table. The caller must not change them.
 func JavaKeys() []*JavaKey { return javaFacts().keys }
 
-// LookupJava returns the row of a property of Java: that of its name, or of its longest prefix. It returns nil if there is none.
+// LookupJava returns the row for a Java property: the row with exactly this name, or else the row
+// with the longest matching prefix. It returns nil if no row matches.
 func LookupJava(name string) *JavaKey {
 	t := javaFacts()
 	if k := t.byName[name]; k != nil {
@@ -94,7 +104,7 @@ func LookupJava(name string) *JavaKey {
 	return found
 }
 
-// IsJava reports whether a setting is a property of Java, and so counts for the whole process.
+// IsJava reports whether a setting is a Java property, which applies to the whole process.
 func IsJava(name string) bool {
 	if strings.HasPrefix(name, optionPrefix) {
 		return true
@@ -103,16 +113,17 @@ func IsJava(name string) bool {
 	return (k == nil || k.Own) && LookupJava(name) != nil
 }
 
-// javaForListener returns the property of Java that name would set for one listener, or "".
+// javaForListener recognizes a Java property with a listener's prefix, and returns the name of the
+// property. It returns "" for other names.
 func javaForListener(name string) string {
 	rest, ok := strings.CutPrefix(name, "listener.name.")
 	if !ok {
 		return ""
 	}
 	if k := listenerOverride(name); k != nil && !IsJava(k.Name) {
-		return "" // such as ssl.keystore.type, which only ends like keystore.type
+		return "" // Kafka's ssl.keystore.type, for example, is not Java's keystore.type.
 	}
-	for range 2 { // after the listener, and after a mechanism
+	for range 2 { // Strip the listener's name first, and then a SASL mechanism.
 		_, rest, _ = strings.Cut(rest, ".")
 		if k := LookupJava(rest); k != nil && k.Status != Irrelevant && IsJava(rest) {
 			return rest
@@ -121,11 +132,13 @@ func javaForListener(name string) string {
 	return ""
 }
 
-// Each option of Java travels with the properties as the entry "java option KIND NAME" = "SOURCE\nVALUE". So whoever checks the
-// properties can name the variable, and whoever reads a login configuration has all system properties. No answer shows these entries.
+// optionPrefix marks the entries in which AddJava stores JVM options among the properties: "java
+// option KIND NAME" = "SOURCE\nVALUE". They let error messages name the environment variable, and
+// let JAAS files refer to any system property. Responses to clients never include these entries.
 const optionPrefix = "java option "
 
-// AddJava adds Java's options to the properties of a file. It checks nothing: [ParseBroker] or [CheckJava] must follow.
+// AddJava merges JVM options into the properties from a file. It validates nothing, so the caller
+// must call [ParseBroker] or [CheckJava] afterwards.
 func AddJava(props map[string]string, options jvm.Options) {
 	ignored := ignoredOptions(props, options)
 	added := map[string]jvm.Option{}
@@ -139,7 +152,7 @@ func AddJava(props map[string]string, options jvm.Options) {
 			continue
 		}
 		if o.Value == "" && Lookup(ScopeBroker, o.Name) != nil && o.Name != allowedURLsKey {
-			continue // an empty name of a file or of a section is none
+			continue // An empty file name or section name counts as not set.
 		}
 		if _, both := added[o.Name]; !both || o.Kind == jvm.System {
 			added[o.Name] = o
@@ -157,13 +170,15 @@ const (
 	allowedURLsKey = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 )
 
-// ignores reports whether an option stands where Java does not read it, and could only take protection away. All other properties count
-// in either place, because whoever writes one wants the protection.
+// ignores reports whether o must be ignored because it is a system property where Java reads only
+// the security property, or vice versa. This applies only to properties that could weaken
+// protection. All other properties are honoured in either place, because the operator evidently
+// wants the protection.
 func (k *JavaKey) ignores(o jvm.Option) bool {
 	return k.Kind == "only security" && o.Kind == jvm.System || k.Kind == "only system" && o.Kind == jvm.Security
 }
 
-// settingValue is the value of an option as a setting.
+// settingValue converts the value of a JVM option to the value of the setting with the same name.
 func settingValue(o jvm.Option) string {
 	if o.Name == loginConfigKey {
 		return jvm.Path(strings.TrimPrefix(o.Value, "="))
@@ -184,8 +199,8 @@ func javaOptions(props map[string]string) jvm.Options {
 	return options
 }
 
-// SystemProperties returns all options -Dname=value that [AddJava] has added to props, also those that are no settings. Their values
-// may be passwords.
+// SystemProperties returns all -Dname=value options that [AddJava] has stored in props, including
+// those that are not settings. Their values may be passwords.
 func SystemProperties(props map[string]string) map[string]string {
 	all := map[string]string{}
 	for _, o := range javaOptions(props) {
@@ -201,8 +216,8 @@ func (v *Values) SystemProperties() map[string]string { return SystemProperties(
 
 func (v *Values) staticProps() map[string]string { return v.layers[len(v.layers)-1].props }
 
-// withoutJavaAtRunTime drops the properties of Java from the changes at run time. They are refused, but a controller of Apache Kafka or
-// of an older version stores them.
+// withoutJavaAtRunTime removes Java properties from the dynamic layers of a broker. gregor refuses
+// to store them, but a controller of Apache Kafka or of an older release may have done so.
 func withoutJavaAtRunTime(scope Scope, layers []layer) []layer {
 	if scope != ScopeBroker {
 		return layers
@@ -217,7 +232,7 @@ func withoutJavaAtRunTime(scope Scope, layers []layer) []layer {
 	return layers
 }
 
-// javaText returns a property of Java.
+// javaText returns the value of a Java property from the static settings, and whether it is set.
 func (v *Values) javaText(name string) (string, bool) {
 	if !IsJava(name) {
 		return "", false
@@ -226,11 +241,12 @@ func (v *Values) javaText(name string) (string, bool) {
 	return text, ok
 }
 
-// isProcessWide reports whether a name sets a property of Java, or tries to set one for a listener.
+// isProcessWide reports whether name is a Java property, with or without a listener's prefix.
 func isProcessWide(name string) bool { return IsJava(name) || javaForListener(name) != "" }
 
-// checkJavaUpdate refuses changes of Java's properties at run time. They limit what such changes may do, as the list of allowed
-// addresses does, so whoever may alter a broker must not be able to alter them.
+// checkJavaUpdate refuses dynamic changes of Java properties. Some of these properties, such as the
+// list of allowed OAuth URLs, restrict what dynamic settings may do. So a user who may alter a
+// broker's settings must not be able to change them.
 func checkJavaUpdate(props map[string]string) error {
 	for _, name := range sortedKeys(props) {
 		if isProcessWide(name) && Lookup(ScopeBroker, name) == nil {
@@ -240,8 +256,9 @@ func checkJavaUpdate(props map[string]string) error {
 	return nil
 }
 
-// Network returns the network on which a server listens at an address. As in Java, one for all addresses has IPv6 too, unless the
-// properties ask for IPv4: the firewall may then have no rules for IPv6.
+// Network returns the network argument of net.Listen for addr. As in Java, a wildcard address
+// includes IPv6 unless java.net.preferIPv4Stack is true. That property must be honoured, because
+// the firewall may have no rules for IPv6.
 func Network(props map[string]string, addr string) string {
 	host, _, _ := net.SplitHostPort(addr)
 	if strings.EqualFold(trim(props["java.net.preferIPv4Stack"]), "true") && (host == "" || host == "0.0.0.0") {

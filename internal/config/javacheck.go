@@ -8,16 +8,17 @@ import (
 	"gregor/internal/config/jvm"
 )
 
-// Uses says what a process does. A property of Java about something else has nothing to decide, and is not checked.
+// Uses is the set of security-related features that a process uses. Java properties that concern
+// other features cannot affect the process, and are not checked.
 type Uses uint16
 
 const (
 	UsesTLS       Uses = 1 << iota
-	UsesSASL           // any login with a login configuration, also at ZooKeeper
-	UsesKerberos       // GSSAPI
-	UsesOAuth          // OAUTHBEARER
-	UsesZooKeeper      // as a client
-	UsesServer         // it is a broker, a controller or a ZooKeeper server
+	UsesSASL           // Any JAAS login counts, including a login to ZooKeeper.
+	UsesKerberos       // The SASL mechanism GSSAPI is in use.
+	UsesOAuth          // The SASL mechanism OAUTHBEARER is in use.
+	UsesZooKeeper      // The process is a ZooKeeper client.
+	UsesServer         // The process is a broker, a controller or a ZooKeeper server.
 	usesPlain
 	usesScram256
 	usesScram512
@@ -26,28 +27,31 @@ const (
 	usesSecurity = UsesTLS | UsesSASL
 )
 
-// mechanismUses are the mechanisms of SASL. DIGEST-MD5 is that of ZooKeeper.
+// mechanismUses maps each SASL mechanism to its flag. Only ZooKeeper uses DIGEST-MD5.
 var mechanismUses = map[string]Uses{
 	"GSSAPI": UsesKerberos, "OAUTHBEARER": UsesOAuth, "PLAIN": usesPlain, "SCRAM-SHA-256": usesScram256, "SCRAM-SHA-512": usesScram512, "DIGEST-MD5": usesDigest,
 }
 
-// subjects are the words of the table. The addresses of an identity provider are asked with TLS.
+// subjects maps the values of the column "subject" in facts/java.tsv to flags. TLS properties also
+// affect OAuth, because the identity provider is contacted over HTTPS.
 var subjects = map[string]Uses{
 	"tls": UsesTLS | UsesOAuth, "sasl": UsesSASL, "kerberos": UsesKerberos, "oauth": UsesOAuth, "zookeeper": UsesZooKeeper, "server": UsesServer,
 }
 
-// IgnoreJavaKey lists options of Java that count as not given.
+// IgnoreJavaKey is the setting that lists JVM options which gregor treats as if they were not
+// given.
 const IgnoreJavaKey = "gregor.java.ignore"
 
-// ignoredOptions returns whether the operator has said that an option is not needed.
+// ignoredOptions returns a function that reports whether an option is listed in IgnoreJavaKey.
 func ignoredOptions(props map[string]string, options jvm.Options) func(name string) bool {
 	asOption, _ := options.Property(IgnoreJavaKey)
 	names := splitList(props[IgnoreJavaKey] + "," + asOption)
 	return func(name string) bool { return name != "" && slices.Contains(names, name) }
 }
 
-// CheckJava judges the properties of Java in props, after [AddJava]. It returns an [*Error] for one that asks for a protection
-// that this program does not give. Neither the error nor the warnings have a value, because any of them may be a password.
+// CheckJava validates the Java properties in props, after [AddJava]. It returns an [*Error] if a
+// property requests protection that gregor does not provide. The error and the warnings never quote
+// a value, because any value may be a password.
 func CheckJava(props map[string]string, uses Uses) ([]Warning, error) {
 	options := javaOptions(props)
 	c := javaCheck{props: props, uses: uses}
@@ -75,7 +79,7 @@ func CheckJava(props map[string]string, uses Uses) ([]Warning, error) {
 func checkMechanisms(props map[string]string, uses Uses) error {
 	const key = "jdk.sasl.disabledMechanisms"
 	if uses&^(UsesTLS|UsesServer) == UsesSASL {
-		uses |= usesDigest // a ZooKeeper server
+		uses |= usesDigest // SASL without a Kafka mechanism means that this is a ZooKeeper server.
 	}
 	for _, mechanism := range splitList(strings.ToUpper(props[key])) {
 		if mechanismUses[mechanism]&uses != 0 {
@@ -91,7 +95,8 @@ type javaCheck struct {
 	warnings []Warning
 }
 
-// withoutEffect is the same for all options, so that they share one line of the log.
+// withoutEffect is the warning for an ignored JVM option. The text does not name the option, so
+// that the log can combine all such warnings in one line.
 const withoutEffect = "these options of Java have no effect, and can be removed"
 
 func (c *javaCheck) option(o jvm.Option) error {
@@ -120,7 +125,9 @@ func (c *javaCheck) option(o jvm.Option) error {
 func (c *javaCheck) property(k *JavaKey, o jvm.Option) error {
 	switch {
 	case k.Status == Used || k.Subject&c.uses == 0 || k.harmless(o.Value):
-	case k.Status == Refused && !strings.HasSuffix(o.Name, ".debug"): // guides have many such names that Java does not know either
+	// Names that end in .debug get only a warning. Tutorials recommend many such names that even
+	// Java does not know.
+	case k.Status == Refused && !strings.HasSuffix(o.Name, ".debug"):
 		return refuseJava(o, "is not supported: "+k.Why)
 	default:
 		c.warnings = append(c.warnings, Warning{o.Name, withoutEffect})
@@ -128,7 +135,8 @@ func (c *javaCheck) property(k *JavaKey, o jvm.Option) error {
 	return nil
 }
 
-// harmless compares without regard to case and blanks. In the table, "" is the empty value, and * at the end stands for any rest.
+// harmless reports whether value is in k.Harmless, ignoring case and blanks. In the table, ""
+// denotes the empty value, and a final * matches any suffix.
 func (k *JavaKey) harmless(value string) bool {
 	simple := func(s string) string { return strings.ToLower(strings.Join(strings.Fields(s), "")) }
 	value = simple(value)
@@ -139,7 +147,8 @@ func (k *JavaKey) harmless(value string) bool {
 	})
 }
 
-// conflict refuses a property with two values. Which of them protects more cannot be told in general.
+// conflict refuses a property that is given two different values, because it is not generally
+// possible to tell which value is safer.
 func (c *javaCheck) conflict(k *JavaKey, o jvm.Option) error {
 	inForce, set := c.props[o.Name]
 	if !set || !IsJava(o.Name) || k.Status != Used || k.Subject&c.uses == 0 || o.Name == IgnoreJavaKey || trim(inForce) == trim(settingValue(o)) {
@@ -153,14 +162,17 @@ func (c *javaCheck) conflict(k *JavaKey, o jvm.Option) error {
 		other, _, _ = strings.Cut(system, "\n")
 	}
 	if Lookup(ScopeBroker, o.Name) != nil && o.Name != allowedURLsKey {
-		// These say where the logins are, and a shell often has the variable of a broker while it runs a tool.
+		// Only warn about these properties, which select the login configuration. Operators often
+		// run a tool in a shell that still has the broker's variables.
 		c.warnings = append(c.warnings, Warning{o.Name, "the value in " + other + " counts, not the different one in " + o.Source})
 		return nil
 	}
 	return whole(o.Name, "%s has one value in %s and another in %s; remove one of them", o.Name, o.Source, other)
 }
 
-// unreadable refuses options that nobody can see, if they could matter. Java does not start without a file of arguments either.
+// unreadable handles a variable or file of options that could not be read. It returns an error if
+// the unknown options could affect this process. Java also refuses to start if an argument file is
+// missing.
 func (c *javaCheck) unreadable(o jvm.Option) error {
 	matters := usesSecurity
 	if o.Name != jvm.SecurityFile {
@@ -176,7 +188,8 @@ func (c *javaCheck) unreadable(o jvm.Option) error {
 	return refuseJava(o, "cannot be read: "+o.Value)
 }
 
-// agent lets all agents pass but those whose name says that they protect. Nearly all agents measure, and their files have any name.
+// agent refuses a Java agent whose file name suggests a security product, and warns about any other
+// agent. Nearly all agents only collect metrics, and their names are too varied for an allow list.
 func (c *javaCheck) agent(o jvm.Option) error {
 	if c.uses&UsesServer == 0 {
 		return nil
@@ -188,7 +201,8 @@ func (c *javaCheck) agent(o jvm.Option) error {
 	return nil
 }
 
-// stray refuses a known property whose -D is missing or damaged, as by the dash of a word processor.
+// stray refuses a known property whose prefix -D is missing or mangled, for example by a word
+// processor's dash.
 func (c *javaCheck) stray(o jvm.Option) error {
 	name := strings.TrimLeftFunc(o.Name, func(r rune) bool { return r < 'a' || r > 'z' })
 	for _, name := range []string{name, strings.TrimPrefix(name, "d")} {
@@ -199,7 +213,9 @@ func (c *javaCheck) stray(o jvm.Option) error {
 	return nil
 }
 
-// misplaced judges a system property without a row. Most belong to other programs, or to ${name} in a login configuration.
+// misplaced checks a system property that is not in the table. It refuses a misspelling of a known
+// property, and warns about a Kafka security setting given with -D. Other names are accepted: they
+// usually belong to other programs, or to ${name} in a JAAS file.
 func (c *javaCheck) misplaced(o jvm.Option) error {
 	if o.Kind != jvm.System {
 		return nil
@@ -234,7 +250,7 @@ func refuseJava(o jvm.Option, why string) error {
 	return whole(o.Name, "%s%s %s. Remove it, or go on without it: add -D%s=%[1]s to KAFKA_OPTS", o.Name, where, why, IgnoreJavaKey)
 }
 
-// javaUses returns what a broker with these settings does.
+// javaUses returns the features that a node with these settings uses.
 func (v *Values) javaUses() Uses {
 	uses := UsesServer
 	consoleUsesHTTPS := strings.Contains(strings.ToLower(v.String("web.console.schema.registry.url")), "https://")
@@ -246,7 +262,7 @@ func (v *Values) javaUses() Uses {
 	}
 	ls, err := v.Listeners()
 	if err != nil {
-		return uses // the check of the listeners reports it
+		return uses // checkBroker reports this error.
 	}
 	for _, l := range slices.Concat(ls.Broker, ls.Controller) {
 		mechanisms, own := v.Text("listener.name." + strings.ToLower(l.Name) + ".sasl.enabled.mechanisms")
@@ -255,14 +271,15 @@ func (v *Values) javaUses() Uses {
 		}
 		uses |= protocolUses(l.Protocol, mechanisms)
 	}
-	// A broker connects to controllers, although it does not listen as one.
+	// A broker uses the controller listener's protocol as a client, even if it has no such listener
+	// itself.
 	if !v.OnZooKeeper() {
 		uses |= protocolUses(v.ControllerListener().Protocol, v.String("sasl.mechanism.controller.protocol"))
 	}
 	return uses
 }
 
-// ClientUses returns what a client of Kafka with these properties does.
+// ClientUses returns the features that a Kafka client with these properties uses.
 func ClientUses(props map[string]string) Uses {
 	mechanism := props["sasl.mechanism"]
 	if mechanism == "" {
@@ -271,7 +288,8 @@ func ClientUses(props map[string]string) Uses {
 	return protocolUses(props["security.protocol"], mechanism)
 }
 
-// ZooKeeperUses returns what a client of ZooKeeper with these properties does, after [AddJava].
+// ZooKeeperUses returns the features that a ZooKeeper client with these properties uses. Call
+// [AddJava] first.
 func ZooKeeperUses(props map[string]string) Uses {
 	uses := UsesZooKeeper
 	if strings.EqualFold(trim(props["zookeeper.ssl.client.enable"]), "true") || strings.EqualFold(props["zookeeper.client.secure"], "true") {

@@ -11,9 +11,9 @@ import (
 
 // Listener is an address where a node listens, or that it advertises.
 type Listener struct {
-	Name     string // upper case
-	Host     string // "": all interfaces
-	Port     int    // 0: any free port (listeners only)
+	Name     string // Name is in upper case.
+	Host     string // An empty Host means all interfaces.
+	Port     int    // In the setting listeners, port 0 means any free port.
 	Protocol string // PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
 }
 
@@ -24,17 +24,28 @@ func (l Listener) String() string { return l.Name + "://" + l.Addr() }
 
 // Listeners combines the listener settings of a broker.
 type Listeners struct {
-	Broker      []Listener // for clients and other brokers
-	Controller  []Listener // for controllers
-	Advertised  []Listener // what clients are told; port 0 means the actual port of the listener with this name
-	InterBroker string     // the listener for other brokers; "" if this node is not a broker
+	// Broker contains the listeners for clients and other brokers.
+	Broker []Listener
+	// Controller contains the listeners that controller.listener.names lists.
+	Controller []Listener
+	// Advertised contains the addresses that clients are given. Port 0 stands for the port that the
+	// listener of the same name has bound.
+	Advertised []Listener
+	// InterBroker names the listener for other brokers. It is empty if this node is not a broker.
+	InterBroker string
 	// ControlPlane is the listener where the active controller answers other brokers, if the metadata is in
 	// ZooKeeper. Usually it is InterBroker.
 	ControlPlane string
 
-	AdvertisedController []Listener // the advertised addresses of Controller, in the order of controller.listener.names
-	ControllerIsGiven    bool       // advertised.listeners has the first of them; otherwise it follows from listeners
-	Unused               string     // brokers' listeners in advertised.listeners of a node that is only a controller
+	// AdvertisedController contains the advertised addresses of the controller listeners, in the
+	// order of controller.listener.names.
+	AdvertisedController []Listener
+	// ControllerIsGiven is set if advertised.listeners contains the first controller listener.
+	// Otherwise its address is derived from other settings.
+	ControllerIsGiven bool
+	// Unused names the broker listeners in advertised.listeners that this node ignores, because it
+	// is only a controller.
+	Unused string
 }
 
 var securityProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
@@ -116,7 +127,7 @@ func (v *Values) protocolMap() (map[string]string, error) {
 func (v *Values) ControllerListener() Listener {
 	protocols, err := v.protocolMap()
 	if err != nil {
-		return Listener{} // it was checked at the start
+		return Listener{} // ParseBroker has already rejected an invalid map.
 	}
 	name := "CONTROLLER"
 	if v.OnZooKeeper() {
@@ -250,7 +261,9 @@ func (v *Values) advertised(ls *Listeners, protocols map[string]string, isContro
 	if len(given) == 0 {
 		forBrokers, text = ls.Broker, ""
 	}
-	if !v.Roles().Broker { // allowed, so that all nodes can share one file
+	// A dedicated controller ignores advertised broker listeners, so that all nodes can share one
+	// file.
+	if !v.Roles().Broker {
 		ls.Unused, forBrokers = names(forBrokers), nil
 	}
 	if len(ls.Controller) > 0 {
@@ -267,7 +280,8 @@ func (v *Values) advertised(ls *Listeners, protocols map[string]string, isContro
 	return nil
 }
 
-// advertise completes the advertised listeners. text is the value of the setting, or "".
+// advertise validates the advertised listeners in given, and fills in missing hosts and ports. text
+// is the value of advertised.listeners, or "" if it is not set.
 func advertise(key, text string, given, listeners []Listener) (list []Listener, err error) {
 	for _, l := range given {
 		i := slices.IndexFunc(listeners, func(b Listener) bool { return b.Name == l.Name })
@@ -287,7 +301,7 @@ func advertise(key, text string, given, listeners []Listener) (list []Listener, 
 			l.Port = listeners[i].Port
 		}
 		if slices.ContainsFunc(list, func(o Listener) bool { return o.Name == l.Name }) {
-			continue // one name for IPv4 and IPv6: clients get the first address
+			continue // The name has an IPv4 and an IPv6 address; advertise the first.
 		}
 		list = append(list, l)
 	}

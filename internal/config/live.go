@@ -12,7 +12,7 @@ import (
 // and for this broker.
 type Live struct {
 	current atomic.Pointer[Values]
-	blocked atomic.Pointer[[]string] // names of listeners; see Blocked
+	blocked atomic.Pointer[[]string] // blocked holds the result of BlockedListeners.
 	reader  timedReader
 
 	mu     sync.Mutex // guards the fields below, and keeps calls to subscribers in order
@@ -20,7 +20,7 @@ type Live struct {
 	subs   map[int]func(old, new *Values)
 }
 
-// NewLive starts with the properties of a broker.
+// NewLive returns a Live with the static properties of a broker, and no dynamic settings.
 func NewLive(static *Values) *Live {
 	l := &Live{subs: map[int]func(old, new *Values){}}
 	l.current.Store(static)
@@ -53,9 +53,10 @@ func (l *Live) Subscribe(f func(old, new *Values)) (cancel func()) {
 	}
 }
 
-// Update replaces all settings made at run time: the cluster-wide ones and this broker's own. If a value is invalid,
-// nothing changes. References to providers are read again each time. One that cannot be resolved does not hold up the other
-// settings: see [Values.Unresolved].
+// Update replaces all dynamic settings: defaults applies to the whole cluster, and own to this
+// broker. If a value is invalid, nothing changes. Each call resolves the references to config
+// providers again. A reference that cannot be resolved does not keep the other settings from being
+// applied; see [Values.Unresolved].
 func (l *Live) Update(defaults, own map[string]string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,8 +69,11 @@ func (l *Live) Update(defaults, own map[string]string) error {
 		l.current.Store(next)
 		return nil
 	}
-	// A listener is blocked before its subscribers see that a setting is missing, and until they have seen that it is back. In
-	// between they use the setting of the properties file, which may let in those whom the missing one keeps out.
+	// While a dynamic security setting is unresolved, subscribers fall back to the static value,
+	// which may admit clients that the dynamic value keeps out. So the listener must be blocked
+	// before any subscriber sees the setting disappear, and must stay blocked until every
+	// subscriber has seen it return. Blocking the union of the old and the new set during the
+	// callbacks achieves both.
 	blocked := next.blockedListeners()
 	l.blocked.Store(new(append(old.blockedListeners(), blocked...)))
 	l.current.Store(next)
@@ -100,11 +104,12 @@ func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
 	return next, nil
 }
 
-// Blocked reports whether a listener must accept no connections, because one of its security settings has no value (see
-// [Values.Blocked]). It does not block.
+// Blocked reports whether a listener must refuse all connections, because one of its security
+// settings is unresolved (see [Values.Blocked]). It takes no lock.
 func (l *Live) Blocked(listener string) bool { return slices.Contains(l.BlockedListeners(), listener) }
 
-// BlockedListeners returns the names of all such listeners. The caller must not change them.
+// BlockedListeners returns the names of all listeners for which Blocked is true. The caller must
+// not modify the slice.
 func (l *Live) BlockedListeners() []string {
 	if names := l.blocked.Load(); names != nil {
 		return *names
@@ -112,7 +117,8 @@ func (l *Live) BlockedListeners() []string {
 	return nil
 }
 
-// sameAtRunTime reports whether the settings that were made at run time are the same, and have the same values.
+// sameAtRunTime reports whether v and other have the same dynamic settings, both as written and as
+// resolved.
 func (v *Values) sameAtRunTime(other *Values) bool {
 	for _, source := range runTimeSources {
 		same := func(a, b reference) bool { return a.written == b.written }
@@ -123,7 +129,7 @@ func (v *Values) sameAtRunTime(other *Values) bool {
 	return true
 }
 
-// runTimeSources are the sources of the settings that are made at run time, the stronger first.
+// runTimeSources lists the sources of dynamic settings, in order of precedence.
 var runTimeSources = []Source{SourceBroker, SourceClusterDefault}
 
 // layer returns the properties of one source.

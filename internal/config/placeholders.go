@@ -9,10 +9,12 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// Kafka leaves a ${...} that no provider replaces as it is, so that this text becomes the password. Here a security setting with
-// such a text has no value: a start is refused, and so is a change at run time.
+// If no provider replaces a ${...}, Kafka keeps the text, so the placeholder itself becomes the
+// password. gregor treats a security setting with such a placeholder as having no value, and
+// refuses the start or the dynamic change.
 
-// literalKeysKey lists the settings whose text is meant as it is.
+// literalKeysKey is the setting that lists the settings whose values are literal, even if they look
+// like placeholders.
 const literalKeysKey = "config.literal.keys"
 
 // keyOf returns the key that a name sets, for the broker or for one listener; nil if it is unknown.
@@ -23,7 +25,8 @@ func keyOf(name string) *Key {
 	return listenerOverride(name)
 }
 
-// isSecurity reports whether a key has a part in deciding who gets in, or whom this node trusts.
+// isSecurity reports whether a key affects which clients are admitted, or which peers this node
+// trusts.
 func (k *Key) isSecurity() bool {
 	if k.Status != Used {
 		return false
@@ -31,7 +34,7 @@ func (k *Key) isSecurity() bool {
 	return k.Sensitive() || k.Name == superUsersKey || k.isOfListeners() || strings.HasPrefix(k.Name, "zookeeper.ssl.")
 }
 
-// isOfListeners reports whether a key is one of TLS or SASL.
+// isOfListeners reports whether k is a TLS or SASL setting.
 func (k *Key) isOfListeners() bool {
 	return strings.HasPrefix(k.Name, "ssl.") || strings.HasPrefix(k.Name, "sasl.")
 }
@@ -39,7 +42,9 @@ func (k *Key) isOfListeners() bool {
 // jaasValue matches the value of an option in a login configuration.
 var jaasValue = regexp.MustCompile(`=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
 
-// placeholderIn says why the text of a security setting must not be used, after the providers in static have done their work.
+// placeholderIn returns an error if name is a security setting, and its value text still contains a
+// placeholder after the providers have been applied. static contains the definitions of the
+// providers.
 func placeholderIn(static map[string]string, name, text string) error {
 	k := keyOf(name)
 	if k == nil || !k.isSecurity() || !strings.ContainsAny(text, "${") || slices.Contains(splitList(static[literalKeysKey]), name) {
@@ -59,7 +64,7 @@ func findPlaceholder(static map[string]string, k *Key, text string) (shown strin
 		}
 	}
 	switch {
-	case strings.HasSuffix(k.Name, ".rules"): // ${name} is a group of a regular expression there
+	case strings.HasSuffix(k.Name, ".rules"): // In mapping rules, ${name} refers to a capturing group.
 		shown, found = properties.AnyPlaceholder(text)
 		return shown, found && (shown == trim(text) || variable.MatchString(shown))
 	case !k.Sensitive():
@@ -89,7 +94,8 @@ func whyUnreplaced(static map[string]string, placeholder string) string {
 	return "the provider in config.providers has no such value, or may not read it"
 }
 
-// CheckPlaceholder refuses a security setting in which a ${...} is left. props has it, and the definitions of the providers.
+// CheckPlaceholder returns an error if props[name] is a security setting with an unreplaced ${...}.
+// props must also contain the definitions of the providers.
 func CheckPlaceholder(props map[string]string, name string) error {
 	if err := placeholderIn(props, name, props[name]); err != nil {
 		return whole(name, "%s: %v", name, err)
@@ -97,7 +103,8 @@ func CheckPlaceholder(props map[string]string, name string) error {
 	return nil
 }
 
-// CheckScramPassword refuses a password of a command line that is a placeholder. props are the settings of the tool.
+// CheckScramPassword refuses a password from the command line if it is an unreplaced placeholder.
+// props contains the settings of the tool.
 func CheckScramPassword(props map[string]string, mechanism, password string) error {
 	shown, found := properties.Placeholder(password)
 	if !found || slices.Contains(splitList(props[literalKeysKey]), mechanism) {
@@ -106,10 +113,11 @@ func CheckScramPassword(props map[string]string, mechanism, password string) err
 	return fmt.Errorf("the password for %s has %s, which nothing has replaced; a shell does not do so between single quotes. If the text is meant literally, add %[1]s to %[3]s in the properties file", mechanism, shown, literalKeysKey)
 }
 
-// CheckTemplate refuses a security setting for another node if no provider could replace its ${...}, whichever that node has.
+// CheckTemplate validates a security setting that is meant for another node, whose providers are
+// unknown here. It refuses only placeholders that no provider could replace.
 func (v *Values) CheckTemplate(name, text string) error {
 	withoutReferences := variable.ReplaceAllStringFunc(text, func(reference string) string {
-		if strings.Contains(reference, ":-") { // a shell's default value
+		if strings.Contains(reference, ":-") { // ${NAME:-default} is shell syntax, and not a reference.
 			return reference
 		}
 		return "value"
@@ -120,8 +128,9 @@ func (v *Values) CheckTemplate(name, text string) error {
 	return nil
 }
 
-// checkPlaceholders refuses the security settings of a properties file in which a ${...} is left. Those that this node does not use
-// may have one: brokers and controllers often share a template, but not its secrets.
+// checkPlaceholders refuses static security settings that contain an unreplaced ${...}. It skips
+// settings that this node does not use, because brokers and controllers often share a template but
+// get different secrets.
 func checkPlaceholders(v *Values) error {
 	static := v.staticProps()
 	for _, name := range sortedKeys(static) {
@@ -133,15 +142,18 @@ func checkPlaceholders(v *Values) error {
 	return nil
 }
 
-// Blocked says why a listener must let nobody in: a security setting that it uses has a ${...} that cannot be resolved. The listener
-// cannot do without that setting, because the one that it overrides may let in more.
+// Blocked returns an error if a listener must refuse all connections, because a security setting
+// that it uses contains a ${...} that cannot be resolved. Falling back to the overridden value
+// would be unsafe, since that value may admit more clients.
 func (v *Values) Blocked(l Listener) error {
 	for _, u := range v.Unresolved() {
 		if !u.InForce && v.usedAt(u.Key, l) {
 			return fmt.Errorf("listener %s: %s has a ${...} that cannot be resolved", l.Name, u.Key)
 		}
 	}
-	static := v.staticProps() // a listener or a mechanism that was added at run time may use more of it than the start did
+	// Check the static settings again. A listener or mechanism that was added at run time may use a
+	// setting that was skipped as unused at startup.
+	static := v.staticProps()
 	for _, name := range sortedKeys(static) {
 		if text, _ := v.Text(name); text != static[name] {
 			continue
@@ -163,7 +175,8 @@ func (v *Values) blockedListeners() []string {
 	return names
 }
 
-// listenersInUse are those whose TLS and SASL settings this node uses, as a server or as a client.
+// listenersInUse returns the listeners whose TLS and SASL settings this node uses, as a server or
+// as a client.
 func (v *Values) listenersInUse() []Listener {
 	all := []Listener{v.ControllerListener()}
 	if ls, err := v.Listeners(); err == nil {
@@ -172,7 +185,8 @@ func (v *Values) listenersInUse() []Listener {
 	return append(all, v.httpsListeners()...)
 }
 
-// The names under which the HTTP ports have their settings of TLS.
+// The listener names for the TLS settings of the HTTP ports, as in
+// listener.name.web.ssl.keystore.location.
 const (
 	WebListener      = "WEB"
 	RegistryListener = "REGISTRY"
@@ -220,7 +234,8 @@ func (v *Values) usedAt(name string, l Listener) bool {
 	return slices.ContainsFunc(v.mechanismsAt(l), func(m string) bool { return name == prefix+strings.ToLower(m)+"."+k.Name })
 }
 
-// mechanismsAt are those that clients, or this node as a client, may use at a listener.
+// mechanismsAt returns the SASL mechanisms that may be used on a listener, by its clients or by
+// this node when it connects to other nodes.
 func (v *Values) mechanismsAt(l Listener) []string {
 	enabled, ok := v.Text(l.prefix() + "sasl.enabled.mechanisms")
 	if !ok {
@@ -229,10 +244,11 @@ func (v *Values) mechanismsAt(l Listener) []string {
 	return append(splitList(enabled), v.String("sasl.mechanism.inter.broker.protocol"), v.String("sasl.mechanism.controller.protocol"))
 }
 
-// prefix begins the names of the settings for this listener alone.
+// prefix returns the prefix of the settings that apply only to this listener.
 func (l Listener) prefix() string { return "listener.name." + strings.ToLower(l.Name) + "." }
 
-// has reports whether the listener's protocol has TLS or SASL, whichever the key belongs to.
+// has reports whether the listener's protocol includes the layer that k configures: TLS for ssl.*
+// keys, and SASL otherwise.
 func (l Listener) has(k *Key) bool {
 	if strings.HasPrefix(k.Name, "ssl.") {
 		return strings.HasSuffix(l.Protocol, "SSL")

@@ -18,8 +18,9 @@ func ReadProperties(path string) (map[string]string, error) {
 	return props, err
 }
 
-// ReadServerProperties is [ReadProperties] with the key=value pairs of a command line. The warnings are about paths that lose their
-// backslashes, and are accepted because the server already has data.
+// ReadServerProperties is like [ReadProperties], but also applies the key=value pairs from the
+// command line. It returns warnings for paths that lose their backslashes but are accepted, because
+// the server already has data.
 func ReadServerProperties(path string, pairs []string) (map[string]string, []Warning, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -54,8 +55,9 @@ func ReadClientProperties(path string, java jvm.Options) (map[string]string, err
 	return props, nil
 }
 
-// ResolveClient returns the settings of a client with the values of config.providers, and without blanks around values. Java's
-// options may limit the providers, whatever the settings say.
+// ResolveClient replaces the references to config providers in a client's settings, and trims the
+// values. A JVM option can restrict the allowed providers, and the settings cannot override that
+// restriction.
 func ResolveClient(props map[string]string, java jvm.Options) (map[string]string, error) {
 	if allowed, ok := java.Property(allowedProvidersKey); ok {
 		if err := checkProviderClasses(props, allowed); err != nil {
@@ -89,7 +91,8 @@ func Override(props map[string]string, pairs []string) error {
 	for i, pair := range pairs {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok || strings.TrimSpace(key) == "" {
-			if i > 0 && isSensitive(pairs[i-1]) { // it may be the rest of a password that has a blank
+			// The argument may be the second half of an unquoted password with a blank in it.
+			if i > 0 && isSensitive(pairs[i-1]) {
 				pair = "[hidden]"
 			}
 			return fmt.Errorf("--override %s: %w", pair, ErrOverride)

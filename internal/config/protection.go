@@ -7,8 +7,9 @@ import (
 
 const kafkaSecurity = "org.apache.kafka.common.security."
 
-// builtIn lists, for the settings that choose a Java implementation, the values that mean Java's or Kafka's own. This program does what
-// those do. Any other may check more, such as a trust manager for SPIFFE or a provider in FIPS mode.
+// builtIn maps each setting that selects a Java implementation to the values that name the standard
+// implementations of Java or Kafka. gregor behaves like these. Other values cannot be ignored,
+// because a custom class may check more, as a SPIFFE trust manager or a FIPS provider does.
 var builtIn = map[string][]string{
 	"ssl.engine.factory.class":   {kafkaSecurity + "ssl.DefaultSslEngineFactory"},
 	"ssl.provider":               {"SunJSSE", "IBMJSSE2"},
@@ -27,7 +28,8 @@ var builtIn = map[string][]string{
 	},
 }
 
-// IsBuiltIn reports whether a value names what Kafka uses without the setting.
+// IsBuiltIn reports whether text names one of Java's or Kafka's standard implementations for this
+// key.
 func (k *Key) IsBuiltIn(text string) bool {
 	return slices.ContainsFunc(builtIn[k.Name], func(own string) bool { return strings.EqualFold(own, trim(text)) })
 }
@@ -55,7 +57,9 @@ func checkProtection(v *Values) error {
 	return nil
 }
 
-// overlooked returns the right name of a security setting that Kafka ignores because of its prefix, or "" if nothing is lost.
+// overlooked detects a security setting that Kafka would ignore because of its listener prefix, and
+// returns the name that would work. It returns "" if the setting takes effect, or if ignoring it
+// changes nothing.
 func (v *Values) overlooked(name string) (meant string) {
 	k := listenerOverride(name)
 	if k == nil {
@@ -69,7 +73,8 @@ func (v *Values) overlooked(name string) (meant string) {
 	if _, set := v.Text(meant); set || !k.isOfListeners() || k.Status != Used || !v.uses(meant) {
 		return ""
 	}
-	// Without its own setting a listener has the general one. But that is not so for a listener with SASL and ssl.client.auth.
+	// The listener falls back to the unprefixed setting, so nothing is lost if that has the same
+	// value. The exception is ssl.client.auth, which SASL listeners do not inherit.
 	general, _ := v.Text(k.Name)
 	if trim(general) == trim(text) && (k.Name != "ssl.client.auth" || !v.usesSASL() || strings.EqualFold(trim(text), "none")) {
 		return ""
@@ -77,7 +82,8 @@ func (v *Values) overlooked(name string) (meant string) {
 	return meant
 }
 
-// prefixWarnings are about the settings that Kafka ignores because of their prefix, and that checkProtection lets pass.
+// prefixWarnings returns warnings for settings that are ignored because of their listener prefix,
+// but that checkProtection does not refuse.
 func prefixWarnings(v *Values) []Warning {
 	var list []Warning
 	for _, name := range sortedKeys(v.extra) {

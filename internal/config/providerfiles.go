@@ -9,20 +9,25 @@ import (
 )
 
 const (
-	// maxProvidedBytes limits a file of a provider, and a value whose references are replaced.
+	// maxProvidedBytes limits the size of one file that a provider reads, and of one value after
+	// its references are replaced.
 	maxProvidedBytes = 4 << 20
-	// maxRunTimeBytes limits all that is read for the settings that were made at run time, and all that is made of it.
+	// maxRunTimeBytes limits the total size of the files that one update of the dynamic settings
+	// reads, and the total size of the resulting values.
 	maxRunTimeBytes = 16 << 20
-	// readTimeout is how long all files of such settings may take together. The loader of the metadata waits for them.
+	// readTimeout limits the time for reading all files in one update of the dynamic settings. The
+	// metadata loader is blocked meanwhile.
 	readTimeout = 3 * time.Second
-	// maxPendingReads is the number of files that may hang, each with a goroutine.
+	// maxPendingReads limits the reads that have timed out but not returned. Each of them occupies
+	// a goroutine.
 	maxPendingReads = 8
 )
 
 // readFunc reads a file of a provider. With regularOnly it refuses pipes and devices.
 type readFunc func(path string, regularOnly bool) ([]byte, error)
 
-// readOwnFile reads a file that the operator has named. It may be a pipe, such as that of a shell's process substitution.
+// readOwnFile reads a file that the operator has named. Unless regularOnly is set, the file may be
+// a pipe, for example from a shell's process substitution.
 func readOwnFile(path string, regularOnly bool) ([]byte, error) {
 	if regularOnly {
 		return properties.ReadRegularFile(path, maxProvidedBytes)
@@ -30,7 +35,8 @@ func readOwnFile(path string, regularOnly bool) ([]byte, error) {
 	return properties.ReadFile(path, maxProvidedBytes)
 }
 
-// providerFiles are the files of providers at one time: a properties file is read once, however many references it has.
+// providerFiles reads files for the providers during one resolution. It parses each properties file
+// only once, however many references point to it.
 type providerFiles struct {
 	bytes  readFunc
 	parsed map[string]map[string]string
@@ -56,13 +62,14 @@ func (f *providerFiles) properties(path string) (map[string]string, error) {
 	return props, nil
 }
 
-// timedReader reads files that clients have named. Even a regular file may never answer, on a network file system or in /proc. Such
-// a read cannot be interrupted, so it is left behind, and the file fails at once until it has ended.
+// timedReader reads, with a timeout, files whose paths clients have chosen. Even a regular file can
+// block for ever, on a network file system or in /proc. Such a read cannot be interrupted, so it is
+// abandoned, and further reads of that path fail immediately until it returns.
 type timedReader struct {
-	read readFunc // nil: readOwnFile
+	read readFunc // read defaults to readOwnFile.
 
 	mu      sync.Mutex
-	pending map[string]bool // by path: reads that were left behind
+	pending map[string]bool // pending contains the paths of abandoned reads that are still running.
 }
 
 // begin returns a function whose reads together take at most readTimeout and about maxRunTimeBytes.

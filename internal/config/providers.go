@@ -12,10 +12,11 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// Values may refer to values stored elsewhere (KIP-297): ${env:NAME}, ${file:PATH:KEY}, ${directory:PATH:FILE}. The
-// name before the first colon is one of config.providers. As in Kafka, a value is replaced once, when the file is
-// read: ${...} in the result is not replaced again, nor is a reference that the provider does not know.
-// placeholders.go refuses what is left in a security setting, and references.go has the settings that are made at run time.
+// A value may contain references to values that are stored elsewhere (KIP-297): ${env:NAME},
+// ${file:PATH:KEY} or ${directory:PATH:FILE}. The name before the first colon must be listed in
+// config.providers. As in Kafka, references are replaced in a single pass when the file is read: a
+// ${...} in the result stays, and so does a reference that the provider cannot resolve.
+// CheckPlaceholder refuses such leftovers in security settings. For dynamic settings, see resolver.
 
 const (
 	providersKey        = "config.providers"
@@ -37,11 +38,12 @@ var providerClasses = map[string]func(params map[string]string, files *providerF
 // variable matches ${provider:key} and ${provider:path:key}.
 var variable = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
 
-// providers are those of config.providers, by name.
+// providers maps each name in config.providers to its provider.
 type providers map[string]provider
 
-// resolve replaces the references in the settings of a file. unresolved are the keys that still have one. The error names the
-// key and the reference, but nothing else of the value, which may have passwords.
+// resolve replaces the references in the settings of a file. unresolved lists the keys with a
+// reference for which the provider has no value. An error names the key and the reference, but not
+// the rest of the value, which may contain passwords.
 func resolve(props map[string]string) (resolved map[string]string, unresolved []string, err error) {
 	all, err := providersOf(props, newProviderFiles(readOwnFile))
 	if err != nil {
@@ -49,7 +51,7 @@ func resolve(props map[string]string) (resolved map[string]string, unresolved []
 	}
 	resolved = make(map[string]string, len(props))
 	for _, name := range sortedKeys(props) {
-		if strings.HasPrefix(name, optionPrefix) { // Java's options know no providers
+		if strings.HasPrefix(name, optionPrefix) { // Providers do not apply to JVM options.
 			resolved[name] = props[name]
 			continue
 		}
@@ -67,9 +69,12 @@ func resolve(props map[string]string) (resolved map[string]string, unresolved []
 
 // replacement is a value whose references have been replaced.
 type replacement struct {
-	text    string
-	values  map[string]string // by reference
-	missing string            // a reference for which its provider has no value; it is still in text
+	text string
+	// values maps each replaced reference to its value.
+	values map[string]string
+	// missing is a reference for which the provider has no value, if there is one. It remains in
+	// text.
+	missing string
 }
 
 func (all providers) replace(text string) (replacement, error) {
@@ -132,7 +137,7 @@ func providersOf(props map[string]string, files *providerFiles) (providers, erro
 		key := providerClassKey(name)
 		class, ok := props[key]
 		if !ok {
-			continue // as in Kafka
+			continue // Kafka also skips a provider without a class.
 		}
 		class = trim(class)
 		open := providerClasses[class]
@@ -187,7 +192,9 @@ func fileProvider(params map[string]string, files *providerFiles) (provider, err
 			return "", false, nil
 		}
 		if params[allowedPathsKey] != "" {
-			path = filepath.Clean(path) // as it was checked: the system would resolve .. after a link to another place
+			// Open exactly the path that was checked. In the original path, ".." after a symbolic
+			// link could lead outside the allowed directories.
+			path = filepath.Clean(path)
 		}
 		props, err := files.properties(path)
 		if err != nil {

@@ -35,8 +35,9 @@ func (v Voter) Addr() string { return net.JoinHostPort(v.Host, strconv.Itoa(v.Po
 
 func (v Voter) String() string { return fmt.Sprintf("%d@%s", v.ID, v.Addr()) }
 
-// Quorum says how a node finds the controllers: a fixed list of voters, or the addresses of some controllers, which
-// tell it the voters (KIP-853). A single node has neither.
+// Quorum describes how a node finds the controllers: through a fixed list of voters, or through
+// bootstrap servers from which it learns the voters (KIP-853). For a single node both lists may be
+// empty.
 type Quorum struct {
 	Voters    []Voter  // controller.quorum.voters
 	Bootstrap []string // controller.quorum.bootstrap.servers, host:port
@@ -111,7 +112,8 @@ func ParseVoters(entries []string) (voters []Voter, err error) {
 	return voters, nil
 }
 
-// ownVoterHost returns the host that controller.quorum.voters has for this node; "" if it has none.
+// ownVoterHost returns the host of this node's entry in controller.quorum.voters, or "" if there is
+// no such entry.
 func (v *Values) ownVoterHost() string {
 	q, _ := v.Quorum() // checkRoles reports the error
 	own, known := v.NodeID()

@@ -7,27 +7,31 @@ import (
 	"strings"
 )
 
-// A setting that is made at run time may refer to the providers of the properties file (KIP-421). The metadata has the reference, and
-// each node resolves it for itself. Providers cannot be defined at run time: with one of their own, those who may change settings
-// would get around allowed.paths and allowlist.pattern.
+// A dynamic setting may refer to the providers that the properties file defines (KIP-421). The
+// metadata stores the reference, and each node resolves it locally. Providers themselves cannot be
+// defined dynamically: a user who may alter settings could otherwise define a provider without
+// allowed.paths or allowlist.pattern.
 
-// reference is a setting that was made at run time and has a ${...}.
+// reference is the state of a dynamic setting that contains a ${...}.
 type reference struct {
 	written string
 	replacement
-	inForce bool  // it has a value: that of the last time if err is set
-	err     error // why it cannot be resolved now
+	// inForce is set if the setting has a value. If err is also set, that value comes from an
+	// earlier update.
+	inForce bool
+	// err is the reason why the latest update could not resolve the setting.
+	err error
 }
 
-// references are those of one source, by the name of the setting.
+// references contains the dynamic settings of one Source that have a ${...}, by name.
 type references map[string]reference
 
 // resolver resolves the settings of one update.
 type resolver struct {
 	static    map[string]string
 	providers providers
-	err       error // why no provider may be used
-	total     int   // bytes of all values
+	err       error // err, if set, makes every reference fail.
+	total     int   // total is the size of all resolved values so far, in bytes.
 }
 
 func newResolver(static map[string]string, reader *timedReader, layers ...map[string]string) *resolver {
@@ -35,7 +39,8 @@ func newResolver(static map[string]string, reader *timedReader, layers ...map[st
 	r.providers, r.err = providersOf(static, newProviderFiles(reader.begin()))
 	for _, props := range layers {
 		for name, text := range props {
-			// Apache Kafka may have stored it. It may allow less than the definition in the file, so that one does not stand in for it.
+			// Apache Kafka may have stored a dynamic definition of a provider. That definition may
+			// be stricter than the static one, so using the static one instead would be unsafe.
 			if IsProviderKey(name) && !repeatsProvider(static, name, text) {
 				r.err = fmt.Errorf("%s was set at run time, and differs from the properties file; put it there, or delete it", name)
 			}
@@ -44,8 +49,9 @@ func newResolver(static map[string]string, reader *timedReader, layers ...map[st
 	return r
 }
 
-// repeatsProvider reports whether a definition of a provider says what the properties file says. Kafka's manual has it in each
-// change that has a reference.
+// repeatsProvider reports whether a dynamic provider setting merely repeats the properties file.
+// That must be allowed, because Kafka's manual tells users to include the provider's definition in
+// each change that has a reference.
 func repeatsProvider(static map[string]string, name, text string) bool {
 	if name == providersKey {
 		return !slices.ContainsFunc(splitList(text), func(p string) bool { return !slices.Contains(splitList(static[name]), p) })
@@ -54,9 +60,10 @@ func repeatsProvider(static map[string]string, name, text string) bool {
 	return ok && trim(have) == trim(text)
 }
 
-// resolve returns the settings that have a value. A reference that cannot be resolved keeps the value that it had before, because a
-// secret's file may be away for a moment. Without such a value the setting is left out, and [Values.Blocked] keeps clients away from
-// what it would protect.
+// resolve replaces the references in dynamic settings. It returns the settings that have a value,
+// and the state of each reference. A setting that cannot be resolved keeps its value from before,
+// because a secret's file may be missing for a moment. If there is no earlier value, the setting is
+// omitted, and [Values.Blocked] blocks the listeners that depend on it.
 func (r *resolver) resolve(props map[string]string, before references) (map[string]string, references) {
 	values, found := make(map[string]string, len(props)), references{}
 	for _, name := range sortedKeys(props) {
@@ -107,10 +114,12 @@ func (r *resolver) replace(k *Key, name, text string) (replacement, error) {
 
 // An Unresolved is a setting that was made at run time, and whose reference cannot be resolved on this node.
 type Unresolved struct {
-	Key     string
-	Source  Source
-	Cause   error // for the node's log only: it tells which files there are
-	InForce bool  // the setting keeps the value that it had before
+	Key    string
+	Source Source
+	// Cause may be logged, but must not be sent to clients, because it reveals which files exist.
+	Cause error
+	// InForce is set if the setting keeps an earlier value.
+	InForce bool
 }
 
 // Unresolved returns the settings whose references could not be resolved by the last update.
@@ -126,10 +135,11 @@ func (v *Values) Unresolved() []Unresolved {
 	return list
 }
 
-// Redact replaces, in a message for a client, the values of references by the references. Messages name paths, URLs and the
-// elements of lists, and so could show what any file of this node has.
+// Redact prepares an error message for a client: it replaces each resolved value, or part of one,
+// with the ${...} that it came from. Messages quote paths, URLs and list elements, so they could
+// otherwise reveal the content of any file on this node.
 func (v *Values) Redact(message string) string {
-	const shortest = 4 // shorter parts are in many words
+	const shortest = 4 // Shorter parts would also match inside ordinary words.
 	var parts [][2]string
 	for _, source := range runTimeSources {
 		for _, r := range v.references[source] {

@@ -56,7 +56,7 @@ func checkRefused(v *Values) error {
 	return nil
 }
 
-// usesSASL reports whether clients or other nodes log in with SASL. If not, its settings have nothing to decide.
+// usesSASL reports whether any listener of this node uses SASL.
 func (v *Values) usesSASL() bool {
 	ls, err := v.Listeners()
 	return err == nil && slices.ContainsFunc(append(slices.Clone(ls.Broker), ls.Controller...), func(l Listener) bool { return strings.HasPrefix(l.Protocol, "SASL_") })

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// cleanupKeys are the topic settings that say how long a record is kept. Settings that only say how promptly an expired or replaced
-// record goes, such as segment.ms, are not among them. Neither is local.retention.*, which removes only what the store has.
+// cleanupKeys lists the topic settings that determine how long a record is kept. It omits settings
+// such as segment.ms, which only affect how promptly an expired record is removed. It also omits
+// local.retention.*, which removes only records that the remote store contains.
 var cleanupKeys = [...]string{
 	"cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms", TieredKey,
 }
@@ -26,13 +27,14 @@ func BrokerCleanupKeys() []string {
 	return names
 }
 
-// Cleanup has the effective settings that say how long the records of a topic are kept, as they were written.
+// Cleanup holds the effective values, as text, of the settings that determine how long a topic
+// keeps its records.
 type Cleanup struct {
 	texts [len(cleanupKeys)]string
 }
 
-// InheritedCleanup returns the cleanup of a topic without overrides. layers are the settings of a broker, the strongest first. Without
-// layers the result has Kafka's defaults.
+// InheritedCleanup returns the Cleanup of a topic without overrides. layers contains the settings
+// of a broker, in order of precedence. Without layers, the result contains Kafka's defaults.
 func InheritedCleanup(layers ...map[string]string) Cleanup {
 	broker := &Values{scope: ScopeBroker}
 	for _, props := range layers {
@@ -46,7 +48,7 @@ func InheritedCleanup(layers ...map[string]string) Cleanup {
 	return c
 }
 
-// With returns the cleanup of a topic that inherits c and has these settings.
+// With returns c with a topic's overrides applied.
 func (c Cleanup) With(topic map[string]string) Cleanup {
 	for i, name := range cleanupKeys {
 		if text, isSet := topic[name]; isSet {
@@ -67,7 +69,8 @@ func (c Cleanup) Settings() map[string]string {
 
 func (c Cleanup) text(name string) string { return trim(c.texts[slices.Index(cleanupKeys[:], name)]) }
 
-// value returns nil for a text that is not valid, such as a reference that only the broker can resolve.
+// value returns the parsed value of a setting. It returns nil if the text is invalid, or is a
+// ${...} reference that only the broker can resolve.
 func (c Cleanup) value(name string) any {
 	text := c.text(name)
 	value, err := Lookup(ScopeTopic, name).parseType(text)
@@ -77,7 +80,8 @@ func (c Cleanup) value(name string) any {
 	return value
 }
 
-// hasPolicy reports whether cleanup.policy has a policy. It returns inDoubt if the setting cannot be read.
+// hasPolicy reports whether cleanup.policy includes policy. It returns inDoubt if the setting
+// cannot be parsed.
 func (c Cleanup) hasPolicy(policy string, inDoubt bool) bool {
 	policies, isKnown := c.value("cleanup.policy").([]string)
 	if !isKnown {
@@ -103,10 +107,12 @@ func (r *Removal) String() string {
 	return fmt.Sprintf("%s=%s instead of %s", r.Key, r.After, r.Before)
 }
 
-// RemovesSooner returns a setting with which after can remove a record that before keeps, or nil if there is none. A changed value
-// that cannot be read counts as such a setting.
+// RemovesSooner checks whether changing a topic's Cleanup from before to after can remove records
+// earlier. It returns the first setting that does so, or nil. A changed value that cannot be parsed
+// is assumed to do so.
 //
-// A limit counts only under the policy that applies it. No series of changes gets around that, because turning the policy on counts.
+// A lower limit counts only if the policy that applies it is on. Lowering the limit first and
+// turning the policy on later does not evade the check, because turning a policy on counts too.
 func RemovesSooner(before, after Cleanup) *Removal {
 	for _, name := range cleanupKeys {
 		if changeRemovesSooner(name, before, after) {

@@ -13,17 +13,19 @@ const (
 	TransactionRetentionKey = "transactional.id.expiration.ms"
 )
 
-// BrokerOnlyCleanupKeys returns those settings.
+// BrokerOnlyCleanupKeys returns the broker settings that affect how long records are kept, and that
+// topics cannot override.
 func BrokerOnlyCleanupKeys() []string {
 	return []string{CleanerKey, OffsetsRetentionKey, TransactionRetentionKey}
 }
 
-// BrokerOnlyCleanup returns the effective value of one of them.
+// BrokerOnlyCleanup returns a broker's value, or else the default, for one of the
+// [BrokerOnlyCleanupKeys].
 func BrokerOnlyCleanup(key string, broker map[string]string) string {
 	return strings.ToLower(cmp.Or(trim(broker[key]), *Lookup(ScopeBroker, key).Default))
 }
 
-// BrokerRemovesSooner is [RemovesSooner] for one of them.
+// BrokerRemovesSooner is like [RemovesSooner], but checks one of the [BrokerOnlyCleanupKeys].
 func BrokerRemovesSooner(key string, before, after map[string]string) bool {
 	was, is := BrokerOnlyCleanup(key, before), BrokerOnlyCleanup(key, after)
 	if was == is || key == CleanerKey && is == "false" {

@@ -1,6 +1,7 @@
 package config
 
-// MayBeSecret reports whether the value of a key must not be shown: it is a password, or nobody knows what it is.
+// MayBeSecret reports whether the value of a setting must be hidden, because the key is a password
+// or is unknown.
 func MayBeSecret(scope Scope, name string) bool {
 	k := Lookup(scope, name)
 	if k == nil && scope == ScopeBroker {

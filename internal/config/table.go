@@ -20,7 +20,7 @@ var isoDuration = regexp.MustCompile(`^P(\d+D)?(T(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?
 
 type table struct {
 	byName map[string]*Key
-	keys   []*Key // by name
+	keys   []*Key // keys is sorted by name.
 }
 
 // tables reads the table once. It is part of the program, so a syntax error means a broken build.
@@ -63,7 +63,7 @@ var tables = sync.OnceValue(func() [4]table {
 	return all
 })
 
-// Lookup returns a key, or nil. A broker key may have the prefix listener.name.X. of a setting for one listener.
+// Lookup returns the key with exactly this name, or nil. It does not strip a listener's prefix.
 func Lookup(scope Scope, name string) *Key {
 	return tables()[scope].byName[name]
 }

@@ -12,20 +12,22 @@ const (
 	StoreURLKey = "remote.log.storage.url"
 )
 
-// The Java classes whose work this program does.
+// The Java plugins for tiered storage that gregor replaces.
 const (
 	AivenPlugin  = "io.aiven.kafka.tieredstorage.RemoteStorageManager"
 	topicManager = "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager"
 )
 
-// The prefixes under which the table has the keys of these classes. A broker may choose others.
+// The default prefixes of the settings of the storage plugin and the metadata plugin. The table of
+// keys uses these prefixes, but a broker may configure others.
 const (
 	storagePrefix  = "rsm.config."
 	metadataPrefix = "rlmm.config."
 )
 
 var (
-	// keyPairFile matches the keys that have the id of a key pair in their names, so that the table cannot list them.
+	// keyPairFile matches the settings for the files of encryption key pairs. Their names contain
+	// the id of the pair, so the table of keys cannot list them.
 	keyPairFile = regexp.MustCompile(`^rsm\.config\.encryption\.key\.pairs\..+\.(public|private)\.key\.file$`)
 	// metadataClient matches the settings of the clients with which Kafka reaches __remote_log_metadata.
 	metadataClient = regexp.MustCompile(`^rlmm\.config\.remote\.log\.metadata\.(common\.client|producer|consumer|admin)\.`)
@@ -45,18 +47,20 @@ func implyTiering(static map[string]string) {
 	}
 }
 
-// WithTiering returns the values of a node as if it had tiered storage. It is for a controller, which needs no store itself.
+// WithTiering returns a copy of v with tiered storage enabled. A controller, which needs no store
+// itself, uses it to validate the settings of tiered topics.
 func (v *Values) WithTiering() *Values {
 	on := layer{SourceStatic, map[string]string{TieringKey: "true"}}
 	with, err := newValues(v.scope, v.parent, append([]layer{on}, v.layers...)...)
 	if err != nil {
-		panic(err) // the same layers were parsed before
+		panic(err) // This cannot happen: the same layers were parsed before.
 	}
 	return with
 }
 
-// Plugins returns the settings of the store from the properties file, with the keys of the plugins under their usual prefixes.
-// Changes at run time never count: who may change settings must not be able to send the records elsewhere.
+// Plugins returns the static settings of tiered storage, with the plugins' keys renamed to their
+// default prefixes. It ignores dynamic settings, because a user who may alter settings must not be
+// able to redirect records to another store.
 func (v *Values) Plugins() (*Values, error) {
 	props := map[string]string{}
 	for name, text := range v.staticProps() {
@@ -69,7 +73,8 @@ func (v *Values) Plugins() (*Values, error) {
 	return newValues(ScopeBroker, nil, layer{SourceStatic, props})
 }
 
-// usualPluginKey returns the name that a setting of a plugin has under the usual prefix.
+// usualPluginKey replaces the configured prefix of a plugin's setting with the default prefix. ok
+// is false for other settings.
 func (v *Values) usualPluginKey(name string) (usual string, ok bool) {
 	if rest, ok := strings.CutPrefix(name, v.String("remote.log.storage.manager.impl.prefix")); ok {
 		return storagePrefix + rest, true
@@ -89,7 +94,8 @@ func (v *Values) isPluginKey(name string) bool {
 	return Lookup(ScopeBroker, usual) != nil || keyPairFile.MatchString(usual) || metadataClient.MatchString(usual)
 }
 
-// CheckTieringClass refuses the Java classes for tiered storage whose formats this program does not have. It accepts all other keys.
+// CheckTieringClass refuses a plugin class for tiered storage whose data format gregor does not
+// implement. It returns nil for all other settings.
 func CheckTieringClass(name, text string) error {
 	class := trim(text)
 	switch {
@@ -103,7 +109,8 @@ func CheckTieringClass(name, text string) error {
 	return nil
 }
 
-// checkTiering checks what can be said about the store without knowing its kind. A node that is only a controller needs no store.
+// checkTiering validates the settings of tiered storage that do not depend on the type of store. It
+// skips dedicated controllers, which need no store.
 func checkTiering(v *Values) error {
 	if !v.HasTiering() || !v.Roles().Broker {
 		return nil
@@ -128,7 +135,8 @@ func checkTiering(v *Values) error {
 	return nil
 }
 
-// checkPluginKey refuses a setting of a plugin that asks for something that would not happen.
+// checkPluginKey refuses a plugin setting that requests encryption or other behaviour that gregor
+// would not provide.
 func checkPluginKey(plugins *Values, name string) error {
 	k := Lookup(ScopeBroker, name)
 	text, _ := plugins.Text(name)
@@ -142,7 +150,7 @@ func checkPluginKey(plugins *Values, name string) error {
 	return nil
 }
 
-// tieringWarnings are about a store that is named and not used.
+// tieringWarnings warns if a remote store is configured but tiered storage is off.
 func (v *Values) tieringWarnings() []Warning {
 	if v.HasTiering() {
 		return nil

@@ -10,13 +10,15 @@ import (
 // TieredKey turns tiered storage on for a topic.
 const TieredKey = "remote.storage.enable"
 
-// restoreKey is set while a topic is being restored. Kafka does not have it, so only such a topic shows it.
+// restoreKey is set while a topic is being restored from the remote store. Kafka has no such key,
+// so DescribeConfigs shows it only while it is set.
 const restoreKey = "remote.log.restore"
 
 // sameAsTotal is the value of local.retention.ms and local.retention.bytes that stands for retention.ms and retention.bytes.
 const sameAsTotal = -2
 
-// retentionUnits are the endings of the keys for retention, in the order in which Kafka checks them.
+// retentionUnits lists the suffixes of the retention settings, in the order in which Kafka
+// validates them.
 var retentionUnits = [...]string{"bytes", "ms"}
 
 // IsTiered reports whether the overrides of a topic turn tiered storage on.
@@ -40,8 +42,9 @@ func exceeds(local, total int64) bool {
 	return total >= 0 && (local == -1 || local > total)
 }
 
-// CheckTierable returns an error if a topic has tiered storage and cannot use it. That may come about after its settings were
-// accepted, because it depends on those of the broker.
+// CheckTierable returns an error if a topic enables tiered storage but cannot use it. The result
+// depends on the broker's settings, so a topic that was valid when it was configured can fail
+// later.
 func (v *Values) CheckTierable() error {
 	switch {
 	case !v.Bool(TieredKey):
@@ -71,7 +74,8 @@ func checkTieredTopic(v *Values) error {
 	return checkCopyDisabled(v)
 }
 
-// checkLocalLimits checks that records are copied before their local retention ends, and that this ends before the total one.
+// checkLocalLimits checks that the copy lag does not exceed the local retention, and that the local
+// retention does not exceed the total retention.
 func checkLocalLimits(v *Values) error {
 	if err := checkLocalRetention(v); err != nil {
 		return err
@@ -120,7 +124,8 @@ func checkCopyDisabled(v *Values) error {
 	return nil
 }
 
-// checkSwitchingOff refuses to end a topic's tiered storage unless the same settings give up its remote records (KIP-950).
+// checkSwitchingOff refuses to disable tiered storage for a topic unless
+// remote.log.delete.on.disable is true (KIP-950).
 func checkSwitchingOff(old, next map[string]string) error {
 	if !IsTiered(old) || IsTiered(next) || isTrue(next["remote.log.delete.on.disable"]) {
 		return nil

@@ -33,9 +33,12 @@ func listenerOverride(name string) *Key {
 // clusterLevelListenerKeys can be set per listener for the whole cluster.
 var clusterLevelListenerKeys = map[string]bool{"max.connections": true, "max.connection.creation.rate": true, "num.network.threads": true}
 
-// ValidateBrokerUpdate checks settings before they are stored at run time. props is the complete set, of one broker
-// (perBroker) or of the whole cluster. static is the configuration that they override. It reads no provider, so a
-// reference is valid only where any text is: the controller, which reads numbers and switches from the metadata, never finds one.
+// ValidateBrokerUpdate validates dynamic broker settings before they are stored. props is the
+// complete set for one broker (if perBroker is set) or for the cluster, and static is the
+// configuration that it overrides.
+//
+// It does not resolve references, so a ${...} passes only in settings that accept any text. The
+// controller relies on this when it reads numbers and booleans directly from the metadata.
 func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker bool) error {
 	if err := checkJavaUpdate(props); err != nil {
 		return err
@@ -101,15 +104,16 @@ func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker boo
 	return checkRefused(v)
 }
 
-// WithoutProviders returns settings without their definitions of providers, for a node that does not know the properties file of
-// the broker that they are for.
+// WithoutProviders returns a copy of props without the definitions of config providers. A node uses
+// it to validate the settings of another broker, whose properties file it does not know.
 func WithoutProviders(props map[string]string) map[string]string {
 	rest := maps.Clone(props)
 	maps.DeleteFunc(rest, func(name, _ string) bool { return IsProviderKey(name) })
 	return rest
 }
 
-// An Op is an operation of IncrementalAlterConfigs (KIP-339). The numbers are those of the request.
+// Op is an operation of IncrementalAlterConfigs (KIP-339). The constants have the numbers that the
+// request uses.
 type Op int8
 
 const (

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// A rule checks a typed value. It returns "", or which values are valid.
+// rule validates a parsed value. It returns "" if the value is valid, and otherwise the reason why
+// it is not.
 type rule func(v any) string
 
 // parseRule parses valid values as written in Kafka's documentation, such as "[0,...,1]" or "[compact, delete]".

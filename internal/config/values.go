@@ -11,11 +11,11 @@ type Values struct {
 	scope  Scope
 	layers []layer           // the first layer that has a key wins
 	extra  map[string]string // properties that are not in the table
-	typed  map[string]any    // parsed values of all layers; other keys have their default
+	typed  map[string]any    // typed contains the parsed value of each key that a layer sets.
 	source map[string]Source
-	parent *Values // the broker, for a topic or group
+	parent *Values // parent is the broker's configuration, from which a topic or group inherits.
 
-	references map[Source]references // of the settings that were made at run time
+	references map[Source]references // references describes the dynamic settings that contain a ${...}.
 }
 
 // layer is a set of properties from one source.
@@ -24,7 +24,7 @@ type layer struct {
 	props  map[string]string
 }
 
-// newValues parses the layers, starting with the strongest. Unknown keys go to extra.
+// newValues parses layers, which are in order of precedence. It keeps unknown keys in Values.extra.
 func newValues(scope Scope, parent *Values, layers ...layer) (*Values, error) {
 	layers = withoutJavaAtRunTime(scope, layers)
 	v := &Values{scope: scope, layers: layers, parent: parent, typed: map[string]any{}, source: map[string]Source{}, extra: map[string]string{}}

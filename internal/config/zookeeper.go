@@ -15,7 +15,7 @@ type ZooKeeper struct {
 	SessionTimeout    time.Duration // zookeeper.session.timeout.ms
 	ConnectionTimeout time.Duration // zookeeper.connection.timeout.ms, or SessionTimeout
 	MaxInFlight       int           // zookeeper.max.in.flight.requests
-	// GenerateBrokerID: a node without an id gets one above ReservedMaxID.
+	// GenerateBrokerID makes a node without an id obtain an id above ReservedMaxID.
 	GenerateBrokerID bool
 	ReservedMaxID    int32 // reserved.broker.max.id
 }

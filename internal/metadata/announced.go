@@ -5,16 +5,19 @@ import (
 	"strings"
 )
 
-// A node tells the others about itself with these features of its registration. They are never finalized, so controllers of Apache Kafka
-// and of older releases only store them.
+// A node announces its capabilities and settings as these features in its registration. They are
+// never finalized, so controllers of Apache Kafka and of older releases simply store them.
 const (
-	ProtectionFeature    = "gregor.deletion.protection" // the node honours deletion.protection
-	TrashFeature         = "gregor.trash"               // the node knows the trash
-	SettingFeaturePrefix = "gregor.setting."            // followed by NAME=VALUE, for a setting in the node's file
-	StoreFeaturePrefix   = "gregor.store="              // followed by the identity of a broker's remote store, as JSON
+	ProtectionFeature = "gregor.deletion.protection" // the node honours deletion.protection
+	TrashFeature      = "gregor.trash"               // the node supports the trash for deleted topics
+	// SettingFeaturePrefix is followed by NAME=VALUE of a setting in the node's properties file.
+	SettingFeaturePrefix = "gregor.setting."
+	// StoreFeaturePrefix is followed by the identity of the broker's remote store, as JSON.
+	StoreFeaturePrefix = "gregor.store="
 )
 
-// NodeFeatures returns the features of a node that announces these settings. They go into the metadata log, so they must have no secret.
+// NodeFeatures returns the feature names with which a node announces its capabilities and the given
+// settings. They are written to the metadata log, so settings must not contain secrets.
 func NodeFeatures(settings map[string]string) []string {
 	names := []string{ProtectionFeature, TrashFeature}
 	for name, value := range settings {
@@ -36,10 +39,12 @@ func AnnouncedSettings(features map[string]VersionRange) map[string]string {
 	return settings
 }
 
-// HonoursProtection reports whether the broker knows deletion.protection. Only such a broker announces its settings and its store.
+// HonoursProtection reports whether the broker supports deletion.protection. Only such a broker
+// announces its settings and its remote store.
 func (b *Broker) HonoursProtection() bool { return b.Features[ProtectionFeature].Max > 0 }
 
-// LacksStore reports whether the broker is known to have no remote store. Apache Kafka and older releases do not tell.
+// LacksStore reports whether the broker is known to have no remote store. It returns false for
+// Apache Kafka and older releases, which do not announce their store.
 func (b *Broker) LacksStore() bool {
 	for feature := range b.Features {
 		if strings.HasPrefix(feature, StoreFeaturePrefix) {

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// Apply adds one record. It returns ErrInconsistent if the record contradicts earlier ones.
+// Apply applies one record to the delta. It returns ErrInconsistent if the record contradicts
+// earlier records.
 func (d *Delta) Apply(record Record) error {
 	switch r := record.(type) {
 	case *TopicRecord:
@@ -93,7 +94,8 @@ func (d *Delta) storeTopic(t *Topic) {
 	d.next.topicsByID.set(d.owner, string(t.ID[:]), t)
 }
 
-// ownTopic returns the delta of a topic. Its New is a copy that only this delta has, so it may be changed.
+// ownTopic returns the TopicDelta of a topic, and copies the topic on first use. No finished image
+// shares TopicDelta.New, so the caller may modify it.
 func (d *Delta) ownTopic(id UUID) (*TopicDelta, error) {
 	if t := d.topics[id]; t != nil && t.New != nil {
 		return t, nil
@@ -123,7 +125,8 @@ func (d *Delta) setPartition(r *PartitionRecord) error {
 	return nil
 }
 
-// storePartition replaces a partition of a topic from ownTopic, or adds the next one.
+// storePartition replaces partition id of t, or appends it if id is the next number. t must come
+// from ownTopic.
 func (d *Delta) storePartition(t *TopicDelta, id int32, p *Partition) {
 	d.next.partitions.add(p, 1)
 	if int(id) == len(t.New.Partitions) {
@@ -177,7 +180,8 @@ func (d *Delta) removeTopic(r *RemoveTopicRecord) error {
 	return nil
 }
 
-// clearELR clears the eligible leader replicas of one topic, or of all topics if it has no name (KIP-966).
+// clearELR clears the eligible leader replicas of the topic that r names, or of all topics if the
+// name is empty (KIP-966).
 func (d *Delta) clearELR(r *ClearElrRecord) error {
 	if r.TopicName != "" {
 		topic := d.next.Topic(r.TopicName)

@@ -37,15 +37,16 @@ func DeltaBetween(base, target *Image) *Delta {
 	return d
 }
 
-// DeltaFromEmpty returns the delta from the empty image to this one, whose topics it shares. No record may be applied to it. The error is
-// always nil.
+// DeltaFromEmpty returns the delta from the empty image to i. The delta shares its topics with i,
+// so the caller must not apply records to it. The error is always nil.
 func (i *Image) DeltaFromEmpty() (*Delta, error) {
 	d := DeltaBetween(NewImage(i.clusterID), i)
 	d.snapshot = false
 	return d, nil
 }
 
-// FromSnapshot reports whether DeltaBetween has made the delta. Then only [Image.WasDeleted] says that a topic was deleted.
+// FromSnapshot reports whether the delta was computed by DeltaBetween. A topic that disappears in
+// such a delta has not necessarily been deleted; only [Image.WasDeleted] proves a deletion.
 func (d *Delta) FromSnapshot() bool { return d.snapshot }
 
 func (d *Delta) topicsTo(target *Image) {
@@ -113,14 +114,17 @@ func (d *Delta) configsTo(target *Image) {
 		}
 	}
 	for resource, values := range target.Configs() {
-		_, removed := d.configs[resource] // removed together with its topic
+		// removeTopic may have cleared the settings of a topic that target has again with another
+		// id.
+		_, removed := d.configs[resource]
 		if removed || !maps.Equal(values, d.base.Config(resource.Kind, resource.Name)) {
 			d.configs[resource] = values
 		}
 	}
 }
 
-// aclsTo compares the ids. An entry never changes: it is only created and removed.
+// aclsTo adopts the ACLs of target, and records the ids of the entries that differ from the base
+// image.
 func (d *Delta) aclsTo(target *Image) {
 	for old := range d.base.ACLs() {
 		if target.ACL(old.ID) == nil {

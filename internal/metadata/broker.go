@@ -32,7 +32,7 @@ type VersionRange struct{ Min, Max int16 }
 // Broker is a registered broker of an Image. It is immutable.
 type Broker struct {
 	ID          int32
-	Epoch       int64 // offset of its registration record; higher after each restart
+	Epoch       int64 // Epoch is the offset of the registration record, so each restart raises it.
 	Incarnation UUID
 	Endpoints   []Endpoint
 	Features    map[string]VersionRange
@@ -55,10 +55,12 @@ func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 	return Endpoint{}, false
 }
 
-// HasLost reports whether the directory that the metadata has for a replica of this broker says that the replica is lost. b may be nil.
+// HasLost reports whether dir, the directory id that the metadata stores for a replica on b, marks
+// that replica as lost. b may be nil.
 //
-// What format version 1 has for a loss is UNASSIGNED to Apache Kafka. A broker of Apache Kafka with several directories leaves it at that
-// for a replica that a reassignment adds, until it restarts.
+// The id that gregor's format version 1 uses for a lost replica means UNASSIGNED in Apache Kafka. A
+// Kafka broker with several directories keeps that id for a newly reassigned replica until it
+// restarts. So with several directories, that id counts as a loss only if b runs gregor.
 func (b *Broker) HasLost(dir UUID) bool {
 	if dir == dirLostInFormat1 && b != nil && len(b.Dirs) > 1 {
 		return b.Features[logreport.Feature].Max >= 1

@@ -7,10 +7,14 @@ import (
 
 // Comeback describes the restore of a topic from the trash.
 type Comeback struct {
-	FormerName   string // under which it was deleted
-	RestoredMs   int64
-	PauseMs      int64    // of retention.ms after the restore: the time in the trash, and what was left of an earlier pause
-	EarlierNames []string // under which it was deleted before that
+	// FormerName is the name that the topic had when it was deleted.
+	FormerName string
+	RestoredMs int64
+	// PauseMs is how long retention.ms is suspended after the restore. It is the time spent in the
+	// trash, plus the remainder of any earlier pause.
+	PauseMs int64
+	// EarlierNames lists the names that the topic had at earlier deletions.
+	EarlierNames []string
 }
 
 // Names returns each name under which the topic was deleted. An older release may have copied segments under any of them. c may be nil.
@@ -31,18 +35,34 @@ func (i *Image) KeptPartition(id UUID, index int32) *Partition {
 	return i.Trashed(id).Partition(index)
 }
 
-// PartitionComeback is what a partition needs to continue after its time in the trash. comeback_transactions.go explains most fields.
+// PartitionComeback is the state that a partition needs to resume after its topic is restored from
+// the trash. Most fields track the transactions that were open at the deletion;
+// comeback_transactions.go explains the protocol.
 type PartitionComeback struct {
-	LeaderEpoch int32 // all records from before the deletion have a lower one
-	Pending     bool  // no replica has led since the deletion
+	// LeaderEpoch is higher than the leader epoch of every record from before the deletion.
+	LeaderEpoch int32
+	// Pending is set until the partition gets its first leader after the deletion.
+	Pending bool
 
-	WrittenAs    string    // the name of the topic under which its open transactions know it
-	Unlisted     []int32   // the brokers that may have all records, and have no entry in TxnLists yet
-	TxnLists     []TxnList // the transactions that are open in each log
-	TxnEnds      []TxnEnd  // the markers that the partition has missed, at most one for each producer
-	EndsLost     bool      // a transaction may have ended without an entry in TxnEnds
-	DoubtedEpoch int32     // a transaction from before this leader epoch may have ended before the deletion
-	LossAccepted bool      // the operator lets the first leader abort the transactions whose result is unknown
+	// WrittenAs is the topic name by which the coordinators of the open transactions know the
+	// partition.
+	WrittenAs string
+	// Unlisted contains the brokers that may have all records, but have not yet reported their open
+	// transactions.
+	Unlisted []int32
+	// TxnLists contains the open transactions that each broker has reported for its log.
+	TxnLists []TxnList
+	// TxnEnds contains the commit and abort markers that the partition has missed, at most one for
+	// each producer.
+	TxnEnds []TxnEnd
+	// EndsLost is set if a transaction may have ended without an entry in TxnEnds.
+	EndsLost bool
+	// DoubtedEpoch is the leader epoch below which an open transaction may have ended, without a
+	// marker, even before the deletion.
+	DoubtedEpoch int32
+	// LossAccepted is set if the operator allows the first leader to abort transactions whose
+	// result is unknown.
+	LossAccepted bool
 }
 
 func comebackOf(r *PartitionRecord) *PartitionComeback {
@@ -66,14 +86,17 @@ func (c *PartitionComeback) addTo(r *PartitionRecord) {
 // IsComingBack reports whether a partition has had no leader since it went into the trash.
 func (p *Partition) IsComingBack() bool { return p.Comeback != nil && p.Comeback.Pending }
 
-// ComesBackWith reports whether the partition is coming back, and a broker's replica had all its records at the deletion.
+// ComesBackWith reports whether the partition has had no leader since its deletion, and the
+// broker's replica had all committed records at the deletion.
 func (p *Partition) ComesBackWith(broker int32) bool {
 	d, found := p.Departure(broker)
 	return p.IsComingBack() && found && !d.Behind
 }
 
-// MissedTrash returns the delta that puts those topics of base into the trash which a snapshot shows to have been restored since. It must
-// be published before [DeltaBetween], because no delta can give a topic another name.
+// MissedTrash handles topics that were deleted and restored between base and snapshot. It returns a
+// delta that moves these topics from base into the trash. The caller must publish that delta before
+// the result of [DeltaBetween], because a restore may rename a topic, and a single delta cannot
+// express a rename.
 func MissedTrash(base, snapshot *Image) *Delta {
 	d := NewDelta(base)
 	for old := range base.Topics() {
@@ -85,7 +108,7 @@ func MissedTrash(base, snapshot *Image) *Delta {
 		if cameBack || now.Name != old.Name {
 			removal := &RemoveTopicRecord{TopicID: old.ID, ExpiresMs: math.MaxInt64}
 			_ = d.deleteTopic(removal)       // the topic exists, so this cannot fail
-			d.ownTrashed(old.ID).Held = true // it is live, so a full disk must not take it
+			d.ownTrashed(old.ID).Held = true // The topic is in use again, so a full disk must not purge it.
 		}
 	}
 	return d

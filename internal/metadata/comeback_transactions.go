@@ -2,27 +2,36 @@ package metadata
 
 import "slices"
 
-// A log in the trash takes no markers, so the metadata keeps the results of the transactions that are open in it. No clock is involved:
+// A log in the trash accepts no transaction markers. So the metadata stores the result (the "end")
+// of each transaction that was open in the log. The protocol does not depend on clocks:
 //
-//  1. Each broker lists the open transactions of its log when that takes no more records.
-//  2. A coordinator completes a transaction that names the partition only when its end is stored, or all lists lack its producer. A
-//     producer has one transaction at a time, so its first stored end is that of the open one.
-//  3. The first leader writes the markers before any record. A transaction that still runs gets its marker as usual. That needs the old
-//     name, so under a new name the partition gets no leader until all results are stored.
+//  1. When a log has stopped accepting records, its broker reports the list of open transactions.
+//  2. A coordinator completes a transaction that includes the partition only after its end is
+//     stored, or after all lists have shown that its producer has nothing open. A producer runs one
+//     transaction at a time, so its first stored end belongs to the open transaction.
+//  3. The first leader after the restore writes the stored ends as markers, before any record. A
+//     transaction that is still running gets its marker from the coordinator as usual. The
+//     coordinator uses the old topic name, so a renamed partition gets no leader until all ends are
+//     stored.
 //
-// A leader that has missed the deletion may add the producer's next transaction to the open one. From transactions version 2 on, the epoch
-// in its list shows that. For older producers the coordinator puts the end in doubt before the next transaction begins.
+// A leader that has not yet seen the deletion may append the producer's next transaction, which
+// then looks like part of the open transaction. From transaction version 2 on, the producer epoch
+// in the broker's list reveals this. For older producers, the coordinator marks the stored end as
+// in doubt before the next transaction begins.
 //
-// If a result is unknown, the first leader asks the coordinator, and aborts the transaction unless it runs or was committed. The abort may hide
-// committed records, so the partition gets no leader until the operator accepts it.
+// If a result is unknown, the first leader asks the coordinator, and aborts the transaction unless
+// it is running or was committed. That abort may hide committed records, so the partition gets no
+// leader until the operator accepts the risk.
 
-// EpochInDoubt is the producer epoch of a listed transaction that may have ended before the deletion. No stored end counts for it.
+// EpochInDoubt replaces the producer epoch of an open transaction that may have ended before the
+// deletion. Its result is always unknown, because a stored end could belong to a later transaction.
 const EpochInDoubt = -1
 
-// maxEarlyEnds is how many ends a partition stores while lists are missing.
+// maxEarlyEnds limits the transaction results that a partition stores before all brokers have
+// reported their open transactions.
 const maxEarlyEnds = 1000
 
-// TxnResult is what the metadata knows about a transaction that was open at a deletion.
+// TxnResult is the known outcome of a transaction that was open when its topic was deleted.
 type TxnResult int8
 
 // The results of a transaction.
@@ -36,7 +45,9 @@ const (
 // Result returns the result of a transaction that is open in a log.
 func (c *PartitionComeback) Result(open OpenTxn) TxnResult {
 	end, stored := c.TxnEnd(open.ProducerID)
-	// An end raises the epoch from version 2 on (KIP-890). Before that, only an abort by the coordinator does.
+	// The stored result belongs to this transaction only if the epochs fit. From transaction
+	// version 2 on, every commit or abort raises the producer epoch (KIP-890). Before that, only an
+	// abort by the coordinator does.
 	raised := end.ProducerEpoch-1 == open.ProducerEpoch && (end.TransactionVersion >= 2 || !end.Commit)
 	kept := end.ProducerEpoch == open.ProducerEpoch && end.TransactionVersion < 2
 	switch {
@@ -52,7 +63,8 @@ func (c *PartitionComeback) Result(open OpenTxn) TxnResult {
 	return TxnAborted
 }
 
-// TxnEnd returns the first end of a producer's transaction since the deletion.
+// TxnEnd returns the stored result of the producer's first transaction that ended after the
+// deletion.
 func (c *PartitionComeback) TxnEnd(producerID int64) (end TxnEnd, stored bool) {
 	i := slices.IndexFunc(c.TxnEnds, func(e TxnEnd) bool { return e.ProducerID == producerID })
 	if i < 0 {
@@ -76,30 +88,34 @@ func (c *PartitionComeback) HasResult(broker int32, result TxnResult) bool {
 	return slices.ContainsFunc(open, func(t OpenTxn) bool { return c.Result(t) == result })
 }
 
-// Lists reports whether any list has a producer.
+// Lists reports whether any broker has reported an open transaction of the producer.
 func (c *PartitionComeback) Lists(producerID int64) bool {
 	return slices.ContainsFunc(c.TxnLists, func(l TxnList) bool {
 		return slices.ContainsFunc(l.Open, func(t OpenTxn) bool { return t.ProducerID == producerID })
 	})
 }
 
-// NeedsEnd reports whether the next end of a producer's transaction must be stored.
+// NeedsEnd reports whether the producer's next commit or abort must be stored in the metadata.
 func (c *PartitionComeback) NeedsEnd(producerID int64) bool {
 	_, stored := c.TxnEnd(producerID)
 	return !stored && !c.EndsLost && (len(c.Unlisted) > 0 || c.Lists(producerID))
 }
 
-// AwaitsTransactions reports whether they keep a broker from being the first leader. topic is the present name.
+// AwaitsTransactions reports whether running or unresolved transactions in a broker's log prevent
+// it from becoming the first leader after the restore. topic is the current name of the topic.
 func (c *PartitionComeback) AwaitsTransactions(topic string, broker int32) bool {
 	return topic != c.WrittenAs && c.HasResult(broker, TxnRunning) || !c.LossAccepted && c.HasResult(broker, TxnUnknown)
 }
 
-// The following methods change c, so no image may have it yet. They leave its slices as they are.
+// The following methods modify c, so c must be a copy that no finished image contains. They replace
+// its slices instead of modifying them, so a shallow copy is enough.
 
 func (c *PartitionComeback) addList(list TxnList) {
 	for _, open := range list.Open {
 		_, stored := c.TxnEnd(open.ProducerID)
-		if !stored && !c.NeedsEnd(open.ProducerID) { // the coordinators have not counted on this list
+		// Coordinators were free to complete this producer's transactions without storing the
+		// result, so the transaction may have ended unnoticed.
+		if !stored && !c.NeedsEnd(open.ProducerID) {
 			c.TxnEnds = append(slices.Clip(c.TxnEnds), TxnEnd{ProducerID: open.ProducerID, InDoubt: true})
 		}
 	}
@@ -123,7 +139,7 @@ func (c *PartitionComeback) addEnd(end TxnEnd) {
 	}
 }
 
-// LoseEnds is called when the coordinators no longer tell of each transaction.
+// LoseEnds records that, from now on, transactions may end without their result being stored.
 func (c *PartitionComeback) LoseEnds() {
 	c.EndsLost = true
 	if len(c.Unlisted) > 0 {
@@ -131,8 +147,9 @@ func (c *PartitionComeback) LoseEnds() {
 	}
 }
 
-// DoubtEnds is for a log that may end in other transactions than those of TxnEnds. Only a commit of version 2 is sure to have an epoch
-// that no other transaction has.
+// DoubtEnds marks the stored results as in doubt, because the transactions that are open in the log
+// may not be the ones that the results belong to. Commits of transaction version 2 stay valid,
+// because their producer epoch identifies a single transaction.
 func (c *PartitionComeback) DoubtEnds() {
 	c.EndsLost = true
 	c.doubt(func(e TxnEnd) bool { return e.TransactionVersion < 2 || !e.Commit })

@@ -6,37 +6,44 @@ import (
 	"slices"
 )
 
-// A topic that the metadata lacks may not have been deleted: the metadata may have been restored from an older copy. So a broker that
-// has missed the record of a deletion needs the image to remember it.
+// A topic that is missing from the metadata has not necessarily been deleted: the metadata may have
+// been restored from an older copy. So the image remembers deletions explicitly, for brokers that
+// have missed the RemoveTopicRecord.
 //
-// Each node derives this memory from the RemoveTopicRecords, whichever controller has written them. A snapshot carries it in a tagged
-// field of NoOpRecords, which Apache Kafka and older releases skip. Their snapshots lack it, and then data is only kept for longer.
+// Each node derives this list from the RemoveTopicRecords, whichever controller wrote them. A
+// snapshot stores the list in a tagged field of NoOpRecords, which Apache Kafka and older releases
+// skip. Their snapshots lack the list; the only consequence is that data is kept for longer.
 
 // MaxDeletedTopics is how many of the latest deletions an image remembers.
 const MaxDeletedTopics = 10_000
 
-// deletedPerRecord keeps the records of a snapshot small.
+// deletedPerRecord limits the ids of deleted topics in one record of a snapshot.
 const deletedPerRecord = 500
 
 // deletedTopics are the ids of deleted topics.
 type deletedTopics struct {
-	inOrder tree[UUID]   // by the number of the deletion, big endian
-	numbers tree[string] // the keys of inOrder, by id
-	count   uint64       // of all deletions so far
+	inOrder tree[UUID]   // inOrder maps the big-endian sequence number of a deletion to the topic id.
+	numbers tree[string] // numbers maps a topic id to its key in inOrder.
+	count   uint64       // count is the sequence number of the latest deletion.
 }
 
-// WasDeleted reports whether a topic is known to be deleted, so that its records may be removed wherever they are. That is not so
-// while it is in the trash.
+// WasDeleted reports whether a topic is known to be permanently deleted, so that its local and
+// remote records may be removed. It returns false for a topic in the trash.
 func (i *Image) WasDeleted(id UUID) bool { return i.deleted.numbers.get(string(id[:])) != "" }
 
 // DeletedTopics returns the ids for which WasDeleted is true, the oldest first.
 func (i *Image) DeletedTopics() iter.Seq[UUID] { return i.deleted.inOrder.values() }
 
-// HasDeletions reports whether the image may know of deleted topics that the base did not know of.
+// HasDeletions reports whether the new image may list deleted topics that the base image does not
+// list.
 func (d *Delta) HasDeletions() bool { return d.deletions }
 
-// deleteTopic applies the record of a deletion. That of a restored topic is not remembered: the next restore uses the id again, and a
-// backup of the metadata from the time between the two would then give up the records of that topic.
+// deleteTopic applies a RemoveTopicRecord: it moves the topic into the trash, or remembers its id
+// as deleted.
+//
+// It does not remember a topic that was restored from the remote store. The next restore would
+// reuse the id, and metadata from a backup taken between the deletion and that restore would then
+// cause the topic's records to be removed.
 func (d *Delta) deleteTopic(r *RemoveTopicRecord) error {
 	switch t := d.next.TopicByID(r.TopicID); {
 	case t == nil:
@@ -57,7 +64,7 @@ func (d *Delta) markRestored(topic *Topic) {
 	}
 }
 
-// loadDeleted applies the ids of a snapshot.
+// loadDeleted adds the ids of deleted topics from a record of a snapshot.
 func (d *Delta) loadDeleted(ids []UUID) {
 	for _, id := range ids {
 		if d.next.TopicByID(id) == nil {
@@ -68,7 +75,9 @@ func (d *Delta) loadDeleted(ids []UUID) {
 }
 
 func (d *Delta) rememberDeleted(id UUID) {
-	if id.IsZero() { // it stands for every log whose topic id is unknown
+	// Every log whose topic id is unknown has the zero id. Remembering that id would allow all
+	// these logs to be removed.
+	if id.IsZero() {
 		return
 	}
 	d.forgetDeleted(id)
@@ -89,7 +98,8 @@ func (t *deletedTopics) oldest() UUID {
 	return ZeroUUID
 }
 
-// forgetDeleted is also called for each new topic, because a restore creates a topic with its old id.
+// forgetDeleted removes id from the deleted topics. It is also called for each new topic, because a
+// restore creates a topic with its old id.
 func (d *Delta) forgetDeleted(id UUID) {
 	deleted := &d.next.deleted
 	if number := deleted.numbers.get(string(id[:])); number != "" {

@@ -13,30 +13,35 @@ import (
 // from this log.
 var ErrInconsistent = fmt.Errorf("metadata record does not match the image")
 
-// Delta has the changes that records make to an image. Until Image is called, only one goroutine may use it. After
-// that it is read-only.
+// Delta collects the changes that records make to an image. Until Image is called, only one
+// goroutine may use the Delta. After that it is read-only.
 type Delta struct {
-	base  *Image
-	next  *Image // the new image, at first a shallow copy of base
-	owner *owner // of the nodes that only next has; nil when the delta is finished
+	base *Image
+	next *Image // the new image, at first a shallow copy of base
+	// owner marks the tree nodes that belong only to next, and may be modified in place. It is nil
+	// once the delta is finished.
+	owner *owner
 
-	topics       map[UUID]*TopicDelta
-	sortedTopics func() []*TopicDelta // of a finished delta, sorted once for all publishers
-	allTopicsNew bool                 // next has only new topics, and the map topics does not list them
+	topics map[UUID]*TopicDelta
+	// sortedTopics caches the sorted topics for all publishers. It is set when the delta is
+	// finished.
+	sortedTopics func() []*TopicDelta
+	// allTopicsNew means that every topic of next is new. The map topics is then left empty.
+	allTopicsNew bool
 
 	brokers  map[int32]*BrokerDelta
-	configs  map[ConfigResource]map[string]string // owned copies
-	features map[string]int16                     // new levels; 0 means removed
+	configs  map[ConfigResource]map[string]string // configs contains the new settings of each changed resource.
+	features map[string]int16                     // features contains the changed levels; 0 means removed.
 	quotas   bool
 	acls     map[UUID]struct{} // changed access control entries
 	scram    bool
 	tokens   bool
-	snapshot bool // see FromSnapshot
+	snapshot bool // snapshot is the result of FromSnapshot.
 
-	deletions bool // see HasDeletions
+	deletions bool // deletions is the result of HasDeletions.
 }
 
-// TopicDelta has the changes of one topic.
+// TopicDelta describes the change of one topic.
 type TopicDelta struct {
 	Old *Topic // nil if the topic is new
 	New *Topic // nil if the topic was deleted
@@ -44,7 +49,7 @@ type TopicDelta struct {
 	replaced []int32 // the partitions of Old that have changed, each once
 }
 
-// BrokerDelta has the changes of one broker.
+// BrokerDelta describes the change of one broker's registration.
 type BrokerDelta struct {
 	Old *Broker // nil if the broker is new
 	New *Broker // nil if the broker was unregistered
@@ -229,9 +234,9 @@ func (t *TopicDelta) OldPartition(id int32) *Partition {
 	return t.Old.Partitions[id]
 }
 
-// Publisher is a part of the process that follows the metadata.
+// Publisher is a component that is notified of each new image.
 type Publisher interface {
-	// Publish is called for each change of the metadata, in order, and never twice at a time. Later changes wait for it.
-	// The delta of the first call starts from the empty image.
+	// Publish is called for each change of the metadata, in order and never concurrently. The next
+	// change waits until Publish returns. The delta of the first call starts from the empty image.
 	Publish(delta *Delta, image *Image)
 }

@@ -1,23 +1,31 @@
 package metadata
 
-// A Departure describes a replica that is outside the ISR, or whose partition has no leader. With it the controller knows which
-// replicas an election must wait for (docs/decisions/0026).
+// A Departure describes a replica that is outside the ISR, or whose partition has no leader. The
+// controller uses departures to decide which replicas an election must wait for
+// (docs/decisions/0026). The type is generated; its fields are:
 //
-//	Behind        A leader may have committed records without this replica. Until this is set, no leader commits any.
-//	Incarnation   The process of its broker whose log has lost nothing since it left; zero if the log may have lost records,
-//	              or if the ISR or the ELR says that it is complete.
-//	Unregistered  The operator has unregistered its broker. That counts only while the broker has no registration.
-//	EndOffset     All records that were committed before it fell behind are below this offset; -1 if that is not known.
-//	LastEpoch     The leader epoch of the record before EndOffset; -1 if there is none, or it is not known.
-//	LeaderEpoch   The leader epoch in which EndOffset was noted.
+//   - Behind is set if a leader may have committed records without this replica. No leader does so
+//     before Behind is set.
+//   - Incarnation identifies the broker process whose log has lost nothing since the replica left
+//     the ISR. It is zero if the log may have lost records, or if the ISR or the ELR already shows
+//     that the log is complete.
+//   - Unregistered is set if the operator has unregistered the broker. It applies only while the
+//     broker has no registration.
+//   - EndOffset is above all records that were committed before the replica fell behind, or -1 if
+//     that offset is unknown.
+//   - LastEpoch is the leader epoch of the record before EndOffset, or -1 if there is no such
+//     record or its epoch is unknown.
+//   - LeaderEpoch is the leader epoch in which EndOffset was recorded.
 //
-// Each record of a partition has the whole list. So a record of Apache Kafka or of an older release, whose controllers do not keep the
-// list true, removes it.
+// Each record of a partition carries the complete list of departures. So a record from Apache Kafka
+// or an older release, whose controllers do not maintain the list, clears it instead of leaving it
+// stale.
 
 // HasEnd reports whether EndOffset is known.
 func (d Departure) HasEnd() bool { return d.EndOffset >= 0 }
 
-// Departure returns what is known about a broker's replica outside the ISR. If nothing is, the result has no end and is not behind.
+// Departure returns the entry that describes a broker's replica outside the ISR. If there is none,
+// the result has an unknown EndOffset, and Behind is false.
 func (p *Partition) Departure(broker int32) (d Departure, found bool) {
 	for _, d := range p.Departures {
 		if d.BrokerID == broker {

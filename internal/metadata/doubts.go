@@ -1,8 +1,10 @@
 package metadata
 
-// A transaction may have missed its marker if the metadata has lacked its partition for a time, or after an unclean election (decision 44).
+// A partition may have missed the marker of a transaction if it was absent from the metadata for a
+// time, or after an unclean election (docs/decisions/0044).
 
-// PresentSince returns the leader epoch since which the partition has been neither in the trash nor recovered.
+// PresentSince returns the leader epoch since which the partition has been in the metadata without
+// a break: it has not been in the trash, and has not been rebuilt by gregor recover.
 func (p *Partition) PresentSince() int32 {
 	if p.Comeback == nil {
 		return p.RecoveredEpoch
@@ -10,10 +12,12 @@ func (p *Partition) PresentSince() int32 {
 	return max(p.RecoveredEpoch, p.Comeback.LeaderEpoch)
 }
 
-// doubtedEpoch returns the leader epoch below which an open transaction may still wait for the ruling of its coordinator, or 0.
+// doubtedEpoch returns the leader epoch below which an open transaction may have missed its marker,
+// so that its coordinator must be asked for the result. It returns 0 if there is no such doubt.
 func (p *Partition) doubtedEpoch() int32 {
 	c := p.Comeback
-	// The first election after the trash counts as unclean, but EndsLost says whether it was.
+	// The first election after a restore from the trash is recorded as unclean. EndsLost shows
+	// whether markers can really be missing.
 	if c != nil && !c.EndsLost && !c.LossAccepted && p.UncleanEpoch() <= c.LeaderEpoch+1 {
 		return max(p.RecoveredEpoch, c.DoubtedEpoch)
 	}

@@ -5,10 +5,13 @@ import (
 	"sync"
 )
 
-// Extend adds the changes of the next delta to a finished one, as if the records of both had been applied to it. The cost is that of
-// the later delta. Nobody else may use d meanwhile. Extend changes nothing and returns false if one of the two comes from a snapshot,
-// because a snapshot says less about what it removes than a record does. It also does so if a deleted topic id is used again, because
-// a delta has only one change for each id.
+// Extend merges the following delta into the finished delta d, as if the records of both had been
+// applied to d. The cost is proportional to the size of later. The caller must have exclusive
+// access to d.
+//
+// Extend returns false and changes nothing if either delta comes from a snapshot, where a missing
+// topic does not prove a deletion. It also returns false if later reuses the id of a topic that d
+// deletes, because a delta holds only one change for each id.
 func (d *Delta) Extend(later *Delta) bool {
 	if d.snapshot || later.snapshot || d.allTopicsNew || later.allTopicsNew {
 		return false

@@ -2,19 +2,23 @@ package metadata
 
 const (
 	floorsBeginMs = 1_767_225_600_000 // 2026-01-01
-	// maxFloorMs is 34 years. A clock that is far ahead uses up at most half of the epochs.
+	// maxFloorMs caps the elapsed time in Floor at 34 years, so that a clock that is far ahead uses
+	// up at most half of all epochs.
 	maxFloorMs = 1000 << 30
 )
 
-// ProducerIDsPerSecond is the growth of the Floor of producer ids.
+// ProducerIDsPerSecond is the rate to pass to Floor for producer ids.
 const ProducerIDsPerSecond = 100_000
 
-// ProducerIDMargin is how many producer ids a cluster skips after it has lost metadata. It covers the blocks that brokers have taken
-// since, for producers or as barriers.
+// ProducerIDMargin is the number of producer ids that a cluster skips after it has lost metadata.
+// It covers the blocks of ids that were allocated in the lost records, whether for producers or as
+// barriers (writes with which a broker finds the end of the metadata log).
 const ProducerIDMargin = 1_000_000_000
 
-// Floor returns a value for a number that must never repeat, although the highest one so far may be lost. It grows with the wall clock,
-// faster than the number does in a cluster. Controllers and recoveries use the same one, so each lies above what the other has given out.
+// Floor returns a safe starting value for a counter that must never repeat, such as an epoch, when
+// its highest value may have been lost. The result grows with the wall clock by perSecond, which
+// must be faster than the counter grows. Controllers and gregor recover both use Floor, so each
+// starts above the values that the other has issued.
 func Floor(perSecond, nowMs int64) int64 {
 	return min(nowMs-floorsBeginMs, maxFloorMs) * perSecond / 1000
 }

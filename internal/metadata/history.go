@@ -2,26 +2,34 @@ package metadata
 
 import "slices"
 
-// history is what the changes of a partition prove about its logs. The zero value proves nothing.
+// history summarizes the past elections and replica removals of a partition. The zero value means
+// that nothing is known.
 //
-// Each node derives it from the PartitionChangeRecords. Only the PartitionRecords of a snapshot and of the trash carry it. Any other
-// PartitionRecord begins a new history: that of a recovery, that of a controller which has found a log that is newer than the metadata,
-// and that in a snapshot of Apache Kafka or of an older release.
+// Each node derives the history from the PartitionChangeRecords. Only the PartitionRecords in
+// gregor's snapshots and in the trash preserve it. Any other PartitionRecord resets it: a record
+// from a recovery, from a controller that has found a log newer than the metadata, or from a
+// snapshot of Apache Kafka or an older release.
 type history struct {
-	cleanEpochs  int32     // how many of the latest leader epochs have begun without the risk of losing a committed record
-	uncleanEpoch int32     // see UncleanEpoch
-	removals     []Removal // the latest removed replicas, the oldest first, each with the leader epoch after its removal
+	// cleanEpochs counts the latest consecutive leader epochs that began without the risk of losing
+	// a committed record.
+	cleanEpochs int32
+	// uncleanEpoch is the result of Partition.UncleanEpoch.
+	uncleanEpoch int32
+	// removals lists the most recently removed replicas, oldest first, each with the leader epoch
+	// after its removal.
+	removals []Removal
 }
 
 // maxRemovals is how many removed replicas a partition remembers.
 const maxRemovals = 8
 
-// CleanSince returns the leader epoch since which all elections are known to be clean. The present leader has every record that was
-// committed in the log of the leader of that epoch, or of a later one.
+// CleanSince returns the leader epoch since which all elections are known to be clean. The current
+// leader has every committed record that the leader of that epoch, or of any later epoch, had.
 func (p *Partition) CleanSince() int32 { return p.LeaderEpoch - p.history.cleanEpochs }
 
-// UncleanEpoch returns the last leader epoch that is known to have begun with an unclean election; 0 if none is. Unlike CleanSince it
-// passes over the elections about which nothing is known, and those of a last leader that returns after a crash with its log.
+// UncleanEpoch returns the last leader epoch that is known to have begun with an unclean election,
+// or 0. Unlike CleanSince it ignores elections about which nothing is known, and the re-election of
+// a last leader that returns with its log after a crash.
 func (p *Partition) UncleanEpoch() int32 { return p.history.uncleanEpoch }
 
 // RemovalEpoch returns the leader epoch that began with the latest removal of a broker's replica; 0 if none is known.
@@ -34,7 +42,7 @@ func (p *Partition) RemovalEpoch(broker int32) int32 {
 	return 0
 }
 
-// historyAfter returns the history of next, which a record has made of p.
+// historyAfter returns the history for next, which is the result of applying r to p.
 func (p *Partition) historyAfter(r *PartitionChangeRecord, next *Partition) history {
 	h := p.history
 	switch {
@@ -56,22 +64,24 @@ func (p *Partition) historyAfter(r *PartitionChangeRecord, next *Partition) hist
 	return h
 }
 
-// isCleanElection reports whether a new leader epoch begins with all committed records.
+// isCleanElection reports whether the leader that r elects is known to have all committed records.
 //
-// While a partition has a leader, every controller takes a replica that may have lost records out of the ISR. So a successor from the
-// ISR is complete. That does not hold for a partition without a leader: Apache Kafka keeps the last member of the ISR through a power
-// failure, and an eligible leader replica through the loss of its disk. There it takes the word of a controller that checks both.
+// While a partition has a leader, every controller removes a replica from the ISR if it may have
+// lost records. So a successor from the ISR is complete. That does not hold for a leaderless
+// partition: Apache Kafka keeps the last member of the ISR even after a power failure, and an
+// eligible leader replica even after the loss of its disk. Such an election is clean only if the
+// controller has checked for both cases, and has set r.LeaderComplete.
 func (p *Partition) isCleanElection(r *PartitionChangeRecord, next *Partition) bool {
 	switch {
 	case next.Leader == NoLeader:
-		return true // no log changes in this epoch
+		return true // Without a leader, no log changes in this epoch.
 	case next.RecoveryState == LeaderRecovering:
 		return r.LeaderComplete
 	}
 	return r.LeaderComplete || p.Leader != NoLeader && p.InISR(next.Leader)
 }
 
-// RecordWithHistory is Record with the history.
+// RecordWithHistory is like Record, but includes the history of elections and removals.
 func (p *Partition) RecordWithHistory(topic UUID, id int32) *PartitionRecord {
 	r := p.Record(topic, id)
 	r.CleanEpochs = p.history.cleanEpochs

@@ -9,26 +9,26 @@ type Image struct {
 	offset    int64
 	epoch     int32
 
-	topics      tree[*Topic]  // by name
-	topicsByID  tree[*Topic]  // by id
-	brokers     tree[*Broker] // by id, big endian
+	topics      tree[*Topic] // topics is keyed by name.
+	topicsByID  tree[*Topic]
+	brokers     tree[*Broker] // brokers is keyed by the big-endian broker id.
 	controllers tree[*Controller]
-	configs     tree[map[string]string] // by kind and name
-	quotas      tree[*Quota]            // by QuotaKey
+	configs     tree[map[string]string] // configs is keyed by ConfigResource.key.
+	quotas      tree[*Quota]            // quotas is keyed by quotaKey.
 	acls        tree[*AccessControlEntryRecord]
 	scram       tree[*UserScramCredentialRecord]
 	tokens      tree[*DelegationTokenRecord]
 
 	features       map[string]int16
 	nextProducerID int64
-	schemaIDs      []SchemaID // see schema_ids.go
+	schemaIDs      []SchemaID // schemaIDs holds the highest schema id of each registry context.
 	deleted        deletedTopics
 	trash          tree[*TrashedTopic]
 
-	// These follow from the others, see indexes.go.
+	// The remaining fields are indexes, which are derived from the fields above.
 	partitions partitionCounts
-	supporters tree[int32]    // broker ids, by feature and id
-	validated  tree[struct{}] // by topic name
+	supporters tree[int32]    // supporters holds broker ids, keyed by supported feature and id.
+	validated  tree[struct{}] // validated holds the names of the topics with schema validation.
 }
 
 // NewImage returns the empty image of a cluster, before the first record.
@@ -61,7 +61,8 @@ func (i *Image) Topics() iter.Seq[*Topic] { return i.topics.values() }
 // TopicsFrom returns the topics whose name is equal to or after from, sorted.
 func (i *Image) TopicsFrom(from string) iter.Seq[*Topic] { return i.topics.valuesFrom(from) }
 
-// WithTopicsOf returns an image like i that shares the topics of another one, so that a process need not hold equal topics twice.
+// WithTopicsOf returns a copy of i that uses the topics of other. It saves memory when a process
+// holds two images with equal topics.
 func (i *Image) WithTopicsOf(other *Image) *Image {
 	next := *i
 	next.topics, next.topicsByID, next.partitions = other.topics, other.topicsByID, other.partitions
@@ -132,7 +133,7 @@ type ConfigResource struct {
 
 func (r ConfigResource) key() string { return string([]byte{byte(r.Kind)}) + r.Name }
 
-// Config returns the settings that were made by request for a resource, or nil. The caller must not change the map.
+// Config returns the dynamic settings of a resource, or nil. The caller must not modify the map.
 func (i *Image) Config(kind ConfigKind, name string) map[string]string {
 	return i.configs.get(ConfigResource{kind, name}.key())
 }
@@ -168,8 +169,9 @@ func (i *Image) NextProducerID() int64 { return i.nextProducerID }
 // Quotas returns all client quotas, sorted by key.
 func (i *Image) Quotas() iter.Seq[*Quota] { return i.quotas.values() }
 
-// QuotasSince returns the quotas that may have changed since an earlier image, old and new. One of the two is nil if the quota was
-// created or removed. It costs what it returns. If a snapshot was loaded in between, that may be all quotas.
+// QuotasSince yields the old and the new value of each quota that may have changed since an earlier
+// image. A value is nil if the quota was created or removed. The cost is proportional to the number
+// of results. If a snapshot was loaded in between, the results may include all quotas.
 func (i *Image) QuotasSince(earlier *Image) iter.Seq2[*Quota, *Quota] {
 	return changes(earlier.quotas, i.quotas)
 }
@@ -190,7 +192,7 @@ func (i *Image) ACL(id UUID) *AccessControlEntryRecord {
 // ScramCredentials returns the SCRAM credentials, sorted by mechanism and user.
 func (i *Image) ScramCredentials() iter.Seq[*UserScramCredentialRecord] { return i.scram.values() }
 
-// ScramCredentialsSince is [Image.QuotasSince] for SCRAM credentials.
+// ScramCredentialsSince is like [Image.QuotasSince], but yields SCRAM credentials.
 func (i *Image) ScramCredentialsSince(earlier *Image) iter.Seq2[*UserScramCredentialRecord, *UserScramCredentialRecord] {
 	return changes(earlier.scram, i.scram)
 }
@@ -200,12 +202,14 @@ func (i *Image) ScramCredential(mechanism int8, user string) *UserScramCredentia
 	return i.scram.get(scramKey(mechanism, user))
 }
 
-// ScramVersion stands for the SCRAM credentials of an image. Images with an equal one have the same credentials.
+// ScramVersion is a comparable token for the SCRAM credentials of an image. Images with equal
+// tokens have the same credentials.
 type ScramVersion struct {
 	all tree[*UserScramCredentialRecord]
 }
 
-// ScramVersion tells callers whether what they have computed of the SCRAM credentials is still valid.
+// ScramVersion returns a token that changes whenever the SCRAM credentials change. Callers use it
+// to invalidate caches.
 func (i *Image) ScramVersion() ScramVersion { return ScramVersion{i.scram} }
 
 // DelegationToken returns the delegation token with an id, or nil.

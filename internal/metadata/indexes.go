@@ -2,12 +2,13 @@ package metadata
 
 import "strings"
 
-// An image keeps the answers to some questions up to date, so that no caller has to visit all partitions, brokers or configurations.
+// An image maintains a few counters and indexes incrementally, so that callers need not scan all
+// partitions, brokers or configurations.
 
 // partitionCounts counts the partitions of all topics.
 type partitionCounts struct{ all, leaderless, notPreferred int }
 
-// add counts a partition n times.
+// add adds n to each counter that applies to p. Pass -1 to remove a partition.
 func (c *partitionCounts) add(p *Partition, n int) {
 	c.all += n
 	if p.Leader == NoLeader {
@@ -24,7 +25,8 @@ func (i *Image) NumPartitions() int { return i.partitions.all }
 // NumLeaderless returns the number of partitions without a leader.
 func (i *Image) NumLeaderless() int { return i.partitions.leaderless }
 
-// NumNotPreferred returns the number of partitions that their first replica does not lead, including those without a leader.
+// NumNotPreferred returns the number of partitions that are not led by their preferred replica,
+// including leaderless partitions.
 func (i *Image) NumNotPreferred() int { return i.partitions.notPreferred }
 
 // BrokerSupporting returns the first registered broker that supports a level above 0 of a feature, or nil.
@@ -39,10 +41,12 @@ func (i *Image) BrokerSupporting(feature string) *Broker {
 	return nil
 }
 
-// featureKey begins with the length, so that the key of one feature is no prefix of that of another.
+// featureKey returns the key prefix of a feature in Image.supporters. It starts with the length of
+// the name, so that no feature's key is a prefix of another feature's key.
 func featureKey(feature string) string { return intKey(int32(len(feature))) + feature }
 
-// indexFeatures follows a change of a registration. old or next may be nil.
+// indexFeatures updates Image.supporters when a broker's registration changes from old to next.
+// Either may be nil.
 func (d *Delta) indexFeatures(old, next *Broker) {
 	was, is := supportedBy(old), supportedBy(next)
 	for name, levels := range was {

@@ -10,8 +10,8 @@ import (
 // jsonWriter writes exactly the same JSON as Kafka's tools (Jackson's compact form): fields in the order of the
 // schema, and only the escapes that JSON requires.
 type jsonWriter struct {
-	b     []byte // another value precedes in the same object or array
-	comma bool   // a value came before this one in the same object or array
+	b     []byte
+	comma bool // comma is set if the next value needs a comma before it.
 }
 
 func (w *jsonWriter) sep() {

@@ -8,7 +8,8 @@ import (
 // LatestRelease is the name of MaxMetadataVersion.
 const LatestRelease = "4.4-IV2"
 
-// releases are the names of the levels of metadata.version, from MinMetadataVersion on. Those after LatestRelease are not stable.
+// releases lists the names of the levels of metadata.version, starting at MinMetadataVersion. The
+// levels after LatestRelease are unstable.
 const releases = `3.3-IV3 3.4-IV0 3.5-IV0 3.5-IV1 3.5-IV2 3.6-IV0 3.6-IV1 3.6-IV2 3.7-IV0 3.7-IV1 3.7-IV2 3.7-IV3 3.7-IV4 3.8-IV0 3.9-IV0
 	4.0-IV0 4.0-IV1 4.0-IV2 4.0-IV3 4.1-IV0 4.1-IV1 4.2-IV0 4.2-IV1 4.3-IV0 4.4-IV0 4.4-IV1 4.4-IV2 4.5-IV0`
 
@@ -21,7 +22,8 @@ func ReleaseName(level int16) (name string, ok bool) {
 	return names[i], true
 }
 
-// ParseRelease returns the level of metadata.version for a name such as 4.0-IV1, or the last stable level of 4.0 or 4.0.1.
+// ParseRelease returns the level of metadata.version for a name such as 4.0-IV1. For a release
+// number such as 4.0 or 4.0.1, it returns the last stable level of that release.
 func ParseRelease(text string) (level int16, err error) {
 	name := text
 	if parts := strings.SplitN(text, ".", 3); len(parts) > 2 {
@@ -40,8 +42,10 @@ func ParseRelease(text string) (level int16, err error) {
 
 // Feature is a feature of Apache Kafka other than metadata.version.
 type Feature struct {
-	Name  string
-	since []int16 // for each level from 1 on: the metadata.version from which a new cluster has it
+	Name string
+	// since[i] is the lowest metadata.version with which a new cluster gets level i+1 of the
+	// feature.
+	since []int16
 }
 
 // KafkaFeatures returns the features in the order in which Kafka's tools print them.

@@ -12,29 +12,39 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// RestoreKey is the setting that a topic has from its creation by a restore from the remote tier until that has ended.
+// RestoreKey is the topic setting that marks a restore from the remote store. It is set when the
+// topic is created, and removed when the restore ends.
 const RestoreKey = "remote.log.restore"
 
 // The values to which a restore sets RestoreKey when it has ended. The controller then removes the setting.
 const (
 	RestoreFinished = "finished-by-gregor-tiered-restore"
-	RestoreDone     = "done" // the only one that release 0.3.0 knows
+	RestoreDone     = "done" // Release 0.3.0 understands only this value.
 )
 
-// Limits of a Restore. They leave the cluster half of all epochs and producer ids.
+// These limits on the values in a Restore leave half of all leader epochs and producer ids for
+// later use.
 const (
 	MaxRestoreEpoch      = math.MaxInt32 / 2
 	MaxRestoreProducerID = math.MaxInt64 / 2
 )
 
-// Restore is the value of RestoreKey. It says what a new topic needs to continue after the remote records of an old one.
+// Restore is the parsed value of RestoreKey. It contains the state that a re-created topic needs to
+// continue after the remote records of the original topic.
 type Restore struct {
-	TopicID     UUID  // of the old topic; the keys of its objects have it
-	LeaderEpoch int32 // the first one of each partition, above those of all old records
-	ProducerID  int64 // the old records have only lower ones, so new producers must get none of those
-	// Starts has the log start of those partitions whose remote segments do not tell it.
+	// TopicID is the id of the original topic, which is part of the keys of its remote objects.
+	TopicID UUID
+	// LeaderEpoch is the first leader epoch of each partition. It is above the epochs of all
+	// restored records.
+	LeaderEpoch int32
+	// ProducerID is above all producer ids in the restored records. New producers must not get a
+	// lower id.
+	ProducerID int64
+	// Starts contains the log start offsets of the partitions for which the remote segments do not
+	// determine that offset.
 	Starts map[int32]int64
-	// RefusesDone says that only RestoreFinished ends the restore. It is a plus sign before the leader epoch, which older releases accept.
+	// RefusesDone means that only RestoreFinished ends the restore, and RestoreDone does not. It is
+	// encoded as a plus sign before the leader epoch, which older releases can still parse.
 	RefusesDone bool
 }
 
@@ -91,7 +101,8 @@ func numberUpTo(text string, limit int64) (int64, bool) {
 	return n, err == nil && n >= 0 && n <= limit
 }
 
-// Restoring returns what a topic was created with, and whether it is still being restored.
+// Restoring reports whether a topic is being restored from the remote store, and returns the
+// parameters of that restore.
 func (i *Image) Restoring(topic string) (Restore, bool) {
 	text := i.Config(TopicConfig, topic)[RestoreKey]
 	if text == "" {

@@ -13,35 +13,43 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// The metadata has the highest id that the schema registry has given in each context, so that it outlasts a loss in the registry's
-// topic. It travels with a block of producer ids, in tagged fields of AllocateProducerIds and of ProducerIdsRecord. Every controller
-// takes that request from a broker; one of Apache Kafka or of an older release only ignores the field.
+// The metadata stores the highest id that the schema registry has assigned in each context, so that
+// no id is reused if the registry's topic loses records. The ids are sent along with a request for
+// producer ids, in tagged fields of AllocateProducerIds and ProducerIdsRecord. Every controller
+// accepts that request from a broker; Apache Kafka and older releases just ignore the field.
 //
-// A restore sends the same field with each topic in CreateTopics, with the ids that the restored records may name. So no record is
-// readable before those are skipped, whether or not the registry's topic exists or may be written to.
+// A restore from the remote store sends the same field with each topic in CreateTopics, with the
+// schema ids that the restored records may use. So these ids are reserved before any record is
+// readable, even if the registry's topic is missing or cannot be written.
 
 const (
 	schemaIDsTag = 26550
-	// maxSchemaIDsBytes keeps the record of a snapshot small. It is room for about 20,000 contexts.
+	// maxSchemaIDsBytes limits the size of all stored schema ids, which a snapshot writes as one
+	// record. It is enough for about 20,000 contexts.
 	maxSchemaIDsBytes = 512 << 10
 	schemaIDOverhead  = 8
-	// maxSavedSchemaID leaves out the last ids. The metadata forgets none, so one mistaken import would use up a context for good.
+	// maxSavedSchemaID is the highest schema id that the metadata stores. A stored id never
+	// decreases, so one mistaken import of an id near the maximum would otherwise exhaust a context
+	// permanently.
 	maxSavedSchemaID = math.MaxInt32 - 100_000
-	// skippedPrefix comes before the context of an id that a restore has skipped. No context begins like that.
+	// skippedPrefix is prepended to the context name for ids that a restore has reserved. No real
+	// context starts with it.
 	skippedPrefix = "skipped "
 )
 
-// AsSkipped returns an id as one up to which a restore has skipped. It is no loss if the registry's topic lacks such an id.
+// AsSkipped marks id as reserved by a restore, rather than assigned by this registry. If the
+// registry's topic has no schema with such an id, that does not indicate lost records.
 func (id SchemaID) AsSkipped() SchemaID {
 	return SchemaID{Context: skippedPrefix + id.Context, Highest: id.Highest}
 }
 
-// Skipped returns the context of any id, and whether the id is from AsSkipped.
+// Skipped returns the context name without any marker, and reports whether id came from AsSkipped.
 func (id SchemaID) Skipped() (context string, isSkipped bool) {
 	return strings.CutPrefix(id.Context, skippedPrefix)
 }
 
-// SchemaIDs returns the highest schema ids, by context. The caller must not change them.
+// SchemaIDs returns the highest schema id of each context, sorted by context. The caller must not
+// modify the slice.
 func (i *Image) SchemaIDs() []SchemaID { return i.schemaIDs }
 
 // SchemaID returns the highest schema id of a context, or 0.
@@ -56,7 +64,8 @@ func findSchemaID(ids []SchemaID, context string) (at int, found bool) {
 	return slices.BinarySearchFunc(ids, context, func(id SchemaID, context string) int { return cmp.Compare(id.Context, context) })
 }
 
-// raiseSchemaIDs lowers no id, and leaves out new contexts for which there is no room.
+// raiseSchemaIDs merges given into a copy of known, and keeps the higher id for each context. It
+// drops new contexts that would exceed maxSchemaIDsBytes, except for the default context.
 func raiseSchemaIDs(known, given []SchemaID) []SchemaID {
 	if len(given) == 0 {
 		return known
@@ -82,13 +91,15 @@ func raiseSchemaIDs(known, given []SchemaID) []SchemaID {
 	return raised
 }
 
-// AddSchemaIDs makes a request tell the controller of the highest ids of some contexts.
+// AddSchemaIDs adds the highest schema ids of some contexts to the tagged fields of a request to
+// the controller.
 func AddSchemaIDs(tags *kmsg.Tags, byContext map[string]int32) {
-	text, _ := json.Marshal(byContext) // such a map always has a text
+	text, _ := json.Marshal(byContext) // Encoding this type of map cannot fail.
 	tags.Set(schemaIDsTag, text)
 }
 
-// SchemaIDsIn returns what AddSchemaIDs has added, by context.
+// SchemaIDsIn decodes the field that AddSchemaIDs adds, sorted by context. It returns nil if the
+// field is missing or invalid.
 func SchemaIDsIn(tags *kmsg.Tags) (ids []SchemaID) {
 	text, _ := tagged.Value(tags, schemaIDsTag)
 	var byContext map[string]int32

@@ -21,19 +21,21 @@ const (
 	ByTopicRecordName SubjectStrategy = "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy"
 )
 
-// Validation is what a topic requires of the schemas of its records.
+// Validation describes the schema validation that a topic requires for keys and values.
 type Validation struct {
 	Topic      string
 	Key, Value SubjectRule
 }
 
-// SubjectRule is what it requires of the keys, or of the values.
+// SubjectRule determines the subject under which the schema of a key or a value must be registered.
 type SubjectRule struct {
 	Strategy     SubjectStrategy
 	TopicSubject string // the subject for ByTopicName
 }
 
-// ValidationOf returns nil if the topic validates nothing. It cannot fail, so that no invalid setting turns validation off.
+// ValidationOf returns the schema validation that a topic's overrides require, or nil for none. It
+// treats any value other than "false" as true, so that an invalid setting cannot turn validation
+// off.
 func ValidationOf(topic string, overrides map[string]string) *Validation {
 	key := strategyOf(overrides, KeyValidationKey, KeyStrategyKey)
 	value := strategyOf(overrides, ValueValidationKey, ValueStrategyKey)

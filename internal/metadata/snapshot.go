@@ -40,7 +40,7 @@ func all[T any](items iter.Seq[T], yield func(Record) bool, record func(T) Recor
 
 func (i *Image) featureRecords(yield func(Record) bool) bool {
 	names := slices.Sorted(maps.Keys(i.features))
-	if level, ok := i.features[MetadataVersionFeature]; ok { // always first
+	if level, ok := i.features[MetadataVersionFeature]; ok { // metadata.version must be the first record.
 		if !yield(&FeatureLevelRecord{MetadataVersionFeature, level}) {
 			return false
 		}

@@ -2,7 +2,7 @@ package metadata
 
 import "slices"
 
-// NoLeader is the leader of a partition without one, also in Kafka's protocol.
+// NoLeader is the leader id of a partition that has no leader, as in Kafka's protocol.
 const NoLeader int32 = -1
 
 // LeaderRecoveryState says whether the leader was elected from the ISR (KIP-704).
@@ -16,11 +16,15 @@ const (
 
 // Topic is a topic of an Image. It is immutable.
 type Topic struct {
-	Name       string
-	ID         UUID
-	Partitions []*Partition // by partition id
-	Restored   bool         // a restore from the remote tier has created it, with the id of an earlier topic
-	Comeback   *Comeback    // its latest restore from the trash, or nil
+	Name string
+	ID   UUID
+	// Partitions is indexed by partition number.
+	Partitions []*Partition
+	// Restored is set if the topic was re-created from the remote store, with the id of an earlier
+	// topic.
+	Restored bool
+	// Comeback describes the topic's latest restore from the trash, or is nil.
+	Comeback *Comeback
 }
 
 // Record returns the record that creates this topic, without its partitions.
@@ -43,7 +47,7 @@ func topicOf(r *TopicRecord) *Topic {
 
 // Partition is a partition of a Topic. It is immutable.
 type Partition struct {
-	Replicas     []int32 // the first one is the preferred leader
+	Replicas     []int32 // The first replica is the preferred leader.
 	ISR          []int32
 	ELR          []int32 // eligible leader replicas (KIP-966)
 	LastKnownELR []int32
@@ -51,13 +55,17 @@ type Partition struct {
 	Removing     []int32 // replicas removed by a reassignment
 	Dirs         []UUID  // log directory of each replica, in the order of Replicas; nil if unknown (KIP-858)
 
-	Departures []Departure        // see departure.go
-	Comeback   *PartitionComeback // nil unless it is or was in the trash
+	// Departures records, for replicas outside the ISR, whether they may lack committed records.
+	Departures []Departure
+	// Comeback is nil unless the topic is or has been in the trash.
+	Comeback *PartitionComeback
 
-	Leader         int32 // NoLeader if offline
+	Leader         int32 // Leader is NoLeader if the partition is offline.
 	LeaderEpoch    int32
 	PartitionEpoch int32
-	RecoveredEpoch int32 // the leader epoch that the last gregor recover has given it, or 0
+	// RecoveredEpoch is the leader epoch that the last run of gregor recover assigned to the
+	// partition, or 0.
+	RecoveredEpoch int32
 	RecoveryState  LeaderRecoveryState
 
 	history history

@@ -8,23 +8,29 @@ import (
 
 // TrashedTopic is a deleted topic that can still be restored (docs/decisions/0041). It is immutable.
 type TrashedTopic struct {
-	Name         string
-	ID           UUID
-	Restored     bool // see Topic.Restored
-	DeletedMs    int64
-	ExpiresMs    int64
-	Settings     map[string]string
-	PauseLeftMs  int64    // what was left of Comeback.PauseMs at the deletion
-	EarlierNames []string // see Comeback
-	// Held says that it may have been restored in metadata that is lost. Only the operator removes it, not its age or a full disk.
+	Name      string
+	ID        UUID
+	Restored  bool // Restored preserves Topic.Restored.
+	DeletedMs int64
+	ExpiresMs int64
+	Settings  map[string]string
+	// PauseLeftMs is how much of the retention pause from an earlier restore (Comeback.PauseMs)
+	// remained at the deletion.
+	PauseLeftMs int64
+	// EarlierNames lists the names that the topic had at earlier deletions.
+	EarlierNames []string
+	// Held is set if the topic may have been restored by metadata records that are now lost. Only
+	// the operator can purge a held topic; expiry and full disks do not.
 	Held bool
-	// Partitions are as a restore creates them: without a leader, in the next leader epoch, and with a departure for each replica.
+	// Partitions holds each partition in the state that a restore gives it: leaderless, in the next
+	// leader epoch, and with a Departure for each replica.
 	Partitions []*Partition
 
-	owner *owner // the delta that may still change it
+	// owner identifies the unfinished Delta that may still modify this value in place.
+	owner *owner
 }
 
-// SettingsAs returns the settings that the topic has after a restore under a name.
+// SettingsAs returns the settings that the topic gets if it is restored under the given name.
 func (t *TrashedTopic) SettingsAs(name string) map[string]string {
 	settings := map[string]string{}
 	maps.Copy(settings, t.Settings)
@@ -35,7 +41,7 @@ func (t *TrashedTopic) SettingsAs(name string) map[string]string {
 	return settings
 }
 
-// Trashed returns a topic of the trash, or nil.
+// Trashed returns the topic with this id in the trash, or nil.
 func (i *Image) Trashed(id UUID) *TrashedTopic { return i.trash.get(string(id[:])) }
 
 // Trash returns the topics of the trash, sorted by id. Several may have the same name.
@@ -44,7 +50,8 @@ func (i *Image) Trash() iter.Seq[*TrashedTopic] { return i.trash.values() }
 // TrashChanged reports whether anything in the trash may have changed.
 func (d *Delta) TrashChanged() bool { return d.base.trash != d.next.trash }
 
-// Trash returns the topics of the trash that may have changed, old and new. One of the two is nil if the topic has entered or left it.
+// Trash yields the old and the new state of each topic in the trash that may have changed. The old
+// state is nil if the topic has entered the trash, and the new state is nil if it has left.
 func (d *Delta) Trash() iter.Seq2[*TrashedTopic, *TrashedTopic] {
 	return changes(d.base.trash, d.next.trash)
 }
@@ -59,7 +66,8 @@ func (d *Delta) Purged() (purged []*TrashedTopic) {
 	return purged
 }
 
-// putInTrash is called before the topic and its settings are removed.
+// putInTrash stores a topic and its settings in the trash. The caller removes them from the image
+// afterwards.
 func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 	settings, changed := d.configs[ConfigResource{TopicConfig, topic.Name}]
 	if !changed {
@@ -76,10 +84,12 @@ func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 	d.storeTrashed(t)
 }
 
-// trashedPartition turns the ISR and the ELR into departures, because nothing keeps them true while the topic is in the trash.
+// trashedPartition returns the state of p in the trash. It converts the ISR and the ELR to
+// departures, because nothing maintains these sets while the topic is deleted.
 //
-// A member of either has all committed records, and goes on having them: a leader that does not know of the deletion yet cannot shrink
-// its ISR any more. Beside such a replica all others count as behind. Without one, the departures say already what is known.
+// A member of the ISR or ELR has all committed records, and that stays true: a leader that has not
+// yet seen the deletion can no longer shrink its ISR. If there is such a member, all other replicas
+// are marked as behind. Otherwise the existing departures are kept.
 func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 	next := &Partition{
 		Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing, Dirs: p.Dirs, ISR: []int32{},
@@ -87,7 +97,9 @@ func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 		history: history{cleanEpochs: p.history.cleanEpochs + 1, removals: p.history.removals},
 	}
 	complete := p.ELR
-	if p.Leader != NoLeader || p.RecoveryState == LeaderRecovered { // else the ISR only names the last leader
+	// The ISR of a leaderless, recovering partition only names the last leader, which may be
+	// incomplete.
+	if p.Leader != NoLeader || p.RecoveryState == LeaderRecovered {
 		complete = slices.Concat(p.ISR, p.ELR)
 	}
 	for _, id := range p.Replicas {
@@ -109,14 +121,17 @@ func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 }
 
 func (p *Partition) nextComeback(topic string, departures []Departure) *PartitionComeback {
-	if p.IsComingBack() { // the logs are as at the deletion before
+	// The partition has had no leader since its previous deletion, so its logs are unchanged.
+	if p.IsComingBack() {
 		c := *p.Comeback
 		c.LossAccepted = false
 		return &c
 	}
 	c := &PartitionComeback{Pending: true, WrittenAs: topic, DoubtedEpoch: p.doubtedEpoch()}
 	if old := p.Comeback; old != nil && p.RecoveryState == LeaderRecovering {
-		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0 // its leader may not have written those markers yet
+		// The leader is still recovering, so it may not have written the markers from the previous
+		// deletion yet.
+		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0
 	}
 	for _, d := range departures {
 		if !d.Behind {
@@ -131,7 +146,8 @@ func (d *Delta) storeTrashed(t *TrashedTopic) {
 	d.next.trash.set(d.owner, string(t.ID[:]), t)
 }
 
-// ownTrashed returns a topic of the trash that only this delta has, so that it may be changed, or nil.
+// ownTrashed returns a topic in the trash that the caller may modify, and copies it first if a
+// finished image shares it. It returns nil for an unknown id.
 func (d *Delta) ownTrashed(id UUID) *TrashedTopic {
 	t := d.next.Trashed(id)
 	if t == nil || t.owner == d.owner {
@@ -143,7 +159,7 @@ func (d *Delta) ownTrashed(id UUID) *TrashedTopic {
 	return &own
 }
 
-// takeFromTrash returns the topic that it has removed, or nil.
+// takeFromTrash removes a topic from the trash and returns it. It returns nil for an unknown id.
 func (d *Delta) takeFromTrash(id UUID) *TrashedTopic {
 	t := d.next.Trashed(id)
 	if t != nil {

@@ -13,8 +13,9 @@ import (
 // TrashRetentionKey is the broker setting that says how long deleted topics are kept.
 const TrashRetentionKey = "deleted.topic.retention.ms"
 
-// RemoteNameKey is the setting of a topic with tiered storage that was restored under another name. It has the name that the keys of its
-// objects and the catalog go on using.
+// RemoteNameKey is set on a tiered topic that was restored from the trash under a new name. Its
+// value is the original name, which the object keys and the catalog of remote segments continue to
+// use.
 const RemoteNameKey = "remote.log.topic.name"
 
 // RemoteName returns the name of a topic in the remote tier.
@@ -25,22 +26,24 @@ func RemoteName(topic string, settings map[string]string) string {
 	return topic
 }
 
-// HasTrash reports whether the features of a registration are those of a node that knows the trash.
+// HasTrash reports whether a node that registered these features supports the trash.
 func HasTrash(features map[string]VersionRange) bool { return features[TrashFeature].Max > 0 }
 
-// SkipsTrash reports whether a topic is one of those that brokers create again by themselves. An old state of it must not come back.
+// SkipsTrash reports whether a topic is always deleted permanently. That applies to the internal
+// topics, which brokers re-create automatically, and whose old state must never come back.
 func SkipsTrash(topic string) bool {
 	return ident.IsInternal(topic) || topic == ident.RemoteLogTopic
 }
 
-// TrashRefusal is the answer to a deletion that a node would make final. role is "broker" or "controller".
+// TrashRefusal returns the error message for a deletion that is refused because a node does not
+// support the trash, and would delete the topic permanently. role is "broker" or "controller".
 func TrashRefusal(role string, id int32) string {
 	return fmt.Sprintf("The topic would not go into the trash, because %s %d runs Apache Kafka or an older release. Upgrade or stop that node. "+
 		"To delete topics for good, set %s=0 as the default of the cluster, which also empties the trash.", role, id, TrashRetentionKey)
 }
 
-// TrashRetentionMs returns the longest time for which any node wants deleted topics to be kept. The arguments
-// are the id and the properties of the caller, which may not be registered.
+// TrashRetentionMs returns the largest effective deleted.topic.retention.ms of all nodes. self and
+// file are the id and the static properties of the calling node, which may not be registered.
 func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest int64) {
 	consider := func(node int32, inFile string) {
 		text := cmp.Or(i.Config(BrokerConfig, strconv.Itoa(int(node)))[TrashRetentionKey], i.Config(BrokerConfig, "")[TrashRetentionKey], inFile)
@@ -62,7 +65,9 @@ func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest in
 func (i *Image) Keepers(p *Partition) []int32 {
 	keepers := []int32{}
 	for _, d := range p.Departures {
-		b := i.Broker(d.BrokerID) // after a recovery of the metadata, one that has not started yet has no registration either
+		// A missing registration does not mean that the broker is gone. After a recovery of the
+		// metadata, it may just not have started yet.
+		b := i.Broker(d.BrokerID)
 		if !d.Behind && (b == nil && !d.Unregistered || b != nil && b.IsOnlineDir(p.Dir(b.ID))) {
 			keepers = append(keepers, d.BrokerID)
 		}
@@ -70,7 +75,8 @@ func (i *Image) Keepers(p *Partition) []int32 {
 	return keepers
 }
 
-// Each node derives what a registration means for the trash, because the controller that has written it may not know the trash.
+// Each node updates the trash itself when a registration changes, because the controller that wrote
+// the registration may not support the trash.
 
 // markUnregistered sets Departure.Unregistered for a broker's replicas in the trash.
 func (d *Delta) markUnregistered(broker int32, unregistered bool) {
@@ -85,7 +91,9 @@ func (d *Delta) markUnregistered(broker int32, unregistered bool) {
 	}
 }
 
-// noteOlderNode is called for each node that begins to serve. One that does not know the trash does not store the ends of transactions.
+// noteOlderNode is called when a node starts to serve. A node without support for the trash does
+// not store the results of transactions. So for such a node, noteOlderNode sets EndsLost on all
+// partitions that have had no leader since their deletion.
 func (d *Delta) noteOlderNode(features map[string]VersionRange) {
 	if HasTrash(features) {
 		return

@@ -5,8 +5,10 @@ import (
 	"slices"
 )
 
-// The trash is in tagged fields of NoOpRecords. A snapshot of Apache Kafka or of an older release lacks it, so nodes may differ in what
-// they have there. Therefore a record about an unknown topic changes nothing, and a restore repeats all that it needs.
+// The trash is stored in tagged fields of NoOpRecords. Snapshots of Apache Kafka and of older
+// releases omit these fields, so nodes may disagree about the contents of the trash. Therefore a
+// record about an unknown topic is ignored, and a restore writes the complete state of the topic
+// again.
 
 // trashPartitionVersion is the version of the PartitionRecord in a TrashPartition.
 const trashPartitionVersion = 2
@@ -36,7 +38,9 @@ func (d *Delta) applyTrash(r *NoOpRecord) error {
 		}
 	}
 	for _, id := range r.PurgedTopics {
-		if t := d.takeFromTrash(id); t != nil && !t.Restored { // see deleteTopic
+		// A topic that was restored from the remote store is not remembered as deleted; deleteTopic
+		// explains why.
+		if t := d.takeFromTrash(id); t != nil && !t.Restored {
 			d.rememberDeleted(id)
 			d.deletions = true
 		}
@@ -76,7 +80,8 @@ func (d *Delta) loadTrashed(e TrashEntry) {
 	})
 }
 
-// afterTrashChange replaces the departures that a change has, and adds what it says about transactions.
+// afterTrashChange returns a copy of p with the departures, open transactions and transaction
+// results of c applied.
 func (p *Partition) afterTrashChange(c TrashChange) *Partition {
 	next := *p
 	next.Departures = slices.Clone(p.Departures)
@@ -110,7 +115,7 @@ func (i *Image) trashRecords(yield func(Record) bool) bool {
 	return true
 }
 
-// Records returns the records with which a snapshot has the topic.
+// Records returns the records that represent the trashed topic in a snapshot.
 func (t *TrashedTopic) Records() []Record {
 	e := TrashEntry{
 		Name: t.Name, TopicID: t.ID, Restored: t.Restored, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs,

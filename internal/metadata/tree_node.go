@@ -5,16 +5,17 @@ import (
 	"strings"
 )
 
-// owner stands for one unfinished Delta. It changes the nodes that it has made in place, and copies all others first. So a delta copies
-// a node once, however many records it has. Images stay immutable, because no image has such a node before its delta has given up the
-// owner. The nil owner owns nothing.
-type owner struct{ _ byte } // values without a size may have the same address
+// owner is a token that identifies one unfinished Delta. The delta modifies the tree nodes that
+// carry its token in place, and copies any other node first. So it copies each node at most once,
+// however many records it applies. Images stay immutable, because a delta discards its token before
+// it returns its image. A nil owner owns no nodes.
+type owner struct{ _ byte } // Values of size zero could share one address.
 
 // node is a node of a radix tree; nil is the empty tree. It has a value, or at least two children.
 type node struct {
-	key      string // all keys below begin with it
+	key      string // key is a prefix of all keys in this subtree.
 	value    any
-	labels   string // of each child, the byte that follows key; sorted
+	labels   string // labels[i] is the byte after key in children[i].key, in ascending order.
 	children []*node
 	owner    *owner
 }
@@ -44,7 +45,8 @@ func (n *node) ownedBy(o *owner) *node {
 	return &node{key: n.key, value: n.value, labels: n.labels, children: slices.Clone(n.children), owner: o}
 }
 
-// above returns a tree with the entries of n, whose root has a prefix of key as its key: n itself, or a new parent of n.
+// above returns n if n.key is a prefix of key. Otherwise it returns a new parent of n, whose key is
+// the common prefix of n.key and key.
 func (n *node) above(o *owner, key string) *node {
 	if strings.HasPrefix(key, n.key) {
 		return n
@@ -97,7 +99,8 @@ func (n *node) without(o *owner, key string) *node {
 	return nil
 }
 
-// walk visits in order the nodes with a value whose key is equal to or after first. It reports whether visit wants more.
+// walk calls visit, in key order, for each node that has a value and a key of at least first. It
+// stops and returns false as soon as visit returns false.
 func (n *node) walk(first string, visit func(*node) bool) bool {
 	switch {
 	case n == nil:
@@ -108,7 +111,7 @@ func (n *node) walk(first string, visit func(*node) bool) bool {
 			return false
 		}
 	case !strings.HasPrefix(first, n.key):
-		return true // all keys below are before first
+		return true // All keys in this subtree sort before first.
 	}
 	for _, child := range n.children {
 		if !child.walk(first, visit) {
@@ -118,7 +121,8 @@ func (n *node) walk(first string, visit func(*node) bool) bool {
 	return true
 }
 
-// compareNodes visits the values of each key for which two trees differ; nil stands for none. It reports whether visit wants more.
+// compareNodes calls visit with both values of each key for which two trees differ; a missing value
+// is nil. It stops and returns false as soon as visit returns false.
 func compareNodes(a, b *node, visit func(a, b any) bool) bool {
 	switch {
 	case a == b:
@@ -128,7 +132,7 @@ func compareNodes(a, b *node, visit func(a, b any) bool) bool {
 	case b == nil:
 		return a.walk("", func(n *node) bool { return visit(n.value, nil) })
 	}
-	a, b = a.above(nil, b.key), b.above(nil, a.key) // both have the same key
+	a, b = a.above(nil, b.key), b.above(nil, a.key) // Now both roots have the same key.
 	if a.value != b.value && !visit(a.value, b.value) {
 		return false
 	}

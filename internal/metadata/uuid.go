@@ -18,15 +18,17 @@ var (
 	DirUnassigned = UUID{}
 	// DirLost means that the log directory of a replica has failed.
 	DirLost = UUID{15: 2}
-	// dirLostInFormat1 is what format version 1 has for DirLost. To Kafka it means UNASSIGNED.
+	// dirLostInFormat1 is the id that gregor's format version 1 uses instead of DirLost. In Kafka
+	// this id means UNASSIGNED.
 	dirLostInFormat1 = UUID{15: 1}
 )
 
 // lastLevelOfFormat1 is the highest metadata.version of a cluster that can have nodes of format version 1.
 const lastLevelOfFormat1 = 30
 
-// IsLostDir reports whether a replica must not lead or join the ISR until its broker has named its directory. For Kafka's UNASSIGNED
-// that takes a moment after the replica is created. For the replica of another broker, see [Broker.HasLost].
+// IsLostDir reports whether a directory id marks a replica as lost. Such a replica must not lead or
+// join the ISR until its broker has reported a real directory. This includes Kafka's UNASSIGNED,
+// which a new replica has for a moment. For a replica on another broker, use [Broker.HasLost].
 func IsLostDir(dir UUID) bool { return dir == DirLost || dir == dirLostInFormat1 }
 
 // LostDir returns the id that a broker reports for a lost replica, so that all of gregor's nodes understand it.
@@ -37,7 +39,7 @@ func (i *Image) LostDir() UUID {
 	return DirLost
 }
 
-// TextUUID is a UUID that JSON has as text, in the form of Kafka's tools.
+// TextUUID is a UUID that is encoded in JSON as a string, in the form that Kafka's tools print.
 type TextUUID UUID
 
 func (u TextUUID) String() string { return UUID(u).String() }

@@ -27,8 +27,9 @@ func isTopicRune(r rune) bool {
 	return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '.' || r == '_' || r == '-'
 }
 
-// CollisionKey returns the form in which topic names collide: names that differ only in '.' and '_' have the same
-// metric names. It returns "" for a name with neither.
+// CollisionKey returns name with each '.' replaced by '_'. Topics with the same key collide,
+// because their metrics would have the same names. It returns "" if name contains neither
+// character.
 func CollisionKey(name string) string {
 	if !strings.ContainsAny(name, "._") {
 		return ""

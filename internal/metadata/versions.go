@@ -103,8 +103,9 @@ func (i *Image) VersionFor(r Record) int16 {
 	return r.MaxVersion()
 }
 
-// partitionVersion returns the version of a partition's records. If eligible leader replicas are left over from when
-// the feature was enabled, the version must allow to clear them.
+// partitionVersion returns the version for a PartitionRecord or PartitionChangeRecord. A record
+// that sets the ELR fields (namesELR) needs version 2 even if the feature is now disabled, so that
+// leftover entries can be cleared.
 func (i *Image) partitionVersion(namesELR bool) int16 {
 	switch level := i.MetadataVersion(); {
 	case i.HasELR() || namesELR && level >= LevelELR:

@@ -1,21 +1,26 @@
-// Package clock gives state machines the time in milliseconds, by two clocks.
+// Package clock provides state machines with the time in milliseconds, from a wall clock and a
+// monotonic clock.
 //
-// The wall clock may step by hours at any moment, forwards or backwards, when an operator or NTP sets it. So it is only for
-// timestamps that are stored or shown. Sessions, locks and timers use the monotonic clock. A [time.Time] has both readings, but
-// UnixMilli drops the monotonic one; code that needs a number for a deadline takes it from here. Shells wait with [Sleep].
+// The wall clock may jump by hours at any moment, forwards or backwards, when an operator or NTP
+// sets it. Use it only for timestamps that are stored or shown. Sessions, locks and timers use the
+// monotonic clock. A [time.Time] contains both readings, but UnixMilli drops the monotonic reading,
+// so code that needs a deadline as a number uses a [Clock]. Code outside of state machines waits
+// with [Sleep].
 package clock
 
 import "time"
 
-// Time is one moment.
+// Time is a reading of the wall clock and the monotonic clock at the same moment.
 type Time struct {
-	WallMs int64 // since the Unix epoch
-	// MonotonicMs never steps. It can only be compared with other times of the same Clock.
+	// WallMs is the number of milliseconds since the Unix epoch.
+	WallMs int64
+	// MonotonicMs never jumps. It can only be compared with other readings of the same Clock.
 	MonotonicMs int64
 }
 
-// MonotonicOf returns the monotonic time of a stored timestamp, as far as the wall clock can tell at this moment. Callers convert
-// a timestamp once, so that later steps do not change its age.
+// MonotonicOf converts a stored wall-clock timestamp to monotonic time, using the difference
+// between the two clocks at t. Callers convert a timestamp only once, so that later jumps of the
+// wall clock do not change its age.
 func (t Time) MonotonicOf(wallMs int64) int64 { return t.MonotonicMs - (t.WallMs - wallMs) }
 
 // originMs is the monotonic time of a new Clock. It is far from zero, so that zero can mean "long ago". It is also decades from
@@ -29,7 +34,8 @@ type Clock struct {
 	origin time.Time
 }
 
-// New returns a Clock. Differences of the times of now are the monotonic clock; nil is [time.Now]. wall is the wall clock; nil is now.
+// New returns a Clock that measures elapsed time with now, and reads the wall clock with wall. If
+// now is nil, New uses [time.Now]. If wall is nil, New uses now for both clocks.
 func New(now, wall func() time.Time) Clock {
 	if now == nil {
 		now = time.Now
@@ -40,7 +46,7 @@ func New(now, wall func() time.Time) Clock {
 	return Clock{now: now, wall: wall, origin: now()}
 }
 
-// Now returns the time by both clocks.
+// Now reads the wall clock and the monotonic clock.
 func (c Clock) Now() Time { return Time{WallMs: c.WallMs(), MonotonicMs: c.MonotonicMs()} }
 
 // WallMs returns the time for a timestamp.

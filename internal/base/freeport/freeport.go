@@ -6,14 +6,15 @@ import (
 	"net"
 )
 
-// Port is a port that the system gives to nobody who asks for any free one, although nothing listens there. It refuses connections,
-// and a server can listen on it. An open connection to the port does all that.
+// Port is a reserved TCP port. Nothing listens on it, so connections are refused and a server can
+// bind it. But an established connection still uses the port, so the system does not hand it to a
+// program that asks for any free port.
 type Port struct {
 	Addr             string
 	dialed, accepted net.Conn
 }
 
-// Reserve keeps a port until Release.
+// Reserve picks a free port, and keeps it reserved until Release.
 func Reserve() (*Port, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -32,14 +33,16 @@ func Reserve() (*Port, error) {
 		if p.accepted.RemoteAddr().String() == p.dialed.LocalAddr().String() {
 			return p, nil
 		}
-		_ = p.accepted.Close() // a client of the server that had this port before
+		// This connection comes from a client of a server that used the port earlier.
+		_ = p.accepted.Close()
 	}
 }
 
-// Release gives the port back. The system keeps it for about another minute (TIME_WAIT), because its end of the connection closes first.
+// Release closes the connection that reserves the port. The accepting side closes first, so the
+// port stays in TIME_WAIT, and thereby reserved, for about another minute.
 func (p *Port) Release() {
 	_ = p.accepted.Close()
-	_, _ = p.dialed.Read(make([]byte, 1)) // until the end has arrived
+	_, _ = p.dialed.Read(make([]byte, 1)) // Wait until the close has reached this side.
 	_ = p.dialed.Close()
 }
 

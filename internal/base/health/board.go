@@ -8,24 +8,29 @@ import (
 	"time"
 )
 
-// Problem is one thing that is wrong.
+// Problem is a lasting fault of a node. Kind and Subject together identify it.
 type Problem struct {
 	Kind Kind
-	// Subject is what has the problem: a partition, a directory, a listener, a node. It may be empty. It is the value of a label,
-	// so it stays the same while the problem lasts, and no client may be able to make up many.
+	// Subject names the affected partition, directory, listener or node, and may be empty. It
+	// becomes the value of a metric label, so it must stay the same while the problem lasts, and
+	// clients must not be able to create many different subjects.
 	Subject string
-	// Detail has the cause and the figures. It has no secret, and nothing of a record.
+	// Detail describes the cause, with figures. It must not contain secrets or the contents of
+	// records.
 	Detail string
-	// Since is when the problem began. Zero means that it is not known, and that the problem counts at once.
+	// Since is when the problem began. If it is zero, the age is unknown, and the problem is shown
+	// without a grace period.
 	Since time.Time
 }
 
-// Report takes one problem.
+// Report is the callback that a watcher calls once for each of its problems.
 type Report func(Problem)
 
-// Board has the problems of a node. The zero value is ready for use. A nil Board takes everything and keeps nothing.
+// Board collects the problems of a node. The zero value is ready for use. A nil Board accepts all
+// calls and stores nothing.
 //
-// Its lock is a leaf, so Set and Clear may be called under any other lock.
+// A Board takes no other lock while it holds its own, so Set and Clear may be called under any
+// lock.
 type Board struct {
 	mu       sync.Mutex
 	set      map[key]Problem
@@ -39,7 +44,8 @@ type key struct {
 
 type watcher struct{ look func(Report) }
 
-// Set notes a problem until it is cleared. If it is there already, it gets the new detail and keeps its age.
+// Set records a problem until Clear is called. If the problem is already set, Set updates its
+// detail and keeps its start time.
 func (b *Board) Set(kind Kind, subject, detail string) {
 	if b == nil {
 		return
@@ -57,7 +63,7 @@ func (b *Board) Set(kind Kind, subject, detail string) {
 	b.set[key{kind, subject}] = p
 }
 
-// Clear ends a problem that Set has noted, if there is one.
+// Clear removes a problem that was recorded by Set. It does nothing if there is no such problem.
 func (b *Board) Clear(kind Kind, subject string) {
 	if b == nil {
 		return
@@ -67,7 +73,7 @@ func (b *Board) Clear(kind Kind, subject string) {
 	delete(b.set, key{kind, subject})
 }
 
-// Track notes the result of an attempt: an error sets the problem, and nil clears it.
+// Track records the result of an attempt: an error sets the problem, and nil clears it.
 func (b *Board) Track(kind Kind, subject string, err error) {
 	if err == nil {
 		b.Clear(kind, subject)
@@ -76,9 +82,11 @@ func (b *Board) Track(kind Kind, subject string, err error) {
 	b.Set(kind, subject, err.Error())
 }
 
-// Watch calls look whenever somebody asks for the problems, until stop is called. Calls may overlap, and one may still run when
-// stop has returned. look must not depend on a disk, another node or an event loop: it is needed most when those hang. If only
-// a disk can tell, it may wait for that for a second at most.
+// Watch registers look, which is called on each query for the problems, until stop is called. Calls
+// of look may overlap, and a call may still be running when stop returns.
+//
+// look must not wait for a disk, another node or an event loop, because it is needed most when
+// these hang. If look cannot avoid reading a disk, it must give up after one second.
 func (b *Board) Watch(look func(Report)) (stop func()) {
 	if b == nil {
 		return func() {}
@@ -97,11 +105,12 @@ func (b *Board) Watch(look func(Report)) (stop func()) {
 	}
 }
 
-// Include shows the problems of another board on this one, from now on.
+// Include makes b also report the current and future problems of other.
 func (b *Board) Include(other *Board) { b.Watch(other.ReportTo) }
 
-// Problems returns all problems, also those within the patience of their kind, sorted by kind and subject. Of two with the same
-// kind and subject it returns the older. It may block for a second.
+// Problems returns all problems, including those still in their grace period, sorted by kind and
+// subject. If a problem is reported twice, the report with the earlier start wins. Problems may
+// block for a second.
 func (b *Board) Problems() []Problem {
 	if b == nil {
 		return nil
@@ -119,8 +128,9 @@ func (b *Board) Problems() []Problem {
 	return slices.CompactFunc(all, func(p, q Problem) bool { return p.Kind == q.Kind && p.Subject == q.Subject })
 }
 
-// ReportTo passes on all problems. With it a part can keep a Board of its own, whose problems end together when the Board of the node
-// stops watching it.
+// ReportTo calls report for each problem of b. A component can keep its own Board and pass this
+// method to Watch of the node's Board. All problems of the component then disappear together when
+// the watch stops.
 func (b *Board) ReportTo(report Report) {
 	for _, p := range b.Problems() {
 		report(p)

@@ -1,14 +1,16 @@
-// Package health is the list of what is wrong with a node now. A log line tells of an event, and is soon gone. A problem is a state
-// that lasts until somebody acts or its cause ends. Each kind of problem is a metric, an alert and a finding of gregor doctor,
-// and all three are made from the table of kinds here.
+// Package health tracks the current problems of a node. A log line reports an event, and soon
+// scrolls away. A problem is a state that lasts until an operator acts or its cause ends. Each kind
+// of problem has a metric, an alert and a finding of gregor doctor, and all three are generated
+// from [Kinds].
 //
-// A part tells the [Board] of its node in one of two ways. With [Board.Watch] it derives its problems from its state whenever
-// somebody asks, so none can be forgotten on the board. That is the better way. A loop that only knows how its last attempt went
-// uses [Board.Set] and [Board.Clear].
+// A component reports to the [Board] of its node in one of three ways:
 //
-//	board.go    the problems of one node
-//	summary.go  what others see of them; message.go: how gregor doctor asks for it
-//	nodes.go    the problems of nodes that the doctor cannot ask itself
-//	recent.go   failures that count for as long as they recur
-//	kind.go     what is said about a kind of problem; kinds_*.go: the kinds
+//   - With [Board.Watch] it derives its problems from its state on each query. Prefer this, because
+//     no stale problem can be left on the board.
+//   - A loop that knows only the result of its last attempt calls [Board.Set] and [Board.Clear].
+//   - A component that may never learn that a failure has ended records it in a [Recent], where it
+//     expires.
+//
+// Many states are normal for a short time, for example during an election. So each kind has a grace
+// period, and a problem is shown only after it has lasted that long.
 package health

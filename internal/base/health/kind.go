@@ -18,20 +18,24 @@ const (
 	Error   Severity = "error"   // records are at risk, or clients are not served
 )
 
-// Description is what the alert and the doctor say about a kind.
+// Description defines a kind of problem: its severity, its delays, and the texts for the alert and
+// for gregor doctor.
 type Description struct {
 	Kind     Kind
 	Severity Severity
-	// Patience is how long the state may last in a sound cluster, for example during a restart or an election. The metric and the
-	// doctor show a problem only when it is older.
+	// GracePeriod is how long the state may last in a healthy cluster, for example during a restart
+	// or an election. The metric and gregor doctor show only problems that are at least this old.
 	Patience time.Duration
-	// AlertAfter is how long the metric shows the problem before the alert fires. It is for what needs no hurry.
+	// AlertAfter is how long the metric must show the problem before the alert fires. It is set for
+	// problems that are not urgent.
 	AlertAfter time.Duration
-	Summary    string // one sentence: what is wrong
-	Advice     string // sentences: what to do
+	// Summary states in one sentence what is wrong.
+	Summary string
+	// Advice tells the operator, in full sentences, what to do.
+	Advice string
 }
 
-// Kinds returns all kinds.
+// Kinds returns the descriptions of all kinds of problems.
 func Kinds() []Description {
 	return slices.Concat(storageKinds(), tieredLogKinds(), nodeKinds(), balanceKinds(), automaticKinds(), processKinds(), restoreKinds(), catalogKinds(), remoteReadKinds(), copyKinds(), registryKinds())
 }

@@ -2,15 +2,17 @@ package health
 
 import "time"
 
-// AutomaticBalancingBlocked has the subject "brokers", or the work that cannot be done.
+// AutomaticBalancingBlocked means that automatic balancing cannot proceed. The subject is
+// "brokers", or the name of the blocked work.
 const AutomaticBalancingBlocked Kind = "automatic_balancing_blocked"
 
 // automaticKinds are the problems of automatic balancing.
 func automaticKinds() []Description {
 	return []Description{{
-		Kind:       AutomaticBalancingBlocked,
-		Severity:   Warning,
-		Patience:   15 * time.Second, // a broker that has died does not answer, and is not fenced yet
+		Kind:     AutomaticBalancingBlocked,
+		Severity: Warning,
+		// A dead broker blocks the work for a few seconds, until the controller fences it.
+		Patience:   15 * time.Second,
 		AlertAfter: 5 * time.Minute,
 		Summary:    "Automatic balancing is on, but cannot do its work.",
 		Advice: "Remove the cause that the detail names; the work is tried again by itself. " +

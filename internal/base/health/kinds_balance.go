@@ -2,7 +2,7 @@ package health
 
 import "time"
 
-// The problems of the spread of replicas, and of their moves.
+// Problems with the distribution of replicas over the brokers, and with reassignments.
 const (
 	Imbalance      Kind = "imbalance"
 	MoveStalled    Kind = "move_stalled"

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The problems of a node's place in its cluster.
+// Problems with a node's membership in its cluster, and with its metadata.
 const (
 	NodeWaiting           Kind = "node_waiting"
 	StandingBy            Kind = "standing_by"
@@ -47,7 +47,8 @@ const (
 	DoubtfulSetting     Kind = "doubtful_setting"
 )
 
-// electionPatience is longer than an election of the active controller takes, also if the first rounds fail.
+// electionGracePeriod is longer than an election of the active controller takes, even if the first
+// rounds fail.
 const electionPatience = 10 * time.Second
 
 // nodeKinds are the problems of starts, the metadata log, ZooKeeper, listeners and logins.

@@ -3,7 +3,8 @@ package health
 // LogNotRotated is the problem of a server in the background whose log file grows beyond its limit.
 const LogNotRotated Kind = "log_not_rotated"
 
-// processKinds are the problems of the process around a node.
+// processKinds describes the problems of the server process, as opposed to the node that runs in
+// it.
 func processKinds() []Description {
 	return []Description{{
 		Kind:     LogNotRotated,

@@ -1,6 +1,7 @@
 package health
 
-// TieringMismatch is the problem of a log whose settings do not fit its remote part.
+// TieringMismatch means that a log has remote segments, but tiered storage is turned off for its
+// topic or broker.
 const TieringMismatch Kind = "tiering_mismatch"
 
 func tieredLogKinds() []Description {

@@ -9,18 +9,21 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// problemsTag is a private tagged field of DescribeCluster. In a request it asks for the problems of the node that answers, and in
-// a response it has an Answer as JSON. So gregor doctor needs no HTTP listener. Apache Kafka ignores unknown tags.
+// problemsTag is a private tagged field of DescribeCluster. In a request it asks for the problems
+// of the receiving node, and in a response it contains an Answer as JSON. This lets gregor doctor
+// work without an HTTP listener. Apache Kafka ignores unknown tags.
 const problemsTag = 26492
 
-// Answer is what a node says about its problems.
+// Answer is a node's reply to a request for its problems.
 type Answer struct {
-	Denied   bool    `json:"denied,omitempty"` // the client lacks DescribeConfigs on the cluster
+	// Denied is set if the client lacks the permission DescribeConfigs on the cluster.
+	Denied   bool    `json:"denied,omitempty"`
 	Problems []Tally `json:"problems"`
-	Nodes    []Node  `json:"nodes,omitempty"` // in place of Problems after AskForNodes; the first is the one that answers
+	// Nodes replaces Problems in the reply to AskForNodes. The first element is the answering node.
+	Nodes []Node `json:"nodes,omitempty"`
 }
 
-// Ask makes a request ask for the problems.
+// Ask adds the tag that asks for the node's problems to a DescribeCluster request.
 func Ask(request *kmsg.Tags) {
 	request.Set(problemsTag, nil)
 }
@@ -30,12 +33,13 @@ func IsAsked(request *kmsg.Tags) bool {
 	return tagged.Has(request, problemsTag)
 }
 
-// AskForNodes makes a request ask for the problems of all nodes that the one which answers can tell of.
+// AskForNodes is like Ask, but also asks for the problems of the other nodes that the receiving
+// node knows about.
 func AskForNodes(request *kmsg.Tags) {
 	request.Set(problemsTag, []byte{forNodes})
 }
 
-// forNodes is the value of the tag after AskForNodes.
+// forNodes is the value that AskForNodes stores in problemsTag.
 const forNodes = 1
 
 // IsAskedForNodes reports whether a request was made by AskForNodes.
@@ -46,11 +50,12 @@ func IsAskedForNodes(request *kmsg.Tags) bool {
 
 // Put adds the answer to a response.
 func (a Answer) Put(response *kmsg.Tags) {
-	text, _ := json.Marshal(a) // texts and numbers cannot fail
+	text, _ := json.Marshal(a) // Encoding strings and numbers cannot fail.
 	response.Set(problemsTag, text)
 }
 
-// AnswerIn returns the answer in a response. It is nil if the node does not know the question.
+// AnswerIn decodes the Answer in a DescribeCluster response. It returns nil if the response has
+// none, as with Apache Kafka.
 func AnswerIn(response *kmsg.Tags) (*Answer, error) {
 	text, found := tagged.Value(response, problemsTag)
 	if !found {

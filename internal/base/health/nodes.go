@@ -7,22 +7,26 @@ import (
 	"slices"
 )
 
-// DoctorSoftware is the name that gregor doctor gives in ApiVersions. A node that waits at its start answers no other client.
+// DoctorSoftware is the client software name that gregor doctor sends in ApiVersions. A node that
+// is waiting for its cluster during startup answers only clients with this name.
 const DoctorSoftware = "gregor-doctor"
 
-// The roles of a Node. One that has both is a broker.
+// The values of Node.Role. A node that is both broker and controller counts as a broker.
 const (
 	Broker     = "broker"
 	Controller = "controller"
 )
 
-// Node has the problems of a node that the doctor may not be able to ask itself.
+// Node contains the problems of one node. Other nodes relay it, because gregor doctor may not be
+// able to reach every node.
 type Node struct {
-	ID       int32   `json:"id"` // -1 if it has none yet
+	ID       int32   `json:"id"` // ID is -1 if the node has no id yet.
 	Role     string  `json:"role"`
 	Problems []Tally `json:"problems,omitempty"`
-	Unknown  string  `json:"unknown,omitempty"` // why its problems are not known
-	// SecondHand says that the node has told this some seconds ago to another one.
+	// Unknown, if set, explains why the node's problems could not be obtained.
+	Unknown string `json:"unknown,omitempty"`
+	// SecondHand means that the node was not asked just now: it reported these problems to another
+	// node some seconds ago.
 	SecondHand bool `json:"secondHand,omitempty"`
 }
 
@@ -33,10 +37,11 @@ func (n Node) String() string {
 	return fmt.Sprint(n.Role, " ", n.ID)
 }
 
-// EncodeNodes returns at most limit bytes. If it must, it leaves out examples, and then the last nodes.
+// EncodeNodes encodes nodes as JSON of at most limit bytes. To fit the limit, it first drops
+// examples, and then nodes from the end of the list.
 func EncodeNodes(nodes []Node, limit int) []byte {
 	for examples := MaxExamples; ; examples /= 2 {
-		text, _ := json.Marshal(withExamples(nodes, examples)) // texts and numbers cannot fail
+		text, _ := json.Marshal(withExamples(nodes, examples)) // Encoding strings and numbers cannot fail.
 		if len(text) <= limit || len(nodes) == 0 {
 			return text
 		}
@@ -58,12 +63,13 @@ func withExamples(nodes []Node, most int) []Node {
 	return nodes
 }
 
-// DecodeNodes reads what EncodeNodes has written.
+// DecodeNodes decodes and validates the output of EncodeNodes.
 func DecodeNodes(text []byte) (nodes []Node, err error) {
 	if err := json.Unmarshal(text, &nodes); err != nil {
 		return nil, fmt.Errorf("its list of problems cannot be read: %w", err)
 	}
-	// An empty object has two bytes here, but is encoded again with all its fields. So what no node would send must not be kept.
+	// Reject entries that no real node sends. An empty JSON object takes two bytes of input, but is
+	// relayed with all its fields, so a sender could otherwise inflate our responses.
 	for _, n := range nodes {
 		invalid := func(t Tally) bool { return t.Kind == "" || t.Count == 0 || len(t.Examples) > MaxExamples }
 		if n.Role == "" || slices.ContainsFunc(n.Problems, invalid) {

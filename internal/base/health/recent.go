@@ -8,23 +8,27 @@ import (
 )
 
 const (
-	// defaultLasts is longer than the pauses between the attempts of all loops that use the default.
+	// defaultLasts is the default of Recent.Lasts. It exceeds the retry interval of every loop that
+	// relies on it.
 	defaultLasts = 2 * time.Minute
-	// maxRecent limits the memory, and the number of subjects that clients can make up. Each kind has that many, so none hides another.
+	// maxRecent limits the subjects of each kind in a Recent, because clients can invent subjects.
+	// The limit applies to each kind separately, so a flood of one kind cannot hide another kind.
 	maxRecent = 1000
 )
 
-// Recent has the failures of attempts that are repeated, for a part that does not always learn of their end: the client may give
-// up, or the work may no longer be needed. A failure is a problem once it has recurred for the patience of its kind. It ends with
-// Clear, or when it no longer recurs. So a single failure during an election never becomes a problem by growing old.
+// Recent tracks recurring failures for a component that does not always learn when they end: a
+// client may give up, or the work may no longer be needed. A failure becomes a problem once its
+// first and its latest occurrence are a grace period apart, so a single failure during an election
+// never does. The problem ends with Clear, or when the failure stops recurring.
 //
-// The zero value is ready for use. Its lock is a leaf.
+// The zero value is ready for use. A Recent takes no other lock while it holds its own.
 type Recent struct {
-	// Lasts is how long a failure counts after its last occurrence; 0: two minutes.
+	// Lasts is how long a failure is remembered after its last occurrence. The default is two
+	// minutes.
 	Lasts time.Duration
 
 	mu       sync.Mutex
-	failures map[Kind]map[string]recurrence // by subject
+	failures map[Kind]map[string]recurrence // The inner key is the subject.
 	pruned   time.Time
 }
 
@@ -33,7 +37,8 @@ type recurrence struct {
 	first, last time.Time
 }
 
-// Note notes one occurrence of a failure. While there are too many others of its kind, it is dropped.
+// Note records one occurrence of a failure. It ignores a new subject if the kind already has
+// maxRecent subjects.
 func (r *Recent) Note(kind Kind, subject, detail string) {
 	now := time.Now()
 	subject = shortenSubject(subject)
@@ -60,14 +65,14 @@ func (r *Recent) Note(kind Kind, subject, detail string) {
 	r.failures[kind][subject] = f
 }
 
-// Clear ends a failure, if there is one.
+// Clear forgets the failure with this kind and subject, if any.
 func (r *Recent) Clear(kind Kind, subject string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.failures[kind], shortenSubject(subject))
 }
 
-// Report reports the failures that are problems.
+// Report calls report for each failure that has kept recurring for the grace period of its kind.
 func (r *Recent) Report(report Report) {
 	for _, p := range r.problems() {
 		report(p)

@@ -8,32 +8,35 @@ import (
 	"time"
 )
 
-// The limits of a summary. A node may have a problem with each of 100,000 replicas.
+// These limits keep a summary small even if each of 100,000 replicas has a problem.
 const (
 	MaxExamples     = 20
 	maxDetailBytes  = 1000
-	maxSubjectBytes = 400 // the name of a group may have 32 KB
+	maxSubjectBytes = 400 // A subject may be a group id of up to 32 KB.
 )
 
-// Tally has the problems of one kind on one node.
+// Tally summarizes the problems of one kind on one node.
 type Tally struct {
 	Kind Kind `json:"kind"`
-	// Severity and Summary are for a reader that is older than the node, and does not know the kind.
-	Severity Severity  `json:"severity"`
-	Summary  string    `json:"summary"`
-	Count    int       `json:"count"`
-	Examples []Example `json:"examples"` // the first MaxExamples
+	// Severity and Summary let an older release of gregor doctor display a kind that it does not
+	// know.
+	Severity Severity `json:"severity"`
+	Summary  string   `json:"summary"`
+	Count    int      `json:"count"`
+	// Examples contains the first MaxExamples problems.
+	Examples []Example `json:"examples"`
 }
 
-// Example is a problem as others see it. It has an age and no time, because their clocks may differ.
+// Example is a problem in the form that is sent to other processes. It carries an age instead of a
+// start time, because the receiver's clock may differ.
 type Example struct {
 	Subject    string `json:"subject"`
 	Detail     string `json:"detail"`
-	AgeSeconds int64  `json:"ageSeconds"` // 0 if it is not known
+	AgeSeconds int64  `json:"ageSeconds"` // AgeSeconds is 0 if the age is unknown.
 }
 
-// Summarize counts the problems that have outlasted the patience of their kind. It returns a tally for each of the kinds, also
-// for those without a problem.
+// Summarize counts the problems that have outlasted the grace period of their kind. It returns one
+// tally for each element of kinds, even if the count is zero.
 func Summarize(kinds []Description, problems []Problem, now time.Time) []Tally {
 	tallies := make([]Tally, len(kinds))
 	place := map[Kind]int{}
@@ -69,7 +72,8 @@ func shorten(detail string) string {
 	return strings.ToValidUTF8(detail[:maxDetailBytes], "") + "…"
 }
 
-// shortenSubject ends a long subject with a hash, so that it stays different from others. It leaves its own results as they are.
+// shortenSubject truncates a long subject and appends a hash, so that different subjects stay
+// different. Applying it twice gives the same result as applying it once.
 func shortenSubject(subject string) string {
 	if len(subject) <= maxSubjectBytes {
 		return subject
@@ -84,7 +88,7 @@ func (b *Board) Summary() []Tally {
 	return Summarize(Kinds(), b.Problems(), time.Now())
 }
 
-// Found returns the tallies of the kinds that the node has a problem of.
+// Found is like Summary, but omits the kinds without any problem.
 func (b *Board) Found() []Tally {
 	return slices.DeleteFunc(b.Summary(), func(t Tally) bool { return t.Count == 0 })
 }

@@ -6,7 +6,7 @@ import "strconv"
 // Process is the process that uses a port or holds a lock.
 type Process struct {
 	PID     int
-	Command string // "" if unknown
+	Command string // Command is empty if the command line is unknown.
 }
 
 func (p Process) String() string {

@@ -6,7 +6,8 @@ import (
 	"unicode/utf16"
 )
 
-// Code is String.hashCode: over UTF-16 code units, with 32-bit overflow.
+// Code returns Java's String.hashCode of s, which is computed over UTF-16 code units with 32-bit
+// overflow.
 func Code(s string) int32 {
 	var h int32
 	for _, r := range s {
@@ -20,8 +21,9 @@ func Code(s string) int32 {
 	return h
 }
 
-// Sort orders items as a HashMap holds them that was grown from its default size by putting them in their present order. Java
-// reorders a bucket of more than eight keys, which takes keys that were chosen to collide. Sort does not.
+// Sort puts items into the iteration order of a Java HashMap of default capacity into which they
+// were inserted in their current order. Unlike Java, Sort does not reorder a bucket of more than
+// eight keys; in practice only deliberate collisions produce such a bucket.
 func Sort[T any](items []T, name func(T) string) {
 	size := uint32(16)
 	for uint32(len(items)) > size/4*3 {

@@ -2,7 +2,9 @@ package javaregex
 
 import "errors"
 
-// class reads a class after its [, or (nested is false) the part of one behind &&, whose ] is left for its owner.
+// class parses a character class. If nested is true, the opening [ has been read, and class
+// consumes the closing ]. Otherwise it parses the operand after &&, and leaves the ] for the
+// enclosing class.
 func (t *translator) class(nested bool) (runeSet, error) {
 	var set runeSet
 	some, negated := false, false
@@ -53,7 +55,8 @@ func (t *translator) class(nested bool) (runeSet, error) {
 	}
 }
 
-// classOperand is what follows &&: classes in brackets, or all that is left of the class.
+// classOperand parses the right operand of &&: either classes in brackets, or the rest of the
+// enclosing class.
 func (t *translator) classOperand() (set runeSet, found bool, err error) {
 	for {
 		c := t.skipFree()
@@ -95,10 +98,12 @@ func (t *translator) classRange() (runeSet, error) {
 	return t.folded(rangeOf(low, high)), nil
 }
 
-// classChar is a character, or the set that an escape stands for.
+// classChar parses one element of a class. It returns a character, or a set for an escape such as
+// \d.
 func (t *translator) classChar() (rune, runeSet, error) {
 	c := t.peekAt(0)
-	if c == end { // after blanks that the flag x allows
+	// The pattern can end here after whitespace that was skipped because of the flag x.
+	if c == end {
 		return 0, nil, errors.New("Unclosed character class")
 	}
 	t.at++

@@ -7,7 +7,8 @@ import (
 	"unicode"
 )
 
-// escape reads what follows a backslash, inside a class and outside: a character, or the set that it stands for.
+// escape parses the text after a backslash, inside or outside a class. It returns a character, or a
+// set for an escape such as \d.
 func (t *translator) escape() (rune, runeSet, error) {
 	c := t.peekAt(0)
 	if c == end {
@@ -88,7 +89,7 @@ func (t *translator) hex(kind rune) (rune, error) {
 	return rune(n), nil
 }
 
-// property reads what follows \p.
+// property parses the name after \p or \P, and returns the set of characters with that name.
 func (t *translator) property() (runeSet, error) {
 	c := t.peekAt(0)
 	if c == end {

@@ -1,8 +1,11 @@
-// Package javaregex matches text as java.util.regex does: Kafka's tools take such patterns for the names of topics.
+// Package javaregex matches text as java.util.regex does. Kafka's tools accept such patterns, for
+// example for topic names.
 //
-// A pattern is translated. Character classes, whose rules and names are Java's own, become plain ranges. What Go's regexp
-// can express runs there, in linear time; lookaround, back references and possessive quantifiers run on a backtracking
-// engine, with a limit on its time. The few constructs that neither has are refused by name.
+// Each pattern is translated for two engines. The linear engine is Go's regexp, which is used
+// whenever it can express the pattern. The full engine, regexp2, backtracks and has a time limit;
+// it handles lookaround, back references and possessive quantifiers. Java's character classes
+// become plain ranges for both. The few constructs that neither engine supports are refused with an
+// error that names them.
 package javaregex
 
 import (
@@ -14,21 +17,26 @@ import (
 	"github.com/dlclark/regexp2/v2"
 )
 
-// maxTime is how long one text may take. A pattern like (a+)+\1 may need longer than anybody waits.
+// maxTime limits one match on the backtracking engine. A pattern such as (a+)+\1 can take
+// exponential time.
 const maxTime = 2 * time.Second
 
 // Pattern is a compiled pattern for whole texts. It may be used by several goroutines.
 type Pattern struct {
-	text   string
-	source string          // the same for package regexp, "" if that cannot express it
-	linear *regexp.Regexp  // nil likewise
-	full   *regexp2.Regexp // nil if linear is enough for every text
+	text string
+	// source is the translation for package regexp. It is empty if regexp cannot express the
+	// pattern.
+	source string
+	// linear is the compiled form of source, or nil if source is empty.
+	linear *regexp.Regexp
+	// full is the pattern for the backtracking engine, or nil if linear can match every text.
+	full *regexp2.Regexp
 }
 
-// SyntaxError is a pattern that Java refuses too, or that cannot be translated.
+// SyntaxError describes a pattern that is invalid in Java too, or that cannot be translated.
 type SyntaxError struct {
 	Pattern string
-	Index   int // in characters
+	Index   int // Index is the position of the error, counted in characters.
 	Reason  string
 }
 
@@ -53,7 +61,7 @@ func compileFull(text, source string) (*regexp2.Regexp, error) {
 	return re, nil
 }
 
-// Compile reads a pattern as Pattern.compile does.
+// Compile parses a pattern with the syntax of Java's Pattern.compile.
 func Compile(text string) (*Pattern, error) {
 	t, err := translate(text)
 	if err != nil {
@@ -74,12 +82,14 @@ func Compile(text string) (*Pattern, error) {
 
 func (p *Pattern) String() string { return p.text }
 
-// Linear is the same pattern for package regexp, for texts of one line; "" if that cannot express it.
+// Linear returns the pattern in the syntax of package regexp, or "" if regexp cannot express it.
+// The translation is exact only for texts without line breaks.
 func (p *Pattern) Linear() string { return p.source }
 
-// Matches tells whether the whole text matches, as String.matches does.
+// Matches reports whether the whole text matches, like Java's String.matches.
 func (p *Pattern) Matches(text string) (bool, error) {
-	// The end of a text of several lines is not always Java's $.
+	// Java's $ also matches before a final line break, which package regexp cannot express. So for
+	// such patterns a text with a line break needs the backtracking engine.
 	if p.full == nil || p.linear != nil && !strings.ContainsAny(text, "\n\r\u0085\u2028\u2029") {
 		return p.linear.MatchString(text), nil
 	}

@@ -18,7 +18,7 @@ var (
 	graph      = rangeOf('!', '~')
 )
 
-// posix are the classes of ASCII that \p{...} names.
+// posix maps the names of POSIX classes, as in \p{Alpha}, to their characters.
 var posix = map[string]runeSet{
 	"Lower": lower, "Upper": upper, "Alpha": union(lower, upper), "Digit": digits, "Alnum": union(digits, lower, upper),
 	"ASCII": rangeOf(0, 0x7f), "Punct": intersect(graph, union(digits, lower, upper).negate()), "Graph": graph, "Print": rangeOf(' ', '~'),
@@ -26,7 +26,8 @@ var posix = map[string]runeSet{
 	"L1": rangeOf(0, 0xff), "all": rangeOf(0, unicode.MaxRune),
 }
 
-// binary are the properties that \p{Is...} names, in lower case.
+// binary returns the characters that have a binary Unicode property, as in \p{IsAlphabetic}. The
+// name must be in lower case.
 func binary(name string) (runeSet, bool) {
 	p := unicode.Properties
 	switch name {
@@ -87,7 +88,7 @@ func assigned() runeSet {
 	return tableSet(unicode.L, unicode.M, unicode.N, unicode.P, unicode.S, unicode.Z, unicode.C)
 }
 
-// property is the set of \p{name}.
+// property returns the characters that \p{name} matches.
 func property(name string, ignoreCase bool) (runeSet, error) {
 	set, ok := runeSet(nil), false
 	if key, value, pair := strings.Cut(name, "="); pair {
@@ -111,7 +112,8 @@ func property(name string, ignoreCase bool) (runeSet, error) {
 	if !ok {
 		return nil, fmt.Errorf("the character property {%s} is not known here", name)
 	}
-	if ignoreCase { // then these three are one
+	// If case is ignored, the classes for lower, upper and title case all match the same letters.
+	if ignoreCase {
 		switch name {
 		case "Lower", "Upper":
 			return union(lower, upper), nil

@@ -7,13 +7,13 @@ import (
 	"github.com/dlclark/regexp2/v2"
 )
 
-// Rewriter replaces what a pattern matches, as String.replaceAll does.
+// Rewriter replaces the matches of a pattern, like Java's String.replaceAll.
 type Rewriter struct {
 	text string
 	re   *regexp2.Regexp
 }
 
-// NewRewriter reads a pattern.
+// NewRewriter compiles a Java pattern for use in replacements.
 func NewRewriter(text string) (*Rewriter, error) {
 	t, err := translate(text)
 	if err != nil {
@@ -26,13 +26,14 @@ func NewRewriter(text string) (*Rewriter, error) {
 	return &Rewriter{text, re}, nil
 }
 
-// Replace puts template in the place of each match. $1 in it is the first group, and a backslash takes the next character as it is. A
-// dollar sign before anything but the number of a group is itself.
+// Replace replaces each match in text with template. In the template, $1 stands for the first
+// group, and a backslash escapes the next character. A dollar sign that is not followed by the
+// number of a group is literal.
 func (w *Rewriter) Replace(text, template string) (string, error) {
 	return w.replace(text, template, -1)
 }
 
-// ReplaceFirst is Replace for the first match only.
+// ReplaceFirst is like Replace, but replaces only the first match.
 func (w *Rewriter) ReplaceFirst(text, template string) (string, error) {
 	return w.replace(text, template, 1)
 }
@@ -53,7 +54,8 @@ func expand(template string, m *regexp2.Match) string {
 		case runes[i] == '$' && i+1 < len(runes) && runes[i+1] >= '0' && runes[i+1] <= '9' && int(runes[i+1]-'0') < m.GroupCount():
 			i++
 			group := int(runes[i] - '0')
-			// As many digits as there are groups for: $12 is the second group's neighbour "2" if there are less than twelve.
+			// Consume digits while they form the number of an existing group. With fewer than
+			// twelve groups, $12 means group 1 followed by "2".
 			for i+1 < len(runes) && runes[i+1] >= '0' && runes[i+1] <= '9' && group*10+int(runes[i+1]-'0') < m.GroupCount() {
 				i++
 				group = group*10 + int(runes[i]-'0')

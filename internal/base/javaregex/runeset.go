@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// runeSet is a set of characters: ranges in order, apart from each other.
+// runeSet is a set of characters, stored as sorted ranges that neither overlap nor touch.
 type runeSet []runeRange
 
 type runeRange struct{ low, high rune }
@@ -75,7 +75,8 @@ func (s runeSet) negate() runeSet {
 
 func intersect(a, b runeSet) runeSet { return union(a.negate(), b.negate()).negate() }
 
-// fold adds the other case of every letter; only of those in ASCII unless all is true.
+// fold returns s plus the other cases of its letters. Unless all is true, it folds only ASCII
+// letters.
 func (s runeSet) fold(all bool) runeSet {
 	more := slices.Clone(s)
 	for _, r := range s {
@@ -94,12 +95,13 @@ func (s runeSet) fold(all bool) runeSet {
 	return union(more)
 }
 
-// String is the set as a class that both engines read alike.
+// String returns the set as a character class that regexp and regexp2 interpret alike, or "" for an
+// empty set.
 func (s runeSet) String() string {
 	var b strings.Builder
 	b.WriteByte('[')
 	for _, r := range s {
-		// Surrogates are no characters of a text.
+		// Surrogates never occur in decoded text, so trim them from the ends of the range.
 		low, high := r.low, r.high
 		if low >= 0xd800 && low <= 0xdfff {
 			low = 0xe000
@@ -123,7 +125,7 @@ func (s runeSet) String() string {
 	return b.String()
 }
 
-// writeRune writes a character that stands for itself, in a class and outside.
+// writeRune writes r as a literal, escaped so that it is valid both inside and outside a class.
 func writeRune(b *strings.Builder, r rune) {
 	if r < 0x80 && !(r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z') {
 		fmt.Fprintf(b, `\x%02x`, r)

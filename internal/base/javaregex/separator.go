@@ -6,14 +6,14 @@ import (
 	"github.com/dlclark/regexp2/v2"
 )
 
-// Separator is a compiled pattern for what stands between the parts of a text.
+// Separator is a compiled pattern at whose matches a text is split.
 type Separator struct {
 	text   string
-	linear *regexp.Regexp // nil if full is needed
+	linear *regexp.Regexp // linear is nil if the pattern needs the backtracking engine.
 	full   *regexp2.Regexp
 }
 
-// CompileSeparator reads a pattern as Pattern.compile does.
+// CompileSeparator parses a pattern with the syntax of Java's Pattern.compile, for use with Split.
 func CompileSeparator(text string) (*Separator, error) {
 	t, err := translate(text)
 	if err != nil {
@@ -21,7 +21,8 @@ func CompileSeparator(text string) (*Separator, error) {
 	}
 	s := &Separator{text: text}
 	if !t.needsFull && !t.hasEnd {
-		// The engines differ in where an empty match may follow another one.
+		// Use package regexp only if the pattern does not match the empty string. Unlike Java,
+		// regexp ignores an empty match directly after another match.
 		if re, err := regexp.Compile(t.linear.String()); err == nil && !re.MatchString("") {
 			s.linear = re
 			return s, nil
@@ -56,7 +57,7 @@ func (s *Separator) Split(text string) ([]string, error) {
 	return parts, nil
 }
 
-// find are the beginnings and ends of all matches, in bytes.
+// find returns the start and end of each match, as byte offsets.
 func (s *Separator) find(text string) ([][]int, error) {
 	if s.linear != nil {
 		return s.linear.FindAllStringIndex(text, -1), nil

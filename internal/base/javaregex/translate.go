@@ -9,27 +9,32 @@ import (
 	"unicode"
 )
 
-// translator reads a pattern from left to right and writes it for both engines.
+// translator parses a Java pattern from left to right. It writes one translation for the
+// backtracking engine (full) and one for package regexp (linear).
 type translator struct {
 	text   []rune
 	at     int
 	flags  flags
-	groups int            // capturing groups that have begun
-	names  map[string]int // their numbers
+	groups int            // groups counts the capturing groups opened so far.
+	names  map[string]int // names maps the name of a group to its number.
 	depth  int
 
 	full, linear strings.Builder
-	needsFull    bool // package regexp cannot express it
-	hasEnd       bool // it has a $, which is not the end of a text of several lines
+	// needsFull is set if package regexp cannot express the pattern.
+	needsFull bool
+	// hasEnd is set if the pattern contains $ or \Z, which in Java also match before a final line
+	// break.
+	hasEnd bool
 }
 
 type flags struct{ ignoreCase, multiline, dotAll, unicode, comments, unixLines bool }
 
-// end is what stands behind the last character.
+// end is the value that peekAt returns beyond the last character of the pattern.
 const end = rune(-1)
 
 func (t *translator) run() error {
-	// \Q...\E first: Java knows it everywhere, and so it need not be looked for below.
+	// Java allows \Q...\E anywhere in a pattern. Expand it first, so that the parser need not
+	// handle it.
 	t.text = unquote(t.text)
 	if err := t.alternatives(); err != nil {
 		return err
@@ -59,7 +64,7 @@ func unquote(text []rune) []rune {
 			}
 			out = append(out, text[i])
 		}
-		i++ // the loop passes the E
+		i++ // Skip the backslash; the outer loop skips the E.
 	}
 	return out
 }
@@ -71,7 +76,8 @@ func (t *translator) peekAt(ahead int) rune {
 	return t.text[t.at+ahead]
 }
 
-// skipFree is the next character, after blanks and comments if the flag x allows them.
+// skipFree skips whitespace and comments if the flag x is set, and returns the next character
+// without consuming it.
 func (t *translator) skipFree() rune {
 	for t.flags.comments {
 		switch c := t.peekAt(0); {
@@ -95,7 +101,7 @@ func (t *translator) write(full, linear string) {
 	t.linear.WriteString(linear)
 }
 
-// onlyFull writes what package regexp does not have.
+// onlyFull writes a construct that only the backtracking engine supports.
 func (t *translator) onlyFull(text string) {
 	t.full.WriteString(text)
 	t.needsFull = true
@@ -109,7 +115,7 @@ func (t *translator) set(s runeSet) {
 	t.write(`(?!)`, `[^\x00-\x{10FFFF}]`)
 }
 
-// maxDepth of groups is far beyond what a person writes.
+// maxDepth limits the nesting of groups. It is far above the depth of any handwritten pattern.
 const maxDepth = 200
 
 // alternatives reads up to the end or a closing parenthesis.
@@ -141,7 +147,8 @@ func (t *translator) alternatives() error {
 	}
 }
 
-// item reads what a quantifier can follow.
+// item translates one element that a quantifier can apply to: a character, class, group, anchor or
+// escape.
 func (t *translator) item() error {
 	c := t.text[t.at]
 	t.at++
@@ -157,7 +164,7 @@ func (t *translator) item() error {
 	case '*', '+', '?':
 		t.at--
 		return fmt.Errorf("Dangling meta character '%c'", c)
-	case '{': // Java repeats nothing here, as in a{2}{3}
+	case '{': // Java applies a stray count, as in a{2}{3}, to the empty string.
 		t.at--
 		t.both("(?:)")
 		return nil
@@ -192,7 +199,7 @@ func (t *translator) item() error {
 	return nil
 }
 
-// lastEnd is the end of the text, or the line end that ends it.
+// lastEnd translates $ and \Z, which match at the end of the text or before its final line break.
 func (t *translator) lastEnd() {
 	t.hasEnd = true
 	if t.flags.unixLines {
@@ -256,7 +263,8 @@ func (t *translator) escaped() error {
 	return nil
 }
 
-// reference reads \1. More digits belong to it while there are so many groups.
+// reference translates a back reference such as \1. It consumes further digits while they form the
+// number of a group that has been opened.
 func (t *translator) reference() {
 	n := int(t.peekAt(0) - '0')
 	t.at++
@@ -309,7 +317,7 @@ func (t *translator) name() (string, error) {
 	return string(t.text[start : t.at-1]), nil
 }
 
-// group reads from behind an opening parenthesis to the closing one.
+// group translates a group whose opening parenthesis has been consumed.
 func (t *translator) group() error {
 	outer := t.flags
 	if t.peekAt(0) != '?' {
@@ -348,13 +356,14 @@ func (t *translator) group() error {
 			return err
 		}
 		t.flags = more
-		t.at++ // the colon
+		t.at++ // Skip the colon.
 		t.both("(?:")
 	}
 	return t.close(outer)
 }
 
-// inlineFlags reads (?i) and its like, which count up to the end of the group around them and take no quantifier.
+// inlineFlags parses flags such as (?i), and reports whether it found any. They apply until the end
+// of the enclosing group, and cannot have a quantifier.
 func (t *translator) inlineFlags() (bool, error) {
 	if t.peekAt(0) != '(' || t.peekAt(1) != '?' || strings.ContainsRune(":=!><", t.peekAt(2)) {
 		return false, nil
@@ -418,7 +427,7 @@ func (t *translator) readFlags() (flags, error) {
 	}
 }
 
-// quantifier reads what may follow an item.
+// quantifier translates the quantifier after an item, if there is one.
 func (t *translator) quantifier() error {
 	c := t.skipFree()
 	switch c {

@@ -1,8 +1,8 @@
-// Package logging writes the log of a process in the form of Kafka's, with a level for each part that can be changed while the
-// process runs.
+// Package logging writes the log of a process in the format of Kafka's log, or as JSON.
 //
-//	logs.go     the loggers of the parts, their levels, and the last lines in memory
-//	handler.go  the form of a line; json.go: a line as JSON
-//	rotate.go   the names of older files
-//	limiter.go  how many lines a client can cause; source.go: who counts as one client
+// A part is a named component with its own logger, like a logger of log4j. Its level can be changed
+// while the process runs; see [Logs].
+//
+// Clients must not be able to forge lines or to flood the log. The handlers escape line breaks in
+// messages and values. Callers must pass any line that a client can trigger through a [Limiter].
 package logging

@@ -11,16 +11,16 @@ import (
 	"unicode"
 )
 
-// timeFormat is that of values, and of the time of a JSON line.
+// timeFormat is the layout of attributes that are times, and of the timestamp of a JSON line.
 const timeFormat = "2006-01-02T15:04:05.000Z07:00"
 
-// handler is a part's slog.Handler.
+// handler is the slog.Handler that writes the messages of one component as plain text.
 type handler struct {
 	logs  *Logs
 	part  string
 	level *partLevel
-	attrs []byte // from WithAttrs, formatted
-	group string // from WithGroup, ends with a dot
+	attrs []byte // attrs contains the formatted attributes from WithAttrs.
+	group string // group is the key prefix from WithGroup, including the final dot.
 }
 
 func (h *handler) Enabled(_ context.Context, level slog.Level) bool {
@@ -109,7 +109,8 @@ func appendText(b []byte, s string) []byte {
 	return append(b, bytes.ReplaceAll([]byte(q[1:len(q)-1]), []byte(`\"`), []byte(`"`))...)
 }
 
-// WarningIn returns what follows the level of a line, if that is WARN. It knows both forms of lines.
+// WarningIn reports whether a log line, plain or JSON, has the level WARN. If so, it returns the
+// text after the level.
 func WarningIn(line []byte) (warning []byte, ok bool) {
 	level := "] WARN "
 	if bytes.HasPrefix(line, []byte("{")) {

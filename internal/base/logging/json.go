@@ -38,8 +38,9 @@ func (h jsonHandler) WithGroup(name string) slog.Handler {
 	return h
 }
 
-// jsonAttr leaves numbers and truth values, and writes all else as the text of a plain line. Left to itself, slog would write the
-// fields of a value, also those that its String method hides.
+// jsonAttr keeps numbers and booleans, and converts other values to the text that a plain line
+// would show. By default slog would marshal all exported fields of a value, including secrets that
+// its String method hides.
 func jsonAttr(groups []string, a slog.Attr) slog.Attr {
 	if len(groups) == 0 && a.Key == slog.MessageKey {
 		return slog.Attr{Key: "message", Value: a.Value}
@@ -60,7 +61,7 @@ type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
-// ErrorWriter makes an error message of each text that is written to it.
+// ErrorWriter is an io.Writer that logs each write as one message at the level ERROR.
 type ErrorWriter struct{ Log *slog.Logger }
 
 func (w ErrorWriter) Write(text []byte) (int, error) {

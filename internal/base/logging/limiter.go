@@ -12,19 +12,24 @@ const (
 	// LimitInterval is how often a line may be repeated, and how often a [Limiter] reports what it has left out.
 	LimitInterval = time.Minute
 
-	// maxShares and maxLines bound a table to a few megabytes. The classes are fixed by the program, and one source has a few hundred
-	// at most, so it cannot fill a table.
+	// maxShares and maxLines limit a table to a few megabytes. A single source cannot fill a table:
+	// it gets one share for each class of lines, and the program defines at most a few hundred
+	// classes.
 	maxShares = 10_000
 	maxLines  = 50_000
-	// minShare is how many lines each share keeps in a table that has maxLines.
+	// minShare is the number of distinct lines that each share may hold even when its table has
+	// reached maxLines.
 	minShare = 3
 )
 
-// Limiter limits the lines that clients can cause. Each source has a share of its own for each class of lines, so a flood hides neither
-// the lines of other sources nor other classes of the same source. Nothing is left out without being counted.
+// Limiter limits the rate of log lines that clients can trigger. Each pair of a source (a client)
+// and a class (a kind of line) has its own budget, called a share. So a flood suppresses neither
+// the lines of other sources nor other classes from the same source. Every suppressed line is
+// counted and reported.
 //
-// Users and addresses have a table each, so clients without a login cannot take the room of users. The sources that find their table
-// full use one share together.
+// The shares of users and of anonymous addresses are in separate tables, so clients without a login
+// cannot crowd out users. When a table is full, all further sources use one common share for each
+// class.
 type Limiter struct {
 	size   int
 	report func(LeftOut)
@@ -36,15 +41,18 @@ type Limiter struct {
 	sweeper          *time.Timer // nil while the tables are empty
 	closed           bool
 
-	reporting sync.Mutex // held from a sweep to the end of its reports, so that Close waits for them; taken before mu
+	// reporting is held during a sweep and its calls of report, so that Close waits for these
+	// calls. Lock it before mu.
+	reporting sync.Mutex
 }
 
-// LeftOut counts the lines of one share that were not written, and that no later line has counted.
+// LeftOut counts the suppressed lines of one source and class. It excludes repetitions that Allow
+// has already returned in its count.
 type LeftOut struct {
 	Source  Source
 	Class   string
-	Repeats int // repetitions of lines that were written
-	Excess  int // other lines
+	Repeats int // Repeats counts suppressed repetitions of lines that were written.
+	Excess  int // Excess counts lines that were suppressed because the budget was used up.
 }
 
 type table struct {
@@ -58,22 +66,27 @@ type shareKey struct {
 }
 
 type share struct {
-	lines  map[uint64]line // by a hash of the text, whose length a client chooses
-	spent  int             // by Spend, since the last sweep
+	// lines contains the recently written lines. The key is a hash of the text, because a client
+	// can make the text very long.
+	lines map[uint64]line
+	// spent is the total cost that Spend has charged since the last sweep.
+	spent  int
 	excess int
 }
 
 type line struct {
 	written time.Time
-	repeats int // since then
+	repeats int // repeats counts the occurrences since the line was last written.
 }
 
-// NewLimiter returns a Limiter whose shares have room for size lines a minute. report must not call it. The caller must call Close.
+// NewLimiter returns a Limiter that allows size lines a minute for each source and class. It passes
+// the counts of suppressed lines to report, which must not call the Limiter. The caller must call
+// Close.
 func NewLimiter(size int, report func(LeftOut)) *Limiter {
 	return &Limiter{size: size, report: report, seed: maphash.MakeSeed()}
 }
 
-// NewLogLimiter returns a Limiter for the lines of a log, which says in that log what it has left out.
+// NewLogLimiter returns a Limiter that writes the counts of suppressed lines to log.
 func NewLogLimiter(log *slog.Logger) *Limiter {
 	const linesPerShare = 50
 	return NewLimiter(linesPerShare, func(left LeftOut) {
@@ -81,8 +94,9 @@ func NewLogLimiter(log *slog.Logger) *Limiter {
 	})
 }
 
-// Allow reports whether a line may be written now: once a minute, if its share has room. times is the number of occurrences since it
-// was last written. class must be one of a fixed set of texts; text tells the lines of a class apart.
+// Allow reports whether a line may be written now. Each distinct text is allowed once a minute,
+// within the budget of its source and class. times is the number of occurrences since the line was
+// last written. class must come from a fixed set of strings.
 func (l *Limiter) Allow(source Source, class, text string) (times int, ok bool) {
 	hash, now := maphash.String(l.seed, text), time.Now()
 	l.mu.Lock()
@@ -109,7 +123,8 @@ func (l *Limiter) Allow(source Source, class, text string) (times int, ok bool) 
 	return known.repeats + 1, true
 }
 
-// Spend is Allow for lines that are written each time they occur. This one counts as cost lines of its share.
+// Spend is like Allow, but does not suppress repetitions. It charges cost lines to the budget of
+// the source and class.
 func (l *Limiter) Spend(source Source, class string, cost int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,10 +138,11 @@ func (l *Limiter) Spend(source Source, class string, cost int) bool {
 	return true
 }
 
-// Excess returns how many lines have found no room in their share so far.
+// Excess returns the total number of lines that were suppressed because their budget was used up.
 func (l *Limiter) Excess() int64 { return l.excess.Load() }
 
-// shareOf finds or adds a share. The caller holds l.mu.
+// shareOf returns the budget of a source and class, and creates it if necessary. The caller holds
+// l.mu.
 func (l *Limiter) shareOf(source Source, class string) (*table, *share) {
 	t := &l.users
 	if source.Principal == "" && source.Address != "" {
@@ -151,10 +167,10 @@ func (l *Limiter) shareOf(source Source, class string) (*table, *share) {
 	return t, s
 }
 
-// Reset reports all that was left out so far, and forgets all lines.
+// Reset reports the counts of suppressed lines now, and forgets which lines were written.
 func (l *Limiter) Reset() { l.sweep(true) }
 
-// Close is the last Reset. Later lines are still limited, but nothing is reported by itself.
+// Close calls Reset and stops the periodic reports. The Limiter still limits lines afterwards.
 func (l *Limiter) Close() {
 	l.mu.Lock()
 	l.closed = true
@@ -162,7 +178,8 @@ func (l *Limiter) Close() {
 	l.Reset()
 }
 
-// sweep forgets old lines, or all lines, and reports what was left out.
+// sweep forgets the expired lines, or every line if all is set, and reports the counts of
+// suppressed lines.
 func (l *Limiter) sweep(all bool) {
 	l.reporting.Lock()
 	defer l.reporting.Unlock()
@@ -189,7 +206,9 @@ func (t *table) sweep(now time.Time, all bool) (reports []LeftOut) {
 		s.spent, s.excess = 0, 0
 		for hash, known := range s.lines {
 			keep := LimitInterval
-			if known.repeats > 0 { // if the line goes on occurring, it is written again and counts its repetitions itself
+			// Keep a repeating line for a second interval. If it occurs again, Allow returns its
+			// count, and no separate report is needed.
+			if known.repeats > 0 {
 				keep *= 2
 			}
 			if all || now.Sub(known.written) >= keep {
@@ -206,7 +225,7 @@ func (t *table) sweep(now time.Time, all bool) (reports []LeftOut) {
 		}
 	}
 	if len(t.shares) == 0 {
-		t.shares = nil // a map does not shrink
+		t.shares = nil // Release the memory, which an emptied map would keep.
 	}
 	return reports
 }

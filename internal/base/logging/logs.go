@@ -49,7 +49,7 @@ func levelName(level slog.Level) string {
 //
 // Each part has its own logger, see [Logs.Part]. Its level can be changed while the process runs.
 type Logs struct {
-	mu   sync.Mutex // serializes lines
+	mu   sync.Mutex // mu serializes the writes to out.
 	out  io.Writer
 	json bool
 
@@ -58,27 +58,28 @@ type Logs struct {
 	parts  map[string]*partLevel
 }
 
-// partLevel is the level of a part. Without a level of its own it uses root's.
+// partLevel is the log level of one component. Unless own is set, the component uses the root
+// level.
 type partLevel struct {
 	own   atomic.Bool
 	level atomic.Int64
 }
 
-// New writes messages of this level and above to out.
+// New returns Logs that write the messages of the given level and above to out.
 func New(out io.Writer, level slog.Level) *Logs {
 	l := &Logs{out: out, root: &atomic.Int64{}, parts: map[string]*partLevel{}}
 	l.root.Store(int64(level))
 	return l
 }
 
-// NewJSON is New with a JSON object on each line.
+// NewJSON is like New, but writes each message as a JSON object on one line.
 func NewJSON(out io.Writer, level slog.Level) *Logs {
 	l := New(out, level)
 	l.json = true
 	return l
 }
 
-// write takes one whole line.
+// write writes one complete line, without interleaving it with other lines.
 func (l *Logs) write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,7 +105,7 @@ func (l *Logs) Keep() func() []byte {
 	}
 }
 
-// lastLines keeps between a half and one megabyte.
+// lastLines keeps the end of the log in memory. When it exceeds 1 MB, it drops the older half.
 type lastLines struct{ text []byte }
 
 func (k *lastLines) Write(line []byte) (int, error) {
@@ -115,7 +116,7 @@ func (k *lastLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Part returns the logger of a part.
+// Part returns the logger of the named component.
 func (l *Logs) Part(name string) *slog.Logger {
 	l.partMu.Lock()
 	defer l.partMu.Unlock()

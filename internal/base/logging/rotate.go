@@ -8,9 +8,10 @@ import (
 	"strconv"
 )
 
-// Rotate renames a file to NAME.1, and each older one to the next number. What would get a number above oldFiles is replaced.
+// Rotate renames the file at path to path.1, after it has renamed path.1 to path.2, and so on. It
+// keeps at most oldFiles numbered files, and overwrites the oldest.
 func Rotate(path string, oldFiles int) error {
-	path, err := filepath.EvalSymlinks(path) // a link stays where it is
+	path, err := filepath.EvalSymlinks(path) // Rotate the target of a link, not the link.
 	if err != nil {
 		return err
 	}

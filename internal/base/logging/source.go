@@ -5,15 +5,18 @@ import (
 	"strings"
 )
 
-// Source is the client that causes a line: a user, a user at one address, or the address of a client that has not logged in. The zero
-// Source is the node itself, and also stands for all sources for which a [Limiter] has no room.
+// Source identifies the client that triggers a log line: a user, a user at one address, or the
+// address of a client that has not logged in. The zero Source stands for the node itself, and for
+// all sources that do not fit into the tables of a [Limiter].
 type Source struct {
 	Principal string
 	Address   string
 }
 
-// SourceOf returns the source of a client. host is its IP address, with or without Java's slash. All clients without a login have the
-// same principal, so their addresses tell them apart. One machine can use all addresses of its IPv6 network, so these count as one.
+// SourceOf returns the Source of a client. host is the client's IP address, optionally with the
+// leading slash that Java prints. Anonymous clients all have the same principal, so they are
+// identified by address. An IPv6 /64 network counts as one address, because a single machine can
+// use all of it.
 func SourceOf(principal, host string) Source {
 	if principal != "" && principal != "User:ANONYMOUS" {
 		return Source{Principal: principal}

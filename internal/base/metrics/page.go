@@ -1,7 +1,8 @@
 // Package metrics writes the text formats of Prometheus and OpenMetrics.
 //
-// There is no registry. The parts of a node keep atomic counters, and each scrape reads them into a new [Page]. page.go has the formats,
-// process.go what every process has, and package collect what a node has.
+// There is no registry. The components of a node keep atomic counters, and each scrape reads them
+// into a new [Page]. [Process] adds the metrics of the process, and package collect adds the
+// metrics of a node.
 package metrics
 
 import (
@@ -21,10 +22,12 @@ type Page struct {
 	families    []*Family
 }
 
-// Family has all series of one name.
+// Family contains all series of one metric name.
 type Family struct {
-	name   string
-	chunks [][]byte // a large family is not copied as it grows
+	name string
+	// chunks contains the encoded lines, in pieces so that a large family is not copied as it
+	// grows.
+	chunks [][]byte
 }
 
 // Labels are the encoded labels of a series, without braces.
@@ -33,7 +36,8 @@ type Labels string
 // With adds a label. The value may be any text.
 func (l Labels) With(name, value string) Labels {
 	if !utf8.ValidString(value) {
-		value = strconv.Quote(value) // keeps different values different
+		// Quoting keeps distinct invalid values distinct, which replacement characters would not.
+		value = strconv.Quote(value)
 	}
 	if strings.ContainsAny(value, "\\\"\n\x00") {
 		value = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\x00", `\\x00`).Replace(value)
@@ -47,13 +51,13 @@ func (l Labels) With(name, value string) Labels {
 // Label returns one label.
 func Label(name, value string) Labels { return Labels("").With(name, value) }
 
-// Gauge adds a family. Each name may be added once.
+// Gauge adds a metric of type gauge to the page. Each name may be added only once.
 func (p *Page) Gauge(name, help string) *Family { return p.add(name, "gauge", help) }
 
 // Counter adds a family whose name ends with _total.
 func (p *Page) Counter(name, help string) *Family { return p.add(name, "counter", help) }
 
-// Histogram adds a family for [Family.Times].
+// Histogram adds a metric of type histogram to the page. Add its series with [Family.Times].
 func (p *Page) Histogram(name, help string) *Family { return p.add(name, "histogram", help) }
 
 func (p *Page) add(name, kind, help string) *Family {
@@ -75,7 +79,8 @@ func (f *Family) Int(l Labels, v int64) {
 // Float adds a series.
 func (f *Family) Float(l Labels, v float64) { f.line("", l, strconv.AppendFloat(nil, v, 'g', -1, 64)) }
 
-// Times adds a histogram in seconds, with every second bucket.
+// Times adds the series of one histogram of durations, in seconds. It exports only every other
+// bucket of c.
 func (f *Family) Times(l Labels, c timing.Counts) {
 	for i := 0; i < timing.Buckets; i += 2 {
 		bound := "+Inf"

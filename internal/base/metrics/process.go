@@ -14,8 +14,8 @@ import (
 	"gregor/internal/base/buildinfo"
 )
 
-// Process adds what the operating system and Go's runtime know. Dashboards ask for the JVM's heap, threads and pauses, so Go's have those
-// names.
+// Process adds the metrics of the operating system and of Go's runtime. The heap, threads and GC
+// pauses use the JVM's metric names, because existing Kafka dashboards query those names.
 func Process(p *Page) {
 	build := Label("version", buildinfo.Version()).With("commit", buildinfo.Commit())
 	p.Gauge("gregor_build_info", "The version and the commit of this program.").Int(build, 1)
@@ -42,7 +42,8 @@ func Process(p *Page) {
 	p.Counter("process_cpu_seconds_total", "Processor time.").Float("", CPUSeconds())
 }
 
-// ProcValue returns the number after a name at the start of a line in a file of /proc/self, or 0.
+// ProcValue finds the line of /proc/self/file that starts with name, and returns the number that
+// follows. It returns 0 if there is no such line.
 func ProcValue(file, name string) (n int64) {
 	text, _ := os.ReadFile("/proc/self/" + file)
 	_, rest, _ := strings.Cut(string(text), "\n"+name)
@@ -63,7 +64,8 @@ func CPUSeconds() float64 {
 }
 
 func openFiles() int64 {
-	if info, err := os.Stat("/proc/self/fd"); err == nil && info.Size() > 0 { // since Linux 6.2
+	// Since Linux 6.2 the size of this directory is the number of open descriptors.
+	if info, err := os.Stat("/proc/self/fd"); err == nil && info.Size() > 0 {
 		return info.Size()
 	}
 	entries, _ := os.ReadDir("/proc/self/fd")

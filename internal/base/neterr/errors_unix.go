@@ -11,7 +11,7 @@ import (
 // timeout or an unreachable host says nothing about the process.
 func IsRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
-// IsReset reports whether the other side has broken off a connection, which a process that ends does with all of them.
+// IsReset reports whether the peer has aborted the connection, as happens when its process exits.
 func IsReset(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNABORTED)
 }

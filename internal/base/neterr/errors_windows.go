@@ -13,7 +13,7 @@ func IsRefused(err error) bool {
 	return errors.Is(err, windows.WSAECONNREFUSED) || errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// IsReset reports whether the other side has broken off a connection, which a process that ends does with all of them.
+// IsReset reports whether the peer has aborted the connection, as happens when its process exits.
 func IsReset(err error) bool {
 	return errors.Is(err, windows.WSAECONNRESET) || errors.Is(err, windows.WSAECONNABORTED) || errors.Is(err, syscall.ECONNRESET)
 }

@@ -5,8 +5,9 @@ import (
 	"unicode"
 )
 
-// size returns about how many instructions a tree compiles to. Unless writtenOut is set, a counted repetition has its part once.
-// The parser refuses trees of more than a few million instructions, so nothing here overflows.
+// size estimates the number of instructions that re compiles to. The operand of a counted
+// repetition such as x{5} counts once for each copy if writtenOut is set, and otherwise only once.
+// The parser refuses trees of more than a few million instructions, so the result cannot overflow.
 func size(re *syntax.Regexp, writtenOut bool) int {
 	parts := 0
 	for _, sub := range re.Sub {
@@ -27,10 +28,12 @@ func size(re *syntax.Regexp, writtenOut bool) int {
 	return parts + 1
 }
 
-// copies returns how often a counted repetition has its part when it is written out: x{2,4} is xx(x(x)?)?, and x{2,} is xx+.
+// copies returns the number of copies of the operand in an expanded repetition: x{2,4} expands to
+// xx(x(x)?)?, and x{2,} to xx+.
 func copies(re *syntax.Regexp) int { return max(re.Min, re.Max, 1) }
 
-// optionalCopies returns how many of them have an operator.
+// optionalCopies returns how many copies in an expanded repetition carry an operator such as ? or
+// +.
 func optionalCopies(re *syntax.Regexp) int {
 	if re.Max < 0 {
 		return 1
@@ -38,13 +41,18 @@ func optionalCopies(re *syntax.Regexp) int {
 	return re.Max - re.Min
 }
 
-// width says at how many places in a part of an expression a match can be at the same time, at most. That depends on what is before
-// the part. After a fixed number of characters it is entered once. After a wildcard it may be entered again at each character, while
-// the earlier attempts go on.
+// width is an upper bound for the number of positions in a subexpression that the matcher can
+// occupy at the same time. The bound depends on what precedes the subexpression.
 type width struct {
-	once   int
-	often  int
-	length int // of all texts that the part matches; 0 if they differ or are empty
+	// once is the bound if the subexpression is entered only once, as after a prefix of fixed
+	// length.
+	once int
+	// often is the bound if it may be entered again at every character, as after .*, while earlier
+	// attempts continue.
+	often int
+	// length is the common length of all texts that the subexpression matches, or 0 if their
+	// lengths differ.
+	length int
 }
 
 func measure(re *syntax.Regexp) width {
@@ -68,11 +76,12 @@ func measure(re *syntax.Regexp) width {
 		}
 		return measureRepetition(measure(re.Sub[0]), copies(re), optionalCopies(re))
 	}
-	return width{once: 1, often: 1} // it matches no character, as ^ and \b
+	return width{once: 1, often: 1} // The remaining operators, such as ^ and \b, consume no character.
 }
 
-// overlaps returns how many attempts at a literal can go on at the same time. Each began with the first character, within the text
-// that the oldest has matched.
+// overlaps returns an upper bound for the number of simultaneous attempts to match a literal. A new
+// attempt can start only where the literal's first character occurs again, so overlaps counts these
+// occurrences.
 func overlaps(literal *syntax.Regexp) int {
 	first := literal.Rune[0]
 	n := 0
@@ -84,12 +93,15 @@ func overlaps(literal *syntax.Regexp) int {
 	return n
 }
 
-// measureSequence uses that a match is in only one of the first parts, as long as they have a fixed length.
+// measureSequence returns the width of a concatenation. While the leading parts have a fixed
+// length, the matcher is in only one of them at a time, so only the widest of them counts.
 func measureSequence(parts []*syntax.Regexp) width {
 	var w width
-	fixed := true // all parts so far
+	fixed := true // fixed is true while all parts so far have a fixed length.
 	widestFixed := 0
-	anchors := 0 // many people put ^ and $ around each alternative
+	// Anchors do not end the fixed-length prefix, because many people put ^ and $ around each
+	// alternative.
+	anchors := 0
 	for _, sub := range parts {
 		part := measure(sub)
 		w.often += part.often
@@ -113,7 +125,8 @@ func measureSequence(parts []*syntax.Regexp) width {
 	return w
 }
 
-// measureAlternatives uses that of the alternatives that begin with a literal, only those with the same first character get beyond it.
+// measureAlternatives returns the width of an alternation. Alternatives that start with different
+// literal characters exclude each other after that character, so their widths do not add up.
 func measureAlternatives(parts []*syntax.Regexp) width {
 	var w width
 	literals := 0
@@ -139,7 +152,8 @@ func measureAlternatives(parts []*syntax.Regexp) width {
 	return w
 }
 
-// firstCharacter returns the character that a part begins with, the same for all its cases. ok is false unless that is a literal.
+// firstCharacter returns the case-folded character that re starts with. ok is false if re does not
+// start with a literal.
 func firstCharacter(re *syntax.Regexp) (first rune, ok bool) {
 	if re.Op == syntax.OpConcat {
 		re = re.Sub[0]

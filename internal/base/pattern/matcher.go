@@ -25,39 +25,46 @@ func (p *Program) Size() int { return len(p.code.Inst) }
 // maxStateBytes limits the memory of a Matcher. Above it, the matcher forgets its states.
 const maxStateBytes = 2 << 20
 
-// Matcher matches names against a program, in one goroutine at a time.
+// Matcher matches names against a Program. It is not safe for concurrent use.
 //
-// It follows all ways through the program at once, as package regexp does. But it remembers each set of instructions that it has
-// reached as a state, and which character led from one state to another. Names are much alike, so after the first few a character
-// takes one look-up, whatever the expression. A new state takes time in proportion to [Expression.Cost].
+// A Matcher builds a DFA lazily. Like package regexp it follows all paths through the program at
+// once, but it caches each set of reached instructions as a state, together with the transitions
+// between states. Names are similar to each other, so after the first few names a character costs
+// one lookup, whatever the expression. Building a new state takes time proportional to
+// [Expression.Cost].
 type Matcher struct {
 	code  *syntax.Prog
 	steps int
 
 	start      *state
-	states     map[string]*state // by key
+	states     map[string]*state // states is indexed by state.key.
 	stateBytes int
 
-	// Reused for each new state.
-	visited []uint32 // by instruction: the round in which it was last reached
+	// The remaining fields are scratch space for building a state.
+	visited []uint32 // visited stores the round in which each instruction was last reached.
 	round   uint32
 	stack   []uint32
 	reached []uint32
 	key     []byte
 }
 
-// state is where the matcher is after some characters.
+// state is a state of the DFA: the set of instructions that are active after some input.
 type state struct {
-	// key has the kind of the last character in one byte, for ^ and \b. Then it has the instructions that come next, in four bytes each.
+	// key identifies the state. The first byte is the kind of the previous character, which ^ and
+	// \b depend on. The numbers of the active instructions follow, in four bytes each.
 	key string
-	// next has the states that follow, by ASCII character; nil: not known yet. It is in two levels, because most states use few entries.
+	// next caches the successor for each ASCII character; nil means that it is not computed yet.
+	// The table has two levels to save memory, because most states use few entries.
 	next [utf8.RuneSelf / 16]*[16]*state
 
 	endKnown bool
-	accepts  bool // a name may end here
+	// accepts reports whether a name that ends in this state matches. It is valid only if endKnown
+	// is set.
+	accepts bool
 }
 
-// The kinds of the last character. Each but the first is itself a character of that kind.
+// The kinds of the previous character in state.key. Except for atStart, each value is an example of
+// its kind, so it can be passed to syntax.EmptyOpContext.
 const (
 	atStart      = 0
 	afterNewline = '\n'
@@ -81,7 +88,8 @@ func (m *Matcher) Matches(name string) bool {
 	return matches
 }
 
-// MatchesWithin is Matches for names that may be long. It gives up when [Matcher.Steps] is above maxSteps.
+// MatchesWithin is like Matches, but gives up when [Matcher.Steps] exceeds maxSteps. Use it for
+// names that may be long.
 func (m *Matcher) MatchesWithin(name string, maxSteps int) (matches, finished bool) {
 	m.steps += 1 + len(name)/4
 	s := m.start
@@ -94,7 +102,7 @@ func (m *Matcher) MatchesWithin(name string, maxSteps int) (matches, finished bo
 			next = m.follow(s, r)
 		}
 		if len(next.key) == 1 {
-			return false, true // no instruction is left
+			return false, true // No instruction is active, so the name cannot match.
 		}
 		s = next
 	}
@@ -151,8 +159,9 @@ func (m *Matcher) acceptsAt(s *state) bool {
 	return false
 }
 
-// expand returns the instructions that a state reaches without taking a character, and that take one or end the match. r is the next
-// character, or -1 at the end. The result is valid until the next call.
+// expand follows the empty transitions from s, and returns the reached instructions that consume a
+// character or end the match. r is the next character, or -1 at the end of the name. The result is
+// valid until the next call.
 func (m *Matcher) expand(s *state, r rune) []uint32 {
 	last := rune(s.key[0])
 	if last == atStart {

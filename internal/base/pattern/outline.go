@@ -5,26 +5,33 @@ import (
 	"unicode/utf8"
 )
 
-// outline counts the things in a text on which Go's parser spends more than linear time: some texts of 30 KB take it seconds.
-// Up to the first syntax error, where the parser stops, it divides the text as the parser does.
+// outline counts the constructs of an expression on which Go's parser spends more than linear time.
+// Some expressions of 30 KB take seconds to parse, so they must be recognized before parsing. The
+// outline tokenizes the text as the parser does, up to the first syntax error.
 type outline struct {
-	depth          int // of the innermost group
-	operators      int // the most classes and operators in one of several alternatives
+	// depth is the deepest nesting of groups.
+	depth int
+	// operators is the largest number of classes and operators in any branch of an alternation.
+	operators      int
 	unicodeClasses int
-	foldedRanges   int // ranges that may end beyond ASCII, after a flag i
+	// foldedRanges counts the character ranges after a flag i that may extend beyond ASCII.
+	foldedRanges int
 }
 
-// outliner reads a text in one pass.
+// outliner computes the outline of an expression in one pass.
 type outliner struct {
 	outline
 	rest        string
 	ignoresCase bool
-	groups      []openGroup // the first is the whole expression
+	// groups is the stack of open groups. The first element stands for the whole expression.
+	groups []openGroup
 }
 
 type openGroup struct {
-	operators       int // in the current alternative
-	most            int // in one of the earlier alternatives
+	// operators counts the classes and operators in the current alternative.
+	operators int
+	// most is the largest such count among the earlier alternatives of the group.
+	most            int
 	hasAlternatives bool
 }
 
@@ -77,7 +84,8 @@ func (o *outliner) openGroup() {
 	o.depth = max(o.depth, len(o.groups)-1)
 }
 
-// closeGroup adds the longest alternative of a group to the alternative around it.
+// closeGroup pops the innermost group, and adds the operator count of its largest alternative to
+// the enclosing group.
 func (o *outliner) closeGroup() {
 	last := len(o.groups) - 1
 	group := o.groups[last]
@@ -91,7 +99,8 @@ func (o *outliner) closeGroup() {
 	}
 }
 
-// readClass reads what follows a [. A ] in the first place stands for itself.
+// readClass consumes a character class after its opening bracket. A closing bracket in the first
+// position is a literal.
 func (o *outliner) readClass() {
 	o.skip("^")
 	for o.rest != "" {
@@ -135,7 +144,8 @@ func (o *outliner) readCharacter() string {
 	return character
 }
 
-// escapeLength returns the length of the escape sequence that a text of at least two bytes begins with.
+// escapeLength returns the length of the escape sequence at the start of text, which must have at
+// least two bytes.
 func escapeLength(text string) int {
 	kind := text[1]
 	switch {

@@ -8,7 +8,8 @@ import (
 
 // The limits of an expression.
 const (
-	// MaxBytes is the length of the longest string in the key of a record.
+	// MaxBytes limits the length of an expression to the longest string that fits into the key of a
+	// coordinator's record.
 	MaxBytes = 32767
 	// MaxCost limits the time for one character of a name. See [Expression.Cost].
 	MaxCost = 5000
@@ -16,8 +17,9 @@ const (
 	MaxRepeated = 100_000
 	// MaxDepth limits the nesting of groups. The parser copies the contents of a group once for each group around it.
 	MaxDepth = 64
-	// MaxOperators limits the classes and operators in one of several alternatives. The parser takes out what alternatives begin
-	// with one class at a time, and copies the rest each time.
+	// MaxOperators limits the classes and operators in one branch of an alternation. The parser
+	// factors out the common prefix of the branches one class at a time, and copies the remainder
+	// each time.
 	MaxOperators = 256
 	// MaxUnicodeClasses limits classes such as \pL. The parser copies and sorts a table for each.
 	MaxUnicodeClasses = 100
@@ -25,7 +27,7 @@ const (
 	MaxFoldedRanges = 8
 )
 
-// SyntaxError says that a text is no regular expression.
+// SyntaxError means that a text is not a valid regular expression.
 type SyntaxError struct{ Reason string }
 
 func (e *SyntaxError) Error() string { return e.Reason }
@@ -66,7 +68,8 @@ func Parse(text string) (*Expression, error) {
 	return e, nil
 }
 
-// ParseStored is [Parse] without the limits, for an expression that was accepted earlier, perhaps by Apache Kafka.
+// ParseStored is like [Parse], but does not check the limits. It is for an expression that was
+// accepted earlier, perhaps by Apache Kafka.
 func ParseStored(text string) (*Expression, error) {
 	tree, err := syntax.Parse(text, syntax.Perl)
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
@@ -88,12 +91,15 @@ func ParseSteps(text string) int {
 // CompileSteps estimates how many steps [Expression.Compile] takes.
 func (e *Expression) CompileSteps() int { return 20 * e.size }
 
-// Cost returns at how many places in the expression a match can be at the same time, at most. Each character of a name is compared
-// with all of them. A name in a list of alternatives costs 1, and .* costs 2. A counted repetition multiplies the cost of its part,
-// unless that part and all before it have a fixed length. Alternatives that begin with different characters do not add up beyond 1 each.
+// Cost returns an upper bound for the number of positions in the expression that can be active at
+// once. Each character of a name is compared with all active positions.
+//
+// A literal name in a list of alternatives costs 1, and .* costs 2. A counted repetition multiplies
+// the cost of its operand, unless the operand and everything before it have a fixed length.
+// Alternatives that start with different characters add at most 1 each.
 func (e *Expression) Cost() int { return e.cost }
 
-// checkText refuses what would take long to parse.
+// checkText returns a LimitError for an expression that would take too long to parse.
 func checkText(text string) error {
 	if len(text) > MaxBytes {
 		return &LimitError{"its length in bytes", len(text), MaxBytes, "make it shorter"}

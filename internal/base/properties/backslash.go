@@ -6,13 +6,14 @@ import (
 	"sync"
 )
 
-// Written is a setting as it stands in its file.
+// Written is an entry of a properties file in its raw form, with its line number.
 type Written struct {
 	Key  string
 	Line int
 	// Text is the value before its escapes are replaced. A continued line is joined with the next one.
 	Text string
-	// TakesNextLine says that a backslash at the end of a line has added what looks like another setting or a comment to the value.
+	// TakesNextLine is set if a trailing backslash has joined the value with a line that looks like
+	// a separate setting or a comment. That is probably a mistake.
 	TakesNextLine bool
 }
 
@@ -36,22 +37,24 @@ func AsWritten(data []byte) map[string]Written {
 	}
 }
 
-// Unescape returns what a text in a properties file is read as, or "" if it has an invalid \u.
+// Unescape decodes the backslash escapes of a properties file in text. It returns "" if text
+// contains an invalid \u escape.
 func Unescape(text string) string {
 	value, _ := unescape(text)
 	return value
 }
 
-// LosesBackslashes reports whether a path, as it is written in a properties file, has separators that are read as escapes. The escapes
-// that Java's Properties.store writes do not count, nor does needless escaping of punctuation in a path of Unix.
+// LosesBackslashes reports whether a raw value looks like a Windows path whose backslashes the
+// parser would consume as escapes. It ignores the escapes that Java's Properties.store writes, and
+// needlessly escaped punctuation in a Unix path.
 func LosesBackslashes(path string) bool {
 	path = strings.ReplaceAll(path, `\:`, ":")
 	if server, ok := strings.CutPrefix(path, `\\`); ok && !strings.Contains(server, `\`) && strings.Contains(server, "/") {
-		return true // \\server/share
+		return true // \\server/share would lose one of its leading backslashes.
 	}
 	hasDrive := len(path) >= 2 && path[1] == ':'
 	if hasDrive && len(path) == 2 {
-		return true // D:\ before an empty line
+		return true // The backslash of D:\ has been read as a line continuation.
 	}
 	ofUnix := !hasDrive && strings.Contains(path, "/")
 	for i := 0; i < len(path)-1; i++ {

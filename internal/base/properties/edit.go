@@ -6,13 +6,15 @@ import (
 	"unicode/utf16"
 )
 
-// Without returns the text of a file in UTF-8, without the entries whose keys drop accepts. Comments and all other lines stay. More
-// entries can be appended to the result, also if the last line of the file is continued.
+// Without returns the text of a properties file in UTF-8, without the entries for whose keys drop
+// returns true. It keeps comments and all other lines. The result ends with an empty line, so the
+// caller can append entries even if the last line ends with a backslash.
 func Without(data []byte, drop func(key string) bool) (string, error) {
 	return Edit(data, func(key, _ string) (string, bool) { return "", drop(key) })
 }
 
-// Edit is like [Without], but puts the lines that replace returns in the place of an entry.
+// Edit is like [Without], but replaces each entry for which replace returns true with the returned
+// lines.
 func Edit(data []byte, replace func(key, value string) (lines string, ok bool)) (string, error) {
 	text, err := Decode(data)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// ErrNotRegular is a directory, a pipe or a device where a file is needed.
+// ErrNotRegular means that a path names a directory, a pipe or a device instead of a regular file.
 var ErrNotRegular = errors.New("not a regular file")
 
 // ReadFile reads a file of at most limit bytes, which may also be a pipe.
@@ -21,7 +21,8 @@ func ReadFile(path string, limit int) ([]byte, error) {
 	return readAtMost(f, limit)
 }
 
-// ReadRegularFile is ReadFile for a path that a client has chosen. It refuses pipes and devices, which may never answer.
+// ReadRegularFile is like ReadFile, but refuses pipes and devices, which could block for ever. Use
+// it for a path that a client has chosen.
 func ReadRegularFile(path string, limit int) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -30,7 +31,8 @@ func ReadRegularFile(path string, limit int) ([]byte, error) {
 	if !info.Mode().IsRegular() {
 		return nil, &os.PathError{Op: "read", Path: path, Err: ErrNotRegular}
 	}
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may have become a pipe meanwhile
+	// O_NONBLOCK keeps the open from blocking if the file was replaced by a pipe since the Stat.
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -6,11 +6,14 @@ import (
 	"sync"
 )
 
-// A placeholder stands for a value that a provider, a shell or a template should have filled in. As a password it is known to
-// everybody who has seen the template. But a random password may have the same characters, so a secret has a placeholder only if
+// placeholderPatterns recognize placeholders: markers that a config provider, a shell or a template
+// should have replaced with a value. A placeholder that is left in a password is known to everybody
+// who has seen the template. But a random password may contain similar characters by chance, so a
+// secret counts as unreplaced in only two cases:
 //
-//   - it is nothing but one: ${name}, ${name:...}, Kubernetes' $(NAME), or {{ name }}; or
-//   - it contains one whose name is no accident: ${ADMIN_PASSWORD}, ${admin.password}, ${file:/run/secrets:admin}.
+//   - The whole secret is a placeholder: ${name}, ${name:...}, Kubernetes' $(NAME), or {{ name }}.
+//   - The secret contains a placeholder with a meaningful name: ${ADMIN_PASSWORD},
+//     ${admin.password}, ${file:/run/secrets:admin}.
 
 type placeholderPatterns struct{ any, whole, named *regexp.Regexp }
 
@@ -29,11 +32,12 @@ var placeholders = sync.OnceValue(func() placeholderPatterns {
 	}
 })
 
-// HiddenPlaceholder is shown for a placeholder that may be a password after all.
+// HiddenPlaceholder is printed instead of text that looks like a placeholder but could be a real
+// password.
 const HiddenPlaceholder = "${...}"
 
-// Placeholder finds a placeholder in a secret. shown may be printed: it has no default value, and no name that could be a part of a
-// password.
+// Placeholder looks for an unreplaced placeholder in a secret. shown is safe to print: it omits any
+// default value, and any name that could be part of a real password.
 func Placeholder(secret string) (shown string, found bool) {
 	if !strings.ContainsAny(secret, "${") {
 		return "", false
@@ -52,7 +56,8 @@ func Placeholder(secret string) (shown string, found bool) {
 	return shown, true
 }
 
-// AnyPlaceholder finds a placeholder in a text that is no secret, and so has none by accident.
+// AnyPlaceholder returns the first placeholder in a text that is not secret. It accepts any name,
+// because only random secrets resemble a placeholder by chance.
 func AnyPlaceholder(text string) (placeholder string, found bool) {
 	if !strings.ContainsAny(text, "${") {
 		return "", false

@@ -33,7 +33,8 @@ func Parse(data []byte) (map[string]string, error) {
 // Pair is a key with its value.
 type Pair struct{ Key, Value string }
 
-// ParseInOrder is [Parse] for files in which the order matters, or in which a key may occur several times.
+// ParseInOrder is like [Parse], but returns all entries in the order of the file, including
+// repeated keys.
 func ParseInOrder(data []byte) ([]Pair, error) {
 	text, err := Decode(data)
 	if err != nil {
@@ -63,8 +64,8 @@ const blanks = " \t\f"
 type reader struct {
 	text  string
 	at    int
-	line  int // number of the line at position at, starting with 1
-	begin int // position of the logical line that next has returned last
+	line  int // line is the number of the current line, starting at 1.
+	begin int // begin is the offset of the logical line that was returned last.
 }
 
 // next returns a logical line and the number of its first line.
@@ -76,7 +77,8 @@ func (r *reader) next() (line string, number int, ok bool) {
 		continued := r.skipLine()
 		part := r.text[start:r.at]
 		r.lineEnd()
-		// A line that has only a backslash continues nothing: the next line may be a comment.
+		// Check for a comment whenever nothing has been collected yet. As in Java, this includes
+		// the line after a lone backslash.
 		if joined.Len() == 0 {
 			if part == "" || part[0] == '#' || part[0] == '!' {
 				continue
@@ -90,7 +92,8 @@ func (r *reader) next() (line string, number int, ok bool) {
 		}
 		joined.WriteString(part[:len(part)-1])
 		if r.at == len(r.text) && !strings.HasSuffix(r.text, "\r\n") {
-			return joined.String(), number, true // for a single backslash too, Java creates an entry with the key ""
+			// Even if the last line is a lone backslash, Java creates an entry, with an empty key.
+			return joined.String(), number, true
 		}
 	}
 	return joined.String(), number, joined.Len() > 0
@@ -141,7 +144,8 @@ func unescape(s string) (string, error) {
 		return s, nil
 	}
 	var b strings.Builder
-	var units []uint16 // from consecutive \u escapes: two may form one character
+	// units collects consecutive \u escapes, because two of them may form a surrogate pair.
+	var units []uint16
 	flush := func() {
 		b.WriteString(string(utf16.Decode(units)))
 		units = units[:0]

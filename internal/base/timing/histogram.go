@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Buckets is the number of buckets. Each ends at twice the time of the one before, from 16 µs to 34 s. The last has no end.
+// Buckets is the number of buckets of a Histogram. Their upper bounds double from 16 µs to 34 s,
+// and the last bucket is unbounded.
 const Buckets = 23
 
 const first = 16 * time.Microsecond
@@ -15,7 +16,8 @@ const first = 16 * time.Microsecond
 // Bound returns the longest time in a bucket.
 func Bound(bucket int) time.Duration { return first << bucket }
 
-// Histogram can be used from any goroutine. Its zero value is empty.
+// Histogram counts durations in exponential buckets. It is safe for concurrent use, and its zero
+// value is empty.
 type Histogram struct {
 	counts [Buckets]atomic.Int64
 	sum    atomic.Int64
@@ -27,9 +29,10 @@ func (h *Histogram) Add(d time.Duration) {
 	h.sum.Add(int64(d))
 }
 
-// Counts is what histograms have counted.
+// Counts is a snapshot of one or more histograms.
 type Counts struct {
-	UpTo [Buckets]int64 // in this bucket and those before
+	// UpTo is cumulative: UpTo[i] counts the durations in bucket i and all earlier buckets.
+	UpTo [Buckets]int64
 	Sum  time.Duration
 }
 

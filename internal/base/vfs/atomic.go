@@ -55,7 +55,8 @@ func CreateAtomic(fsys FS, path string, o AtomicOptions) (*AtomicFile, error) {
 	return &AtomicFile{Writer: io.NewOffsetWriter(file, 0), fs: fsys, file: file, tmp: tmp, path: path, durability: o.Durability}, nil
 }
 
-// Commit gives the new content its name. After an error the file has the old or the new content.
+// Commit renames the temporary file to the final path, with the syncs that the durability requires.
+// After an error the path has either the old or the new content.
 func (a *AtomicFile) Commit() error {
 	var err error
 	if a.durability == Synced {

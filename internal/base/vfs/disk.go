@@ -5,7 +5,8 @@ package vfs
 //
 //	OpenDisk(name string) (Disk, error)
 type Disk interface {
-	// Sync syncs all files of the disk. It also returns an error of earlier writes, since the disk was opened.
+	// Sync syncs all files of the disk. It also reports write errors that have occurred since the
+	// disk was opened.
 	Sync() error
 
 	// Reliable reports whether Sync is certain to return write errors. If not, the files must also be synced one by one, which

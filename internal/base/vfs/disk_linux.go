@@ -22,7 +22,7 @@ func (OS) OpenDisk(name string) (Disk, error) {
 	return &osDisk{f, isLocal(int(f.Fd())) && syncfsTellsErrors()}, nil
 }
 
-// isLocal reports whether a file is in one of the usual file systems that have a disk to themselves.
+// isLocal reports whether fd is on one of the common local file systems: ext4, XFS, Btrfs or F2FS.
 func isLocal(fd int) bool {
 	var st unix.Statfs_t
 	if err := unix.Fstatfs(fd, &st); err != nil {
@@ -58,7 +58,7 @@ func syncfsTellsErrors() bool {
 	return atLeast(unix.ByteSliceToString(u.Release[:]), 5, 8)
 }
 
-// atLeast compares a kernel's release, "6.1.0-13-amd64" for example.
+// atLeast reports whether a kernel release such as "6.1.0-13-amd64" is major.minor or later.
 func atLeast(release string, major, minor int) bool {
 	var a, b int
 	if n, _ := fmt.Sscanf(release, "%d.%d", &a, &b); n != 2 {

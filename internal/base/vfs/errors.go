@@ -6,17 +6,17 @@ import (
 )
 
 var (
-	// ErrNoSpace is the error of a full file system, in addition to the system's ENOSPC.
+	// ErrNoSpace is returned by simulated file systems that are full. Callers treat it like ENOSPC.
 	ErrNoSpace = errors.New("no space left on device")
 
 	// ErrFault is an I/O error that a test asked for.
 	ErrFault = errors.New("input/output error (injected)")
 )
 
-// LockedError: another process holds a lock file.
+// LockedError means that another process holds a lock file.
 type LockedError struct {
 	Path string
-	PID  int // the holder; 0 if it cannot be told
+	PID  int // PID identifies the holder, or is 0 if it is unknown.
 }
 
 func (e *LockedError) Error() string {

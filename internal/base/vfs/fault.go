@@ -5,10 +5,10 @@ import (
 	"io/fs"
 )
 
-// Op is a kind of access that Fault asks its hook about.
+// Op is a kind of file operation that a Fault passes to its hook.
 type Op string
 
-// The operations that change something, and reading.
+// The operations that a Fault intercepts.
 const (
 	OpCreate   Op = "create"
 	OpOpen     Op = "open"
@@ -22,10 +22,11 @@ const (
 	OpSyncDir  Op = "syncdir"
 )
 
-// Changes tells whether the operation changes what is on disk, or what of it is durable.
+// Changes reports whether the operation modifies or syncs data on the disk.
 func (o Op) Changes() bool { return o != OpOpen && o != OpRead }
 
-// ShortWrite, as the error of a hook for a write, lets the first N bytes through.
+// ShortWrite is an error that a hook can return for OpWrite. The first N bytes are then written
+// before the write fails.
 type ShortWrite struct {
 	N   int
 	Err error
@@ -34,9 +35,9 @@ type ShortWrite struct {
 func (e *ShortWrite) Error() string { return e.Err.Error() }
 func (e *ShortWrite) Unwrap() error { return e.Err }
 
-// LostSync, as the error of a hook for a sync, also does what Linux may do when a sync fails: what was written since the last
-// one is marked as clean. Reads still return it, but no later sync brings it to disk unless it is written again. It needs a
-// Mem below.
+// LostSync is an error that a hook can return for OpSync, to simulate a failed sync on Linux: the
+// unsynced pages are marked as clean. Reads still return their data, but later syncs skip them
+// unless they are written again. The Fault must wrap a vfstest.Mem.
 type LostSync struct{ Err error }
 
 func (e *LostSync) Error() string { return e.Err.Error() }
@@ -124,7 +125,7 @@ func (f *Fault) SyncDir(name string) error {
 	return f.FS.SyncDir(name)
 }
 
-// Lock implements FS. The hook is only asked about the boot id that is noted in the file.
+// Lock implements FS. Taking the lock does not call the hook, but NoteBoot does, as OpWrite.
 func (f *Fault) Lock(name string) (Lock, error) {
 	l, err := f.FS.Lock(name)
 	if err != nil {

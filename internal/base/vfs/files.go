@@ -63,7 +63,8 @@ func MakeDir(fsys FS, dir string) error {
 	return fsys.SyncDir(parent)
 }
 
-// WriteFile writes a whole file.
+// WriteFile creates or overwrites a file in place. Unlike ReplaceFile it is not atomic, and does
+// not sync the directory.
 func WriteFile(fsys FS, path string, content []byte, durability Durability) error {
 	f, err := fsys.Create(path)
 	if err != nil {
@@ -76,16 +77,18 @@ func WriteFile(fsys FS, path string, content []byte, durability Durability) erro
 	return cmp.Or(err, f.Close())
 }
 
-// SmallReader is a file system that reads a small file at less cost than a File has. A start reads several for each partition.
+// SmallReader is implemented by file systems that can read a small file more cheaply than through a
+// File. This matters at startup, when a broker reads several small files for each partition.
 type SmallReader interface {
 	// ReadSmall returns the content of a file, or ErrNotSmall.
 	ReadSmall(name string) ([]byte, error)
 }
 
-// ErrNotSmall says that a file must be read as a File.
+// ErrNotSmall means that ReadSmall cannot read a file, so the caller must use Open.
 var ErrNotSmall = errors.New("not a small file")
 
-// ReadSmall is SmallReader.ReadSmall for any file system.
+// ReadSmall reads a small file through fsys if fsys is a SmallReader. Otherwise it returns
+// ErrNotSmall.
 func ReadSmall(fsys FS, name string) ([]byte, error) {
 	if r, ok := fsys.(SmallReader); ok {
 		return r.ReadSmall(name)

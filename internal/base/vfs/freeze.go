@@ -5,11 +5,11 @@ import (
 	"sync"
 )
 
-// Freezer lets the disk of a directory hang, as fsfreeze does. Its Hook is for a [Fault].
+// Freezer simulates a hung disk, like fsfreeze. Use its Hook method as the hook of a [Fault].
 type Freezer struct {
 	mu      sync.Mutex
 	prefix  string
-	thawed  chan struct{} // nil unless it is frozen
+	thawed  chan struct{} // thawed is closed by Thaw, and is nil while nothing is frozen.
 	blocked []string
 }
 
@@ -33,7 +33,7 @@ func (f *Freezer) Thaw() {
 	f.thawed, f.blocked = nil, nil
 }
 
-// Blocks reports whether a call waits whose path contains part.
+// Blocks reports whether an operation is currently blocked on a path that contains part.
 func (f *Freezer) Blocks(part string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

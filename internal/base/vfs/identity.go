@@ -9,8 +9,9 @@ type simulatedInfo interface {
 	Origin() Origin
 }
 
-// Identity returns a string that stays the same while a file is not changed and the machine is not restarted, and that no copy
-// of the file has. It is empty if the system cannot tell.
+// Identity returns a string that distinguishes a file from all copies of it. The string stays the
+// same until the file changes or the machine restarts. It is empty on systems that cannot provide
+// it.
 func Identity(info fs.FileInfo) string {
 	if simulated, ok := info.(simulatedInfo); ok {
 		return simulated.Identity()

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// osIdentity is the inode with the time of its last change. A copy may get the inode of a deleted original, but no program can
-// set that time.
+// osIdentity combines the inode number with the ctime. A copy may reuse the inode of a deleted
+// original, but no program can set the ctime.
 func osIdentity(info fs.FileInfo) string {
 	st, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {

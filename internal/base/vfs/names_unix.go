@@ -11,8 +11,9 @@ import (
 
 func systemPath(name string) string { return name }
 
-// IsBadName reports whether an error says that the file system cannot hold a name. Mounted file systems of Windows say that with EINVAL,
-// which means something else for a file that is open already.
+// IsBadName reports whether err means that the file system does not allow a file name. Mounted
+// Windows file systems report this as EINVAL, which counts only for operations that take a name: on
+// an open file EINVAL means something else.
 func IsBadName(err error) bool {
 	var path *fs.PathError
 	var link *os.LinkError
@@ -20,5 +21,6 @@ func IsBadName(err error) bool {
 	return errors.Is(err, syscall.ENAMETOOLONG) || takesName && (errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EILSEQ))
 }
 
-// IsInUse reports whether an error says that another program has a file open. Only Windows refuses anything for that reason.
+// IsInUse reports whether an operation failed because another program has the file open. That
+// happens only on Windows.
 func IsInUse(error) bool { return false }

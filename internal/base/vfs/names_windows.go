@@ -15,10 +15,11 @@ func systemPath(name string) string {
 	if name == "" {
 		return name
 	}
-	// Windows looks for a device only in the last part of a path, so that part is a harmless one while the path is made absolute.
+	// Windows treats only the last element of a path as a device name. Append a harmless element
+	// while the path is made absolute.
 	below, err := filepath.Abs(filepath.Join(name, "_"))
 	if err != nil {
-		return name // the operation reports what is wrong with it
+		return name // The caller's file operation will report the invalid path.
 	}
 	path := filepath.Dir(below)
 	switch {
@@ -30,7 +31,7 @@ func systemPath(name string) string {
 	return `\\?\` + path
 }
 
-// IsBadName reports whether an error says that the file system cannot hold a name.
+// IsBadName reports whether err means that the file system does not allow a file name.
 func IsBadName(err error) bool {
 	return isOneOf(err, windows.ERROR_INVALID_NAME, windows.ERROR_BAD_PATHNAME, windows.ERROR_FILENAME_EXCED_RANGE, windows.ERROR_DIRECTORY)
 }

@@ -1,11 +1,15 @@
 package vfs
 
-// Origin tells a file from its copies for as long as it exists. Writes, renames, a new owner, a restart of the machine and a mount
-// on another one do not change it. So a snapshot of the whole volume has it too.
+// Origin distinguishes a file from its copies for as long as the file exists. It is not changed by
+// writes, renames, a new owner, a reboot, or mounting the volume on another machine. A snapshot of
+// the whole volume has the same origins.
 type Origin struct {
-	Inode  uint64
-	BornNs int64  // since 1970; 0 if the system does not tell, or lets programs set it
-	Device uint64 // may change with each mount, so Same ignores it
+	Inode uint64
+	// BornNs is the creation time in Unix nanoseconds. It is 0 if the system does not report that
+	// time, or lets programs set it.
+	BornNs int64
+	// Device is the device number. It may change with each mount, so Same ignores it.
+	Device uint64
 }
 
 // OriginOf returns the origin of a file. It does not open the file on Unix, where closing it would release the locks of this process.
@@ -20,7 +24,8 @@ func OriginOf(fsys FS, name string) (Origin, error) {
 	return osOrigin(name, info)
 }
 
-// Same reports whether two origins are of one file. A new volume gives out the same inodes, so the times count if both are known.
+// Same reports whether two origins belong to the same file. A new volume reuses the same inode
+// numbers, so Same also compares the creation times if both are known.
 func (o Origin) Same(other Origin) bool {
 	return o.Inode == other.Inode && (o.BornNs == other.BornNs || o.BornNs == 0 || other.BornNs == 0)
 }

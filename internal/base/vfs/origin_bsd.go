@@ -2,5 +2,6 @@
 
 package vfs
 
-// bornNs is 0, because a copy that keeps the times of a file gets an old time of birth here.
+// bornNs always returns 0 on macOS and the BSDs, where a copy that preserves timestamps also gets
+// an old creation time.
 func bornNs(string) int64 { return 0 }

@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// bornNs is 0 on old kernels, in containers that forbid statx, and on file systems without that time.
+// bornNs returns the creation time of a file. It returns 0 on old kernels, in containers that
+// forbid statx, and on file systems that do not store that time.
 func bornNs(name string) int64 {
 	var st unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, name, 0, unix.STATX_BTIME, &st)

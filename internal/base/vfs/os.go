@@ -30,8 +30,8 @@ func (f *osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-// Fd gives the descriptor that was noted when the file was opened, without the locks of os.File: the caller keeps the
-// file open while it uses the number.
+// Fd returns the descriptor that was saved when the file was opened, which avoids the locks of
+// os.File. The caller must keep the file open while it uses the descriptor.
 func (f *osFile) Fd() (uintptr, bool) { return f.fd, true }
 
 // Open implements FS.
@@ -56,7 +56,8 @@ func (OS) RemoveAll(name string) error { return os.RemoveAll(systemPath(name)) }
 // MkdirAll implements FS.
 func (OS) MkdirAll(name string) error {
 	name = systemPath(name)
-	if os.Mkdir(name, 0o755) == nil { // the usual case needs no look at the directories
+	// Usually the parent exists, so try one mkdir before os.MkdirAll examines the whole path.
+	if os.Mkdir(name, 0o755) == nil {
 		return nil
 	}
 	return os.MkdirAll(name, 0o755)

@@ -30,7 +30,8 @@ func (OS) Lock(name string) (Lock, error) {
 	return newFileLock(f)
 }
 
-// BootID implements FS: macOS has an id of the boot session, other systems nothing that is safe to compare.
+// BootID implements FS. It returns the boot session id on macOS, and "" on the BSDs, which have no
+// reliable id.
 func (OS) BootID() string {
 	id, err := unix.Sysctl("kern.bootsessionuuid")
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 
 const noAccessTime = unix.O_NOATIME
 
-// datasync leaves out the times of the file, which nobody here needs, and so often saves a write to the journal of the
-// file system. A changed size is written.
+// datasync calls fdatasync, which syncs the content and the size of a file but not its timestamps.
+// That often saves a write to the journal of the file system.
 func datasync(f *os.File) error {
 	for {
 		err := unix.Fdatasync(int(f.Fd()))

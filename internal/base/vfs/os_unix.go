@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openFile is os.OpenFile without the attempt to have the runtime wait for the file, which costs six system calls and is
-// refused for a file on a disk.
+// openFile is like os.OpenFile, but does not try to register the file with the runtime's poller.
+// That attempt costs six system calls, and fails for regular files anyway.
 func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {
 	fd, err := openDescriptor(name, flag, perm)
 	if err != nil {
@@ -23,8 +23,8 @@ func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// openDescriptor opens a file so that reads leave its access time alone, if that is allowed. Otherwise a start would change the inode of
-// each file that it reads, and the system would have to write them all.
+// openDescriptor opens a file with O_NOATIME where that is allowed. Otherwise startup would update
+// the access time of each file that it reads, and the system would have to write all their inodes.
 func openDescriptor(name string, flag int, perm os.FileMode) (int, error) {
 	optional := noAccessTime
 	for {
@@ -32,7 +32,7 @@ func openDescriptor(name string, flag int, perm os.FileMode) (int, error) {
 		switch {
 		case err == nil:
 			return fd, nil
-		case errors.Is(err, unix.EPERM) && optional != 0: // the file is another user's
+		case errors.Is(err, unix.EPERM) && optional != 0: // O_NOATIME is allowed only to the file's owner.
 			optional = 0
 		case !errors.Is(err, unix.EINTR):
 			return -1, &os.PathError{Op: "open", Path: name, Err: err}
@@ -52,7 +52,7 @@ func (OS) ReadDir(name string) ([]fs.DirEntry, error) {
 	return list, err
 }
 
-// Remove implements FS. Unlike os.Remove it looks for a missing file only once.
+// Remove implements FS. Unlike os.Remove, it does not also try rmdir if the file is missing.
 func (OS) Remove(name string) error {
 	switch err := unix.Unlink(name); {
 	case err == nil:

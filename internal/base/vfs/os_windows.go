@@ -50,7 +50,9 @@ func (OS) Rename(oldName, newName string) error {
 	}
 }
 
-// longestRenamePause is shorter for a directory: other partitions wait for its rename, and the log repeats that later.
+// longestRenamePause limits the pauses of Rename, which gives up when it would need a longer pause.
+// The limit is lower for a directory, because other partitions wait meanwhile, and package log
+// retries such a rename later.
 func longestRenamePause(name string) time.Duration {
 	if info, err := os.Stat(systemPath(name)); err == nil && info.IsDir() {
 		return time.Second / 2
@@ -66,7 +68,7 @@ func (OS) ReadDir(name string) ([]os.DirEntry, error) { return os.ReadDir(system
 
 func datasync(f *os.File) error { return f.Sync() }
 
-// SyncDir implements FS. NTFS journals its directories; there is nothing to ask for.
+// SyncDir implements FS. It does nothing, because NTFS journals the changes of directories.
 func (OS) SyncDir(string) error { return nil }
 
 // FreeBytes implements FS.
@@ -82,7 +84,8 @@ func (OS) FreeBytes(name string) (free, total int64, err error) {
 	return int64(avail), int64(size), nil
 }
 
-// lockAt is where the locked byte lies: far behind the process id, since a locked range cannot be read by others.
+// lockAt is the offset of the byte that Lock locks. It is far beyond the content, because other
+// processes must read the holder's id and cannot read a locked range.
 const lockAt = 1 << 30
 
 // Lock implements FS, with LockFileEx.
@@ -103,7 +106,7 @@ func (OS) Lock(name string) (Lock, error) {
 	return newFileLock(f)
 }
 
-// BootID implements FS. There is no id of a boot.
+// BootID implements FS. It returns "", because Windows has no boot id.
 func (OS) BootID() string { return "" }
 
 // isSameFile always returns true: Windows lets nobody rename or remove a file that os.OpenFile has

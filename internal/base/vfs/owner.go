@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// Owner is what a lock file says of the process that took the lock last.
+// Owner is the content of a lock file. It describes the process that took the lock last.
 type Owner struct {
-	PID    int    // 0 if unknown
-	BootID string // as Lock.NoteBoot noted it last; empty if it never did
+	PID    int    // PID is 0 if the process is unknown.
+	BootID string // BootID is the last value passed to Lock.NoteBoot, if any.
 }
 
 // maxOwnerBytes is an upper limit for the size of a lock file.
@@ -30,7 +30,7 @@ func decodeOwner(b []byte) Owner {
 	return o
 }
 
-// ReadOwner reads a lock file. A missing or foreign one gives the zero Owner.
+// ReadOwner reads a lock file. It returns the zero Owner if the file is missing or names no owner.
 func ReadOwner(fsys FS, name string) Owner {
 	f, err := fsys.Open(name)
 	if err != nil {
@@ -52,7 +52,8 @@ type fileLock struct{ *os.File }
 // NoteBoot implements Lock.
 func (l fileLock) NoteBoot(id string) error { return writeOwner(l.File, id) }
 
-// newFileLock notes this process in a file that it has locked.
+// newFileLock writes the id of this process into a file that the caller has locked. It keeps the
+// boot id in the file.
 func newFileLock(f *os.File) (Lock, error) {
 	if err := writeOwner(f, ownerOf(f).BootID); err != nil {
 		f.Close()
@@ -61,7 +62,9 @@ func newFileLock(f *os.File) (Lock, error) {
 	return fileLock{f}, nil
 }
 
-// OwnerText names this process in a lock file of a size. It is padded to cover the old text.
+// OwnerText returns the content of a lock file that this process holds, for implementations of FS.
+// size is the current size of the file: the text is padded so that it overwrites all of the old
+// content.
 func OwnerText(boot string, size int64) []byte {
 	b := Owner{os.Getpid(), boot}.encode()
 	for int64(len(b)) < min(size, maxOwnerBytes) {
@@ -70,7 +73,8 @@ func OwnerText(boot string, size int64) []byte {
 	return b
 }
 
-// writeOwner replaces the content with one write, so that the end of the process leaves the old one or the new one.
+// writeOwner replaces the content of a lock file with a single write, so that a killed process
+// leaves either the old or the new content.
 func writeOwner(f *os.File, boot string) error {
 	size := int64(0)
 	if info, err := f.Stat(); err == nil {

@@ -6,12 +6,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SyncPiece implements Piecewise. msync is Linux's only fdatasync of a range; no page is mapped for it. sync_file_range would leave
-// the pieces in the disk's cache, and the next small sync would have to flush them all.
+// SyncPiece implements Piecewise. It uses msync, which is the only way to fdatasync a range on
+// Linux; the mapping is never accessed. sync_file_range would leave the pieces in the disk's cache,
+// and the next small sync would have to flush them all.
 func (OS) SyncPiece(name string, position int64) error {
 	fd, err := openDescriptor(name, os.O_RDWR, 0)
 	if err != nil {
-		return nil // File.Sync does the work
+		return nil // The caller's File.Sync will write the piece.
 	}
 	defer unix.Close(fd)
 	if isWritten(fd, position) {
@@ -28,24 +29,27 @@ func (OS) SyncPiece(name string, position int64) error {
 	return nil
 }
 
-// isWritten reports whether the system has written a piece by itself. Linux tells that since version 6.5.
+// isWritten reports whether the piece at position has no dirty pages. It always returns false
+// before Linux 6.5, which added cachestat.
 func isWritten(fd int, position int64) bool {
 	var pages unix.Cachestat_t
 	err := unix.Cachestat(uint(fd), &unix.CachestatRange{Off: uint64(position), Len: PieceBytes}, &pages, 0)
 	return err == nil && pages.Dirty == 0
 }
 
-// RemoveInPieces implements Piecewise. It removes the name first, and shortens the file only if nobody else can read it: a fetch or a
-// backup may have it open, or have another link to it.
+// RemoveInPieces implements Piecewise. It unlinks the file first, and then truncates it step by
+// step, but only if nobody else can read it: a fetch or a backup may have the file open, or there
+// may be another hard link.
 //
-// Pages that sendfile has queued in a socket stay as they are. A truncation only drops pages from the cache, unless it cuts through
-// a group of them; with pages of 4 KB such a group is aligned and has at most 2 MB, so none crosses the end of a piece.
+// Data that sendfile has queued in a socket is not affected. A truncation only drops pages from the
+// cache, unless it cuts through a folio (a group of pages). With 4 KB pages a folio is aligned and
+// at most 2 MB large, so no folio crosses a multiple of RemovalBytes.
 func (o OS) RemoveInPieces(name string) error {
 	fd, err := openDescriptor(name, os.O_RDWR|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return o.Remove(name)
 	}
-	defer unix.Close(fd) // frees what is left
+	defer unix.Close(fd) // Closing frees the remaining blocks.
 	if err := o.Remove(name); err != nil {
 		return err
 	}
@@ -61,8 +65,9 @@ func (o OS) RemoveInPieces(name string) error {
 	return nil
 }
 
-// isOnlyUser reports whether a file is open or mapped nowhere else, in any process: only then does Linux grant a lease for writing.
-// Other file systems than local ones may have users that it does not know.
+// isOnlyUser reports whether no other descriptor or mapping of the file exists in any process.
+// Linux grants a write lease only in that case. The result is false for file systems that are not
+// local, which may have users that the kernel does not know.
 func isOnlyUser(fd int) bool {
 	if !isLocal(fd) {
 		return false

@@ -1,4 +1,5 @@
 package vfs
 
-// isDescriptorLocked knows nothing: Windows cannot test a lock without taking it.
+// isDescriptorLocked always returns known = false, because Windows cannot test a lock without
+// taking it.
 func isDescriptorLocked(uintptr) (locked, known bool) { return false, false }

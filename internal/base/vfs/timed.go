@@ -2,7 +2,7 @@ package vfs
 
 import "time"
 
-// Timed is the operating system's file system, which reports how long each Sync of a file takes.
+// Timed is like OS, but calls Synced with the duration of each File.Sync.
 type Timed struct {
 	OS
 	Synced func(time.Duration)

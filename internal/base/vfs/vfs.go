@@ -5,18 +5,18 @@ import (
 	"io/fs"
 )
 
-// File is an open file. It is safe for use by several goroutines as long as nobody closes it meanwhile. It has no
-// current position: every access names its own.
+// File is an open file. It is safe for concurrent use, except for Close. It has no current
+// position: each read and write specifies an offset.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
 
-	// Truncate changes the size; a longer file reads as zeros there.
+	// Truncate changes the size of the file. If the file grows, the new bytes read as zeros.
 	Truncate(size int64) error
 
-	// Sync makes the content, and the size needed to read it, survive a power failure. After an error the state of
-	// what was not yet synced is unknown: trying again proves nothing.
+	// Sync makes the content and the size of the file survive a power failure. After an error the
+	// unsynced data may be lost, even if a second Sync succeeds.
 	Sync() error
 
 	// Size is the current size in bytes.
@@ -33,7 +33,8 @@ type File interface {
 type Lock interface {
 	io.Closer
 
-	// NoteBoot changes the boot id in the file. Taking the lock leaves it as it is: what it stands for is up to the holder.
+	// NoteBoot writes a boot id into the lock file. Taking the lock does not change the stored id,
+	// so the holder decides when to update it.
 	NoteBoot(id string) error
 }
 
@@ -61,10 +62,10 @@ type FS interface {
 	// Rename moves a file or directory and replaces a file of the new name atomically.
 	Rename(oldName, newName string) error
 
-	// MkdirAll makes a directory and those above it.
+	// MkdirAll creates a directory and its missing parents. It syncs nothing; see MakeDir.
 	MkdirAll(name string) error
 
-	// ReadDir lists a directory by name.
+	// ReadDir returns the entries of a directory, sorted by name.
 	ReadDir(name string) ([]fs.DirEntry, error)
 
 	// Stat describes a file.
@@ -73,16 +74,17 @@ type FS interface {
 	// SyncDir makes the creations, renames and removals in a directory durable.
 	SyncDir(name string) error
 
-	// Lock takes an exclusive lock on a file, creating it if it is missing, without waiting. If another process has it
-	// the error is a *LockedError. The lock ends when it is closed or the process ends. The file says who took it last, see
-	// Owner.
+	// Lock takes an exclusive lock on a file without waiting, and creates the file if necessary. It
+	// returns a *LockedError if the lock is already held. The lock is released by Close or when the
+	// process exits. The file records the last holder; see Owner.
 	Lock(name string) (Lock, error)
 
-	// BootID differs between two boots of the machine; empty if it cannot be told. If it is the same as when a file was
-	// written, the machine did not lose power since, so what a process wrote before it ended can be read. That does not mean
-	// that it is on disk.
+	// BootID returns an id that changes with each boot of the machine, or "" if the system has
+	// none. If the id is unchanged since a file was written, the machine has not lost power, so all
+	// writes of an earlier process are readable. They may still be only in the page cache.
 	BootID() string
 
-	// FreeBytes is the space left for this process on the file system that holds the directory; total its size.
+	// FreeBytes returns the space that is available to this process, and the total size, of the
+	// file system that contains the named directory.
 	FreeBytes(name string) (free, total int64, err error)
 }

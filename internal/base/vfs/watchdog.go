@@ -16,17 +16,20 @@ const (
 	ticksPerProbe   = 2
 )
 
-// Watchdog finds out whether the disk of a directory hangs. Five times in each timeout it writes and syncs one byte. The disk hangs when a
-// single call of such a probe has not returned for the timeout, and until a later probe has ended in time. So neither a long queue of
-// work nor the sync of a large file counts as a hang. An error is an answer too.
+// Watchdog detects that the disk of a directory hangs. It probes the disk five times per timeout,
+// by writing and syncing one byte. The disk counts as hung when a single system call of a probe has
+// not returned within the timeout, and until a later probe finishes in time. So a long queue of
+// other work or the sync of a large file is not a hang, and neither is a call that returns an
+// error.
 //
-// The methods also work on nil, whose disk never hangs.
+// A nil Watchdog is valid, and never reports a hang.
 type Watchdog struct {
 	fs      FS
 	path    string
 	timeout time.Duration
 
-	answered atomic.Bool // a call has returned since the last tick
+	// answered is set if a system call of the probe has returned since the last tick.
+	answered atomic.Bool
 	hung     atomic.Bool
 
 	mu    sync.Mutex
@@ -54,8 +57,9 @@ func (w *Watchdog) Hangs() <-chan struct{} {
 	return w.hangs
 }
 
-// Await runs work with the disk, and waits until the work has ended or the disk hangs. After false the work goes on whenever the disk
-// lets it, so the caller must not touch what the work writes.
+// Await runs work, which accesses the disk, and waits until it finishes or the disk hangs. If Await
+// returns false, work continues in the background, so the caller must not access any variable that
+// work writes.
 func (w *Watchdog) Await(work func()) (ended bool) {
 	if w == nil {
 		work()
@@ -74,7 +78,7 @@ func (w *Watchdog) Await(work func()) (ended bool) {
 	}
 }
 
-// AwaitAll is Await for work that may wait for any of several disks.
+// AwaitAll is like Await, but stops waiting as soon as any of the disks hangs.
 func AwaitAll(disks []*Watchdog, work func()) (ended bool) {
 	if len(disks) == 0 {
 		work()
@@ -84,11 +88,11 @@ func AwaitAll(disks []*Watchdog, work func()) (ended bool) {
 	return disks[0].Await(func() { others = AwaitAll(disks[1:], work) }) && others
 }
 
-// Try is Await for work that is not begun while the disk hangs.
+// Try is like Await, but does not start work if the disk already hangs.
 func (w *Watchdog) Try(work func()) (ended bool) { return !w.Hung() && w.Await(work) }
 
-// Run watches the disk until stop is closed, and the last probe has ended or hangs. It calls changed, which must not wait, after each
-// change of Hung.
+// Run probes the disk until stop is closed. It waits for a running probe before it returns, unless
+// that probe hangs. Run calls changed, which must not block, whenever the result of Hung changes.
 func (w *Watchdog) Run(stop <-chan struct{}, changed func()) {
 	if w == nil {
 		return
@@ -133,7 +137,8 @@ func (w *Watchdog) endsInTime(done <-chan struct{}, ticks <-chan time.Time) bool
 	return false
 }
 
-// probe needs both calls: a frozen file system blocks only the write, and a dead device at first only the sync.
+// probe writes and syncs one byte, and then closes done. Both calls are needed: a frozen file
+// system blocks only the write, and a dead device at first blocks only the sync.
 func (w *Watchdog) probe(done chan<- struct{}) {
 	defer close(done)
 	f, err := w.fs.OpenWrite(w.path)
@@ -159,8 +164,9 @@ func (w *Watchdog) set(hung bool) {
 	}
 }
 
-// Probe returns when the disk of a file has answered a write and a sync, with or without an error. Unlike a Watchdog it creates nothing
-// and changes no content. The first byte of the file must not change meanwhile.
+// Probe rewrites and syncs the first byte of a file, and returns when the disk has answered, even
+// with an error. Unlike a Watchdog it creates no file and changes no content. Nobody may change
+// that byte during the call.
 func Probe(fsys FS, path string) {
 	f, err := fsys.Reopen(path)
 	if err == nil {
@@ -168,6 +174,8 @@ func Probe(fsys FS, path string) {
 		err = Rewrite(f, 0, 1)
 	}
 	if err != nil {
-		_ = fsys.Remove(path + ".absent") // a frozen file system blocks this before it looks for the name
+		// Fall back to removing a file that does not exist. A frozen file system blocks this call
+		// before it looks up the name.
+		_ = fsys.Remove(path + ".absent")
 	}
 }

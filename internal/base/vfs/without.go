@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// Without returns a file system on which some directories have failed. It never calls their disks.
+// Without returns a file system on which every operation in dirs fails with EIO, without touching
+// their disks.
 func Without(fsys FS, dirs []string) FS {
 	if len(dirs) == 0 {
 		return fsys

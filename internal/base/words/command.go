@@ -9,16 +9,18 @@ import (
 	"unicode/utf8"
 )
 
-// Command returns a command, or a part of one, as a user can paste it: into a POSIX shell, or on Windows into cmd.exe.
-// Each argument becomes one word, which is quoted only if it needs that.
+// Command joins args into a command line that a user can paste into a POSIX shell, or into cmd.exe
+// on Windows. Each argument becomes one word, and is quoted only if necessary.
 //
-// Write what the user has to fill in as capitals, such as FILE or HOST:PORT, which stay as they are. Put operators such as &&
-// between two calls. The result can have a percent sign, so it is an argument of Printf, and never a part of the format.
+// Write placeholders in capitals, such as FILE or HOST:PORT; these are not quoted. Shell operators
+// such as && would be quoted, so put them between two calls. The result may contain a percent sign,
+// so never use it as part of a Printf format.
 func Command(args ...string) string {
 	return commandOn(runtime.GOOS, args)
 }
 
-// Path returns a name of the same file that no program takes for an option, or for a file of arguments.
+// Path prefixes a file name that starts with - or @ with "./", so that programs do not mistake it
+// for an option or an argument file.
 func Path(file string) string {
 	if strings.HasPrefix(file, "-") || strings.HasPrefix(file, "@") {
 		return "." + string(filepath.Separator) + file
@@ -38,7 +40,7 @@ func commandOn(system string, args []string) string {
 	return strings.Join(quoted, " ")
 }
 
-// plain are the characters that mean nothing to any shell.
+// plain contains the characters that have no special meaning in any shell.
 const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:+"
 
 func consistsOf(text, characters string) bool {
@@ -53,10 +55,12 @@ func posixWord(text string) string {
 	if utf8.ValidString(body) && !strings.ContainsFunc(body, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 	}
-	if body != text { // a shell drops the line ends at the end of a command's output
+	// Quote trailing newlines separately, because the $(...) below would strip them.
+	if body != text {
 		return posixWord(body) + posixWord(text[len(body):])
 	}
-	// What cannot be seen cannot be copied, and a terminal would obey it. Not every sh knows $'...'.
+	// Unprintable characters cannot be copied, and a terminal would interpret them. Let printf
+	// produce them from octal escapes, because not every sh supports $'...'.
 	var format strings.Builder
 	for i, b := range []byte(text) {
 		if strings.IndexByte(plain+" ", b) < 0 || (i == 0 && b == '-') {
@@ -68,8 +72,10 @@ func posixWord(text string) string {
 	return `"$(printf '` + format.String() + `')"`
 }
 
-// windowsWord quotes for two readers. cmd.exe replaces %NAME% even between quotes, and knows ^ only outside them. The program then
-// splits its line itself, and halves the backslashes before a quote. Commas and @ are quoted for the sake of PowerShell.
+// windowsWord quotes an argument for the two parsers that see it on Windows. First cmd.exe expands
+// %NAME% even inside quotes, and honours the escape ^ only outside them. Then the program splits
+// its own command line, and halves the backslashes before a quote. Commas and @ are quoted for
+// PowerShell.
 func windowsWord(text string) string {
 	if consistsOf(text, plain+`\=`) {
 		return text
@@ -82,7 +88,7 @@ func windowsWord(text string) string {
 			word.WriteString(backslashes + `"\^""`)
 		case r == '%':
 			word.WriteString(backslashes + `"^%"`)
-		case unicode.IsControl(r): // cmd.exe has no way to write it
+		case unicode.IsControl(r): // cmd.exe cannot express control characters.
 			word.WriteRune(utf8.RuneError)
 		default:
 			word.WriteRune(r)

@@ -44,7 +44,7 @@ func Some[T any](items []T, shown int) string {
 // Named returns "broker 1" or "brokers 1, 2", with all items.
 func Named[T any](noun string, items []T) string { return SomeNamed(noun, items, len(items)) }
 
-// SomeNamed is Named for a list that may be long: "brokers 1, 2 and 7 more".
+// SomeNamed is like Named, but lists at most shown items: "brokers 1, 2 and 7 more".
 func SomeNamed[T any](noun string, items []T, shown int) string {
 	if len(items) != 1 {
 		noun += "s"

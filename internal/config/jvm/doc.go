@@ -1,9 +1,7 @@
-// Package jvm finds the options that Apache Kafka's or ZooKeeper's scripts would give to Java: in variables, in the files of
-// arguments that these name, and in files of security properties. It says what is set and where. Package config decides what that means.
+// Package jvm collects the options that the scripts of Apache Kafka or ZooKeeper would pass to
+// Java. They come from environment variables, from argument files that the variables name, and from
+// files of security properties. This package only reports which options are set, and where; package
+// config interprets them.
 //
-// Values may be passwords, so no error of this package has one.
-//
-//	options.go   the variables, in Java's order of precedence
-//	words.go     how variables and files of arguments are split into words
-//	security.go  files of security properties
+// Values may be passwords, so errors of this package never quote a value.
 package jvm

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// Program says whose script starts Java. Some variables count only for some scripts.
+// Program identifies the script that would start Java. Each script reads a different set of
+// environment variables.
 type Program int8
 
 const (
@@ -23,22 +24,32 @@ const (
 type Kind string
 
 const (
-	System     Kind = "system"     // -Dname=value
-	Security   Kind = "security"   // a line of the file that java.security.properties names
-	Agent      Kind = "agent"      // -javaagent and the like; Name is the file, without its directory and its arguments
-	Stray      Kind = "stray"      // a word that is no option; Name is its part before =, and may be a piece of a password
-	Unreadable Kind = "unreadable" // Name is a variable or java.security.properties, and Value says why it cannot be read
+	// System is a system property, -Dname=value.
+	System Kind = "system"
+	// Security is a line of the file that java.security.properties names.
+	Security Kind = "security"
+	// Agent is -javaagent, -agentlib or -agentpath. Option.Name is the base name of the agent's
+	// file.
+	Agent Kind = "agent"
+	// Stray is a word that is not a valid option. Option.Name is the text before "=", which may be
+	// part of a password.
+	Stray Kind = "stray"
+	// Unreadable is a source of options that could not be read. Option.Name is the variable or
+	// java.security.properties, and Option.Value is the error.
+	Unreadable Kind = "unreadable"
 )
 
-// Option is something that Java would have been told.
+// Option is one JVM option or security property.
 type Option struct {
-	Kind   Kind
-	Name   string
-	Value  string
-	Source string // a variable, or a file and the variable that names it
+	Kind  Kind
+	Name  string
+	Value string
+	// Source names the environment variable that contains the option, or a file and the variable
+	// that refers to it.
+	Source string
 }
 
-// Options has at most one option of each kind and name: the one that counts.
+// Options contains the effective JVM options, at most one for each kind and name.
 type Options []Option
 
 // Property returns a system property.
@@ -54,7 +65,8 @@ func (o Options) index(kind Kind, name string) int {
 	return slices.IndexFunc(o, func(option Option) bool { return option.Kind == kind && option.Name == name })
 }
 
-// Variables returns the variables with options for a program. A later one overrides an earlier one.
+// Variables returns the environment variables from which a program takes JVM options. Later
+// variables override earlier ones.
 func Variables(p Program) []string {
 	names := []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"}
 	switch p {
@@ -70,8 +82,8 @@ func Variables(p Program) []string {
 	return append(names, "_JAVA_OPTIONS")
 }
 
-// Read returns the options of a program. It does not fail: what cannot be read becomes an option of the kind [Unreadable],
-// because only the caller knows whether that matters.
+// Read returns the JVM options of a program. It never fails: an unreadable source becomes an option
+// of the kind [Unreadable], because only the caller knows whether that matters.
 func Read(p Program, getenv func(string) string) Options {
 	return (&reader{getenv: getenv, systemPolicy: "/etc/crypto-policies/back-ends/java.config"}).read(p)
 }
@@ -100,8 +112,8 @@ type reader struct {
 	systemPolicy string // the file of security properties that Red Hat's crypto policies write
 
 	options  Options
-	position map[Option]int // in options, by kind and name
-	included int            // files of security properties that have been read
+	position map[Option]int // position maps a kind and name to an index in options.
+	included int            // included counts the security files read so far.
 }
 
 func (r *reader) add(o Option) {
@@ -126,7 +138,8 @@ func (r *reader) readVariable(variable string) error {
 	return r.readWords(words, variable, 0)
 }
 
-// maxFileDepth allows what Java allows: a file of arguments that names a -XX:VMOptionsFile.
+// maxFileDepth limits the nesting of option files. As in Java, an argument file may name a
+// -XX:VMOptionsFile.
 const maxFileDepth = 2
 
 func (r *reader) readWords(words []string, source string, depth int) error {

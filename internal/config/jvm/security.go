@@ -15,11 +15,12 @@ import (
 // SecurityFile is the system property that names a file of security properties.
 const SecurityFile = "java.security.properties"
 
-// maxSecurityFiles ends files that include each other.
+// maxSecurityFiles limits the number of included files, which also stops cycles of includes.
 const maxSecurityFiles = 64
 
-// readSecurity reads the file that an option names. With a second =, Java reads it instead of its own file. That makes no difference
-// here, where there is no other file.
+// readSecurity reads the file that -Djava.security.properties names. With "==", Java uses that file
+// instead of its built-in file rather than in addition. gregor has no built-in file, so both forms
+// are the same.
 func (r *reader) readSecurity(named Option) error {
 	name := r.expand(strings.TrimPrefix(named.Value, "="))
 	switch {
@@ -34,8 +35,9 @@ func (r *reader) readSecurity(named Option) error {
 	return r.readSystemPolicy(named.Source)
 }
 
-// readSystemPolicy reads the policy of the system if the file asks for it. As in Red Hat's Java, it overrides that file, and may be
-// missing.
+// readSystemPolicy reads the system-wide crypto policy if security.useSystemPropertiesFile is true.
+// As in Red Hat's Java, the policy overrides the user's security properties, and a missing policy
+// file is not an error.
 func (r *reader) readSystemPolicy(variable string) error {
 	isTrue := func(kind Kind, name string) bool {
 		i := r.options.index(kind, name)
@@ -50,7 +52,8 @@ func (r *reader) readSystemPolicy(variable string) error {
 	return r.readSecurityFile(r.systemPolicy, variable)
 }
 
-// readSecurityFile reads each line "include PATH" at its place, so that later lines override the included ones.
+// readSecurityFile reads a file of security properties. It expands each "include PATH" in place, so
+// later lines override the included lines.
 func (r *reader) readSecurityFile(path, variable string) error {
 	r.included++
 	if r.included > maxSecurityFiles {
@@ -77,7 +80,8 @@ func (r *reader) readSecurityFile(path, variable string) error {
 	return nil
 }
 
-// beside resolves an included path. As in Java, a relative one begins where the including file really is.
+// beside resolves the path of an include. As in Java, a relative path starts at the directory of
+// the including file, after symbolic links are resolved.
 func beside(including, path string) string {
 	if filepath.IsAbs(path) {
 		return path
@@ -101,7 +105,7 @@ func (r *reader) expand(path string) string {
 		case "java.home":
 			return r.getenv("JAVA_HOME")
 		case "user.dir":
-			dir, _ := os.Getwd() // without it the file is not found, and that error is reported
+			dir, _ := os.Getwd() // If this fails, the caller reports that the file is missing.
 			return dir
 		}
 		return ""
@@ -124,7 +128,7 @@ func Path(name string) string {
 		path = decoded
 	}
 	if strings.HasPrefix(path, "/") && filepath.VolumeName(path[1:]) != "" {
-		return path[1:] // file:/C:/kafka
+		return path[1:] // Drop the slash before the drive in file:/C:/kafka.
 	}
 	return path
 }

@@ -18,9 +18,10 @@ func takesArgument(word string) bool {
 	}, word)
 }
 
-// shellWords splits a variable that a script puts on Java's command line. The shell splits at blanks, and quotes are ordinary
-// letters. If that leaves a word that is no option, Java would not start. Then quotes get the meaning that their writer had in mind:
-// they enclose a value with blanks, or the whole variable.
+// shellWords splits a variable that a script expands on Java's command line. The shell splits at
+// blanks, and treats quotes as ordinary characters. If that yields a word that is not an option,
+// Java would fail to start. In that case shellWords interprets the quotes as their author intended:
+// as enclosing a value with blanks, or the whole variable.
 func shellWords(text string) []string {
 	words := strings.FieldsFunc(text, isBlank)
 	if onlyOptions(words) {
@@ -98,7 +99,9 @@ func fileWords(text string) ([]string, error) {
 		case c == '\n' || c == '\r' || quote == 0 && isBlank(rune(c)):
 			endWord()
 		case quote == 0 && c == '#':
-			if strings.HasPrefix(word.String(), "-D") { // Java drops it; what is left could be the first letter of a password
+			// Java would drop this option. Keeping the text before the # could cut a password down
+			// to its first letter.
+			if strings.HasPrefix(word.String(), "-D") {
 				return nil, errors.New("an option -D has a #: write its value in quotes, or a blank before a comment")
 			}
 			endWord()
@@ -119,7 +122,8 @@ func fileWords(text string) ([]string, error) {
 	return words, nil
 }
 
-// unescape returns what a backslash before text stands for, and the rest of text.
+// unescape decodes an escape sequence. text is the input after the backslash, and rest is the input
+// after the sequence.
 func unescape(text string) (letter, rest string) {
 	if text == "" || text[0] == '\n' || text[0] == '\r' {
 		return "", strings.TrimLeft(text, blanks)

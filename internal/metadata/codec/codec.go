@@ -263,13 +263,15 @@ func (d *Decoder) End() error {
 	return d.Err
 }
 
-// ShortString encodes a string with a length of 16 bits, as keys have it.
+// ShortString encodes a string with a 16-bit length prefix, as used in the keys of coordinator
+// records.
 func (e *Encoder) ShortString(v string) { e.Int16(int16(len(v))); e.B = append(e.B, v...) }
 
 // ShortString decodes a string with a length of 16 bits.
 func (d *Decoder) ShortString() string { return string(d.take(int(d.Uint16()))) }
 
-// NullStruct encodes a structure after a byte that says whether it is null. That byte is 0 in a tagged field, and -1 otherwise.
+// NullStruct encodes a nullable structure: the byte 1 followed by the structure, or the byte null
+// if v is nil. Pass 0 for null in a tagged field, and -1 elsewhere.
 func NullStruct[T any](e *Encoder, v *T, null int8, item func(*Encoder, T)) {
 	if v == nil {
 		e.Int8(null)

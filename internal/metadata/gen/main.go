@@ -1,4 +1,5 @@
-// Command gen generates Go code for the records in a file records.txt: those of the metadata log, or those of the coordinators.
+// Command gen generates Go types and codecs from a file records.txt, which describes the records of
+// the metadata log or of a coordinator.
 package main
 
 import (
@@ -15,7 +16,7 @@ import (
 // kind is a record or a structure that records contain.
 type kind struct {
 	name       string
-	private    bool // a structure that only private fields have
+	private    bool // private marks a structure that is used only by private fields.
 	isStruct   bool
 	typeID     int
 	maxVersion int
@@ -23,13 +24,13 @@ type kind struct {
 }
 
 type field struct {
-	json, typ string // as in records.txt
+	json, typ string // json and typ are the field's name and type in records.txt.
 	since     int
-	tag       int // -1: not tagged
+	tag       int // tag is -1 if the field is not tagged.
 	null      bool
-	private   bool   // not in the JSON
-	key       bool   // belongs to the key of a coordinator's record
-	def       string // Go expression; "": zero value
+	private   bool   // private fields are omitted from the JSON.
+	key       bool   // key marks a part of the key of a coordinator's record.
+	def       string // def is the default as a Go expression, or "" for the zero value.
 }
 
 func main() {

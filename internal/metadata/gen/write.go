@@ -190,7 +190,8 @@ func (k *kind) tagged() []field {
 	return tags
 }
 
-// guarded prints a statement with the condition that the version has the field, and one more condition.
+// guarded prints a statement inside an if that tests cond, and that the version includes the field.
+// It omits tests that are not needed.
 func (f *field) guarded(p printer, cond, statement string) {
 	if f.since > 0 {
 		version := fmt.Sprintf("version >= %d", f.since)
@@ -212,7 +213,7 @@ func (f *field) isSet() string {
 	name := "r." + goName(f.json)
 	switch {
 	case isStruct(f.typ):
-		return "" // always: Kafka reads a missing structure as an empty one, not as null
+		return "" // Always write it: Kafka reads a missing structure as empty, not as null.
 	case f.null:
 		return name + " != nil"
 	case strings.HasPrefix(f.typ, "[]"):

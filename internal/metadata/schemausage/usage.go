@@ -1,9 +1,12 @@
-// Package schemausage tells from the metadata how a cluster uses the topic of its schemas.
+// Package schemausage determines from the metadata whether a cluster depends on a topic for its
+// schemas.
 //
-// The registry is turned on in the properties of some brokers, which controllers and other brokers cannot read. So a broker says in its
-// registration which topic it serves, and which it can validate against, as supported features whose names end with the topic. They are
-// never finalized, and their range includes level 0, so every controller stores them, also an older one or one of Apache Kafka. A
-// registration outlasts its process, so the topic stays in use while those brokers are down.
+// The schema registry is enabled in the properties files of some brokers, which other nodes cannot
+// read. So each broker announces in its registration from which topic it serves a registry, and
+// against which topic it can validate records. It does so with supported features whose names end
+// with the topic name. These features are never finalized, and their range includes level 0, so
+// every controller stores them, including Apache Kafka and older releases. A registration outlives
+// its process, so the topic still counts as used while these brokers are down.
 package schemausage
 
 import (
@@ -24,8 +27,9 @@ const (
 // GroupProtocol is the protocol type of the groups in which Confluent's registry and Karapace elect their writer.
 const GroupProtocol = "sr"
 
-// OtherRegistryKey names the registry against which Confluent Server validates. This program asks no other registry, and the same id
-// may mean another schema there. So a broker with this setting does not validate against its own.
+// OtherRegistryKey is the setting with the external registry that Confluent Server validates
+// against. gregor cannot query another registry, and the same id may mean a different schema in
+// gregor's own registry. So a broker with this setting offers no schema validation.
 const OtherRegistryKey = "confluent.schema.registry.url"
 
 // NamesOtherRegistry reports whether a broker has [OtherRegistryKey].
@@ -34,7 +38,8 @@ func NamesOtherRegistry(broker *config.Values) bool {
 	return strings.TrimSpace(url) != ""
 }
 
-// Announce adds to a registration what a broker with these settings does.
+// Announce adds features to a registration that state whether the broker serves a registry and can
+// validate schemas, and with which topic.
 func Announce(req *kmsg.BrokerRegistrationRequest, broker *config.Values) {
 	add := func(prefix string) {
 		name := prefix + broker.String("schema.registry.topic")
@@ -58,13 +63,15 @@ func ServedTopic(req *kmsg.BrokerRegistrationRequest) string {
 	return ""
 }
 
-// Use is why a topic must keep its schemas. Both fields are parts of a sentence.
+// Use explains why the cluster depends on a topic of schemas (Cause), and how to end that
+// dependency (WayOut). Both fields are clauses for an error message.
 type Use struct {
 	Cause  string
 	WayOut string
 }
 
-// Of returns nil unless a broker serves a registry from the topic, or another topic is validated against it. The topic need not exist.
+// Of reports how the cluster depends on a topic: a broker serves a registry from it, or other
+// topics are validated against it. Of returns nil if neither applies. The topic need not exist.
 func Of(image *metadata.Image, topic string) *Use {
 	if b := image.BrokerSupporting(servesPrefix + topic); b != nil {
 		return &Use{
@@ -89,7 +96,8 @@ func IsServed(image *metadata.Image, topic string) bool {
 	return image.BrokerSupporting(servesPrefix+topic) != nil
 }
 
-// ValidationSource returns the topic against which all brokers validate, or why there is none. All registered brokers count, because any
+// ValidationSource returns the topic of schemas against which all brokers validate records, or an
+// error that explains why there is no such topic. It considers all registered brokers, because any
 // of them may get a replica.
 func ValidationSource(image *metadata.Image) (topic string, err error) {
 	for b := range image.Brokers() {
@@ -109,7 +117,8 @@ func ValidationSource(image *metadata.Image) (topic string, err error) {
 	return topic, nil
 }
 
-// CheckOnlyRegistry returns an error if a broker serves a registry from another topic. Clients of both would get the same ids.
+// CheckOnlyRegistry returns an error if any broker serves a registry from a different topic. Two
+// such registries would assign the same ids to different schemas.
 func CheckOnlyRegistry(image *metadata.Image, topic string) error {
 	for b := range image.Brokers() {
 		if other := announcedTopic(b, servesPrefix); other != "" && other != topic {

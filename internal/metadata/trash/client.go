@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ErrUnsupported says that a node has no trash.
+// ErrUnsupported means that the broker or the controller does not support the trash.
 var ErrUnsupported = errors.New("the broker or the active controller has no trash: it runs Apache Kafka or an older release")
 
 const (
@@ -24,13 +24,15 @@ const (
 	purgesAtOnce = 1000
 )
 
-// List returns the topics of the trash: by name, and the latest deletion of a name first. It needs Describe on the cluster.
+// List returns the topics in the trash, sorted by name and then with the latest deletion first. It
+// requires the permission Describe on the cluster.
 func List(ctx context.Context, to kmsg.Requestor) ([]Topic, error) {
 	list, err := ListWithRestored(ctx, to)
 	return slices.DeleteFunc(list, func(t Topic) bool { return t.Restored }), err
 }
 
-// ListWithRestored is List with the restored topics that still wait for transactions.
+// ListWithRestored is like List, but also returns restored topics whose partitions are still
+// waiting for the results of transactions.
 func ListWithRestored(ctx context.Context, to kmsg.Requestor) ([]Topic, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.UnknownTags.Set(trashTag, nil)
@@ -55,16 +57,19 @@ func ListWithRestored(ctx context.Context, to kmsg.Requestor) ([]Topic, error) {
 // Request is the argument of Restore.
 type Request struct {
 	ID       metadata.UUID
-	Name     string            // that the topic gets
-	Settings map[string]string // replace some of those that it had
-	// AcceptLoss restores a topic with incomplete or undecided partitions. The former get a leader only by an unclean election.
+	Name     string            // Name is the name of the topic after the restore.
+	Settings map[string]string // Settings overrides settings that the topic had.
+	// AcceptLoss allows the restore even if partitions are listed in Topic.Incomplete or
+	// Topic.Undecided. Incomplete partitions get a leader only through an unclean election.
 	AcceptLoss bool
-	// EndWait goes with AcceptLoss for a topic that is restored already. Its leaders abort the transactions that have no result.
+	// EndWait makes a topic that is already restored stop waiting for transactions: its leaders
+	// abort the transactions that have no result. It requires AcceptLoss.
 	EndWait      bool
 	ValidateOnly bool
 }
 
-// Restore brings a topic back. Its partitions get their leaders a moment later. It needs Alter on the cluster, and may be repeated.
+// Restore restores a topic from the trash. Its partitions get leaders shortly afterwards; see
+// AwaitLeaders. Restore requires the permission Alter on the cluster, and is safe to retry.
 func Restore(ctx context.Context, to kmsg.Requestor, r Request) error {
 	topic := request.NewTopic(r.Name, 0, -1, r.Settings)
 	topic.UnknownTags.Set(trashTag, r.ID[:])
@@ -92,18 +97,20 @@ func Restore(ctx context.Context, to kmsg.Requestor, r Request) error {
 	return request.ErrorOf(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 }
 
-// unanswered is the error of a change that the cluster may have received.
+// unanswered wraps the error of a request that got no answer, but may still take effect.
 func unanswered(err error) error {
 	return fmt.Errorf("the controller has not answered, but may still make the change; list the trash to see whether it has: %w", err)
 }
 
-// Empty removes topics from the trash for good. It needs Alter on the cluster, and may be repeated.
+// Empty permanently removes topics from the trash. It requires the permission Alter on the cluster,
+// and is safe to retry.
 func Empty(ctx context.Context, to kmsg.Requestor, ids ...metadata.UUID) error {
 	for some := range slices.Chunk(ids, purgesAtOnce) {
 		req := &kmsg.DeleteTopicsRequest{TimeoutMillis: int32(timeout.Milliseconds())}
 		req.Version = req.MaxVersion()
 		for _, id := range some {
-			// With the id alone, a controller without a trash would delete the topic if somebody has restored it meanwhile.
+			// Set both a name and an id, which is invalid in Kafka. Given only the id, a controller
+			// that ignores the tag would delete the topic if it has been restored in the meantime.
 			topic := kmsg.DeleteTopicsRequestTopic{Topic: new(""), TopicID: id}
 			topic.UnknownTags.Set(trashTag, nil)
 			req.Topics = append(req.Topics, topic)

@@ -13,18 +13,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// logsTag asks DescribeLogDirs for the logs that can come back. Each directory of the response has them as topic ids and partitions.
+// logsTag is the tagged field of DescribeLogDirs that asks for the restorable logs. In each
+// directory of the response, it contains pairs of topic id and partition.
 const logsTag = 26541
 
 const logBytes = 16 + 4
 
-// Log names a log that a broker keeps although it has no such replica.
+// Log identifies a log that a broker keeps on disk although the metadata assigns it no such
+// replica.
 type Log struct {
 	Topic     metadata.UUID
 	Partition int32
 }
 
-// PutLogs adds logs to a directory of the response, if the request is one of [LogsIn].
+// PutLogs adds the restorable logs to a directory of the response, if the request came from
+// [LogsIn].
 func PutLogs(req *kmsg.DescribeLogDirsRequest, dir *kmsg.DescribeLogDirsResponseDir, logs iter.Seq2[[16]byte, int32]) {
 	if !tagged.Has(&req.UnknownTags, logsTag) {
 		return
@@ -36,7 +39,8 @@ func PutLogs(req *kmsg.DescribeLogDirsRequest, dir *kmsg.DescribeLogDirsResponse
 	dir.UnknownTags.Set(logsTag, value)
 }
 
-// LogsIn returns the logs in a broker's directory that can come back, which include those of the trash.
+// LogsIn asks a broker for the restorable logs in one of its directories, including the logs of
+// topics in the trash.
 func LogsIn(ctx context.Context, broker kmsg.Requestor, path string) (map[Log]bool, error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest()
 	req.UnknownTags.Set(logsTag, nil)

@@ -1,12 +1,8 @@
-// Package trash has the requests that list, restore and remove deleted topics, for clients and for the nodes that serve them
-// (docs/decisions/0041).
+// Package trash defines the requests that list, restore and purge deleted topics
+// (docs/decisions/0041). Clients call [List], [Restore] and [Empty]; the other functions mostly
+// serve the nodes that answer.
 //
-// They are tagged fields of DescribeCluster, CreateTopics and DeleteTopics. The rest of each change is invalid, so a node that does not
-// know the field refuses it.
-//
-//	message.go  the tagged fields
-//	list.go     what a broker says about the trash
-//	dirs.go     which log directory has a copy
-//	client.go   the calls of a client
-//	leaders.go  the wait after a restore
+// The requests are tagged fields of DescribeCluster, CreateTopics and DeleteTopics. The standard
+// fields of a restore or a purge are deliberately invalid, so a node that ignores the tagged field
+// refuses the request instead of creating or deleting a topic.
 package trash

@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AwaitLeaders follows Restore. It waits until all partitions have a leader, except for t.Waiting. With r.AcceptLoss it asks for the
-// unclean elections of t.Incomplete. A client that may not describe the topic does not wait.
+// AwaitLeaders waits after a Restore until all partitions have a leader, except for the partitions
+// in t.Waiting. If r.AcceptLoss is set, it requests unclean elections for t.Incomplete. It returns
+// at once if the client may not describe the topic.
 func AwaitLeaders(ctx context.Context, to kmsg.Requestor, t Topic, r Request, patience time.Duration) error {
 	return request.Retry(ctx, patience, func() error {
 		if r.AcceptLoss && len(t.Incomplete) > 0 {

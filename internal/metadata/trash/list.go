@@ -12,24 +12,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Topic is a topic of the trash.
+// Topic describes a topic in the trash to clients.
 type Topic struct {
 	Name       string        `json:"name"`
 	ID         metadata.UUID `json:"id"`
 	DeletedMs  int64         `json:"deletedMs"`
 	ExpiresMs  int64         `json:"expiresMs"`
 	Partitions int           `json:"partitions"`
-	Replicas   int           `json:"replicas"` // of all partitions
-	Tiered     bool          `json:"tiered"`
-	Incomplete []int32       `json:"incomplete"` // the partitions of which no broker has all records
-	Waiting    []int32       `json:"waiting"`    // those of which only brokers that are down have all
-	Keepers    [][]int32     `json:"keepers"`    // by partition: the brokers that have all its records
-	Running    []int32       `json:"running"`    // the partitions with transactions that have not ended yet
-	Undecided  []int32       `json:"undecided"`  // those with transactions whose result is unknown
-	Restored   bool          `json:"restored"`   // it has left the trash, but those partitions have no leader
+	// Replicas is the total number of replicas of all partitions.
+	Replicas int  `json:"replicas"`
+	Tiered   bool `json:"tiered"`
+	// Incomplete lists the partitions for which no broker has all records.
+	Incomplete []int32 `json:"incomplete"`
+	// Waiting lists the partitions whose complete replicas are all on brokers that are down.
+	Waiting []int32 `json:"waiting"`
+	// Keepers lists, for each partition, the brokers that have all its records.
+	Keepers [][]int32 `json:"keepers"`
+	// Running lists the partitions with transactions that have not ended yet.
+	Running []int32 `json:"running"`
+	// Undecided lists the partitions with transactions whose result is unknown.
+	Undecided []int32 `json:"undecided"`
+	// Restored means that the topic has left the trash, but the partitions in Undecided have no
+	// leader yet.
+	Restored bool `json:"restored"`
 }
 
-// Describe returns what clients learn of a topic of the trash.
+// Describe returns the description of a topic in the trash that is sent to clients.
 func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 	topic := Topic{
 		Name: t.Name, ID: t.ID, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs, Partitions: len(t.Partitions),
@@ -59,7 +67,8 @@ func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 	return topic
 }
 
-// describeRestored returns the partitions of a restored topic that wait for transactions, as undecided ones.
+// describeRestored describes a restored topic. It lists the partitions that still wait for
+// transactions in Topic.Undecided.
 func describeRestored(t *metadata.Topic) Topic {
 	topic := Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions), Restored: true}
 	for index, p := range t.Partitions {
@@ -74,7 +83,8 @@ func describeRestored(t *metadata.Topic) Topic {
 	return topic
 }
 
-// PutList adds the trash to a response: by name, and the latest deletion of a name first. Restored topics that wait come before it.
+// PutList adds the list of the trash to a response, sorted by name and then with the latest
+// deletion first. Restored topics that still wait for transactions come at the front.
 func PutList(resp *kmsg.DescribeClusterResponse, image *metadata.Image) {
 	list := []Topic{}
 	for t := range image.Trash() {
@@ -91,14 +101,14 @@ func PutList(resp *kmsg.DescribeClusterResponse, image *metadata.Image) {
 			list = slices.Insert(list, 0, topic)
 		}
 	}
-	text, _ := json.Marshal(list) // texts and numbers cannot fail
+	text, _ := json.Marshal(list) // Encoding strings and numbers cannot fail.
 	resp.UnknownTags.Set(trashTag, text)
 }
 
 // plainTopic is Topic without its methods.
 type plainTopic Topic
 
-// topicJSON has the id as Kafka's tools print it.
+// topicJSON is the JSON form of a Topic, with the id as a string in Kafka's notation.
 type topicJSON struct {
 	*plainTopic
 	ID string `json:"id"`

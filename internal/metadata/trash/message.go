@@ -8,20 +8,22 @@ import (
 )
 
 const (
-	// trashTag asks for the list in DescribeCluster, whose response has it as JSON. In a topic of CreateTopics it has the id of the topic
-	// to restore. In a topic of DeleteTopics it says that the topic is one of the trash.
+	// trashTag is a tagged field with three uses. In DescribeCluster it requests the list of the
+	// trash, which the response contains as JSON. In a topic of CreateTopics it contains the id of
+	// the topic to restore. In a topic of DeleteTopics it requests a purge from the trash.
 	trashTag = 26520
-	// These are in a topic of CreateTopics.
+	// These tags encode Request.AcceptLoss and Request.EndWait in a topic of CreateTopics.
 	acceptLossTag = 26521
 	endWaitTag    = 26522
 )
 
-// AsksForList reports whether a request is one of [List].
+// AsksForList reports whether a request asks for the list of the trash; see [List].
 func AsksForList(req *kmsg.DescribeClusterRequest) bool {
 	return tagged.Has(&req.UnknownTags, trashTag)
 }
 
-// RestoreOf returns the id of the deleted topic that a new one is to continue, and whether there is one.
+// RestoreOf reports whether an entry of CreateTopics is a restore from the trash, and returns the
+// id of the topic to restore.
 func RestoreOf(t *kmsg.CreateTopicsRequestTopic) (id metadata.UUID, found bool) {
 	value, found := tagged.Value(&t.UnknownTags, trashTag)
 	copy(id[:], value)
@@ -38,7 +40,8 @@ func EndsWait(t *kmsg.CreateTopicsRequestTopic) bool {
 	return tagged.Has(&t.UnknownTags, endWaitTag) && AcceptsLoss(t)
 }
 
-// IsPurge reports whether a deletion is one of [Empty].
+// IsPurge reports whether an entry of DeleteTopics asks to remove a topic from the trash; see
+// [Empty].
 func IsPurge(t *kmsg.DeleteTopicsRequestTopic) bool {
 	return tagged.Has(&t.UnknownTags, trashTag)
 }

@@ -8,29 +8,31 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// metadataEndTag is the tagged field of BrokerHeartbeat with which a broker asks where the metadata log ends. It is empty in the request.
-// Controllers of Apache Kafka and of older versions ignore it, and so do those on ZooKeeper.
+// metadataEndTag is the tagged field of BrokerHeartbeat with which a broker asks where the metadata
+// log ends. It is empty in the request. Apache Kafka, older releases, and controllers in ZooKeeper
+// mode ignore it.
 const metadataEndTag = 26511
 
 // MetadataEnd is the last record that a controller has appended. It may not be committed yet.
 type MetadataEnd struct {
 	Offset int64
-	Epoch  int32 // of the controller
+	Epoch  int32 // Epoch is the controller's leader epoch.
 }
 
-// AskForMetadataEnd adds the question to the tags of a heartbeat.
+// AskForMetadataEnd makes a heartbeat ask for the end of the metadata log.
 func AskForMetadataEnd(tags *kmsg.Tags) { tags.Set(metadataEndTag, []byte{}) }
 
-// AsksForMetadataEnd reports whether a heartbeat has the question.
+// AsksForMetadataEnd reports whether a heartbeat asks for the end of the metadata log.
 func AsksForMetadataEnd(tags *kmsg.Tags) bool { return tagged.Has(tags, metadataEndTag) }
 
-// SetMetadataEnd adds the answer to the tags of a response.
+// SetMetadataEnd adds the end of the metadata log to the tags of a heartbeat response.
 func SetMetadataEnd(tags *kmsg.Tags, end MetadataEnd) {
 	value := binary.BigEndian.AppendUint64(nil, uint64(end.Offset))
 	tags.Set(metadataEndTag, binary.BigEndian.AppendUint32(value, uint32(end.Epoch)))
 }
 
-// MetadataEndOf returns the answer in a response, or nil.
+// MetadataEndOf returns the end of the metadata log from a heartbeat response, or nil if the
+// response lacks it.
 func MetadataEndOf(tags *kmsg.Tags) *MetadataEnd {
 	value, _ := tagged.Value(tags, metadataEndTag)
 	if len(value) < 12 {

@@ -1,14 +1,12 @@
-// Package logreport has the private request ReportLogs, by which a broker tells the active controller how complete its logs are,
-// and what a registration says about these reports.
+// Package logreport defines the information about its logs that a gregor broker sends to the active
+// controller, beyond Kafka's protocol.
 //
-// A broker reports each of its replicas whose partition has no leader, or whose log is newer than the metadata. The controller needs
-// that to elect the most complete replica when none is known to be complete (the unclean recovery of KIP-966). Package replica sends
-// the reports, and package controller decides. See docs/decisions/0026.
+// With the private request ReportLogs, a broker reports each replica whose partition has no leader,
+// or whose log is newer than the metadata. The controller uses the reports to elect the most
+// complete replica when no replica is known to be complete (the unclean recovery of KIP-966).
+// Package replica sends the reports, and package controller decides; see docs/decisions/0026.
 //
-// Files:
-//
-//	request.go       the request and its response
-//	registration.go  the feature and the tagged field of BrokerRegistration
-//	progress.go      the tagged field of AlterPartition
-//	hung.go, unreached.go, current.go  the tagged fields of BrokerHeartbeat
+// The other information travels in tagged fields of BrokerRegistration, BrokerHeartbeat and
+// AlterPartition. Apache Kafka and older releases neither send nor read these fields, so each side
+// must work without them.
 package logreport

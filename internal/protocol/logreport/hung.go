@@ -6,23 +6,25 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// hungTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks hang. A controller that acts on it
-// repeats it in the response. Others ignore it.
+// hungTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks
+// hang. A controller that acts on the field echoes it in the response; other controllers ignore it.
 const hungTag = 26495
 
 // fullTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks stay full.
 const fullTag = 26496
 
-// exhaustedTag has those of the full directories that have used up their reserve too.
+// exhaustedTag is the tagged field with the ids of the full directories that have also used up
+// their reserved space.
 const exhaustedTag = 26497
 
-// SetHungDirs adds directories to the tags of a heartbeat or of its response.
+// SetHungDirs adds the ids of hung log directories to the tags of a heartbeat or its response.
 func SetHungDirs(tags *kmsg.Tags, dirs [][16]byte) { setDirs(tags, hungTag, dirs) }
 
 // HungDirs returns the directories that were passed to [SetHungDirs].
 func HungDirs(tags *kmsg.Tags) [][16]byte { return dirsOf(tags, hungTag) }
 
-// SetFullDirs adds directories to the tags of a heartbeat.
+// SetFullDirs adds the ids of full log directories to the tags of a heartbeat. exhausted is the
+// subset that has no reserved space left.
 func SetFullDirs(tags *kmsg.Tags, full, exhausted [][16]byte) {
 	setDirs(tags, fullTag, full)
 	setDirs(tags, exhaustedTag, exhausted)

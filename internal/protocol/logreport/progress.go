@@ -8,18 +8,19 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// Progress is what a leader adds to a change of its ISR.
+// Progress is the position of a leader's log, which the leader sends with each change of the ISR.
 type Progress struct {
 	// EndOffset is above all records that have been committed so far.
 	EndOffset int64
 	// LastEpoch is the leader epoch of the record before EndOffset; -1 if there is none, or it is unknown.
 	LastEpoch int32
-	// Commits says that the leader will commit records with the new ISR, because that is enough for its min.insync.replicas.
+	// Commits is set if the new ISR satisfies min.insync.replicas, so that the leader will continue
+	// to commit records.
 	Commits bool
 }
 
 const (
-	progressTag   = 26490 // of a partition in AlterPartition
+	progressTag   = 26490 // progressTag is a tagged field of each partition in AlterPartition.
 	progressBytes = 8 + 4 + 1
 )
 

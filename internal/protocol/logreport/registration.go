@@ -8,19 +8,21 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// Feature is the supported feature by which a registration says that its broker sends reports. It is never finalized. Its range
-// includes level 0, so every controller accepts it and stores it with the registration, also one of Apache Kafka.
+// Feature is the supported feature with which a broker announces that it sends ReportLogs. It is
+// never finalized. Its range includes level 0, so every controller, including Apache Kafka's,
+// accepts and stores it.
 const Feature = "gregor.log.reports"
 
-// ProgressLevel is the level of Feature from which on a leader sends [Progress], and commits nothing without a replica that the
-// metadata has not marked as behind.
+// ProgressLevel is the first level of Feature at which a leader sends [Progress]. Such a leader
+// commits records without a replica only after the metadata has marked that replica as behind.
 const ProgressLevel = 2
 
 // intactTag is the tagged field of BrokerRegistration that has the value of [IntactSince].
 const intactTag = 26490
 
-// Announce says in a registration that the broker sends reports. intactSince is the broker epoch since which its logs have lost
-// nothing, because only its process has ended; -1 if that is not known.
+// Announce adds Feature to a broker's registration. intactSince is the broker epoch since which the
+// logs have lost no records, because only the process has ended and the machine has kept running.
+// Pass -1 if that is unknown.
 func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
 	feature := kmsg.NewBrokerRegistrationRequestFeature()
 	feature.Name = Feature
@@ -31,7 +33,8 @@ func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
 	}
 }
 
-// AnnounceController says in a registration that the controller records the [Progress] of leaders.
+// AnnounceController adds Feature to a controller's registration, to announce that it records the
+// [Progress] of leaders.
 func AnnounceController(req *kmsg.ControllerRegistrationRequest) {
 	req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: Feature, MaxSupportedVersion: ProgressLevel})
 }

@@ -18,10 +18,11 @@ const (
 	Present State = 0
 	// Lost means that the replica had a log, or may have had one, and that it is gone.
 	Lost State = 1
-	// Unreadable means that the log may still exist, but cannot be opened now. A state that the controller does not know counts
-	// as this one.
+	// Unreadable means that the log may still exist, but cannot be opened now. The controller
+	// treats any unknown state as Unreadable.
 	Unreadable State = 2
-	// Filling means that the log is open, but that it replaces a lost one and has not caught up with a leader yet.
+	// Filling means that the log is open, but replaces a lost log and has not yet caught up with a
+	// leader.
 	Filling State = 3
 )
 
@@ -34,11 +35,12 @@ type Log struct {
 	State       State
 	// LastEpoch is the leader epoch of the last record; -1 if there is none, or it is unknown.
 	LastEpoch int32
-	// HighestEpoch is the highest leader epoch that the log knows, also one without records; -1 if there is none. If it is above
-	// LeaderEpoch, the metadata is older than the log.
+	// HighestEpoch is the highest leader epoch that the log has seen, even if that epoch has no
+	// records, or -1. If it is above LeaderEpoch, the metadata is older than the log.
 	HighestEpoch int32
 	EndOffset    int64
-	// HoleEnd is the offset after the last record that is missing because the operator has removed segments; 0 if none is.
+	// HoleEnd is the end offset of the last gap that the operator has caused by removing segments,
+	// or 0 if there is no gap.
 	HoleEnd int64
 	// Epochs are the latest leader epochs that have records, the newest first. Unused entries have the epoch -1. All entries are zero
 	// in the report of an older broker.
@@ -48,13 +50,13 @@ type Log struct {
 // MaxEpochs is how many leader epochs of a log are reported.
 const MaxEpochs = 4
 
-// EpochStart is the offset of the first record that a log has of a leader epoch.
+// EpochStart is a leader epoch and the offset of its first record in a log.
 type EpochStart struct {
 	Epoch  int32
 	Offset int64
 }
 
-// NoEpochs returns a list of which all entries are unused.
+// NoEpochs returns a value for Log.Epochs in which all entries are unused.
 func NoEpochs() (unused [MaxEpochs]EpochStart) {
 	for i := range unused {
 		unused[i].Epoch = -1
@@ -62,25 +64,28 @@ func NoEpochs() (unused [MaxEpochs]EpochStart) {
 	return unused
 }
 
-// Request is ReportLogs. Without logs it only asks for the controller's tenure.
+// Request is a ReportLogs request. A request without logs only asks for Response.Tenure.
 type Request struct {
 	Version     int16
 	BrokerID    int32
 	BrokerEpoch int64
-	// NextProducerID is above all producer ids that the broker knows to be in use; 0 if it has nothing to tell.
+	// NextProducerID is above all producer ids that the broker knows to be in use, or 0 if the
+	// broker reports none.
 	NextProducerID int64
 	Logs           []Log
-	Trash          TrashNews // at the end, where an older controller ignores it
+	Trash          TrashNews // Trash is encoded last, so that older controllers ignore it.
 }
 
 // Response is the answer to ReportLogs.
 type Response struct {
 	Version   int16
 	ErrorCode int16
-	// Tenure is another number each time a node becomes the active controller, which can happen more than once in an epoch. The
-	// controller keeps the reports only in memory, so the broker sends all of them again when this changes.
+	// Tenure changes each time a node becomes the active controller, which can happen more than
+	// once in an epoch. The controller keeps the reports only in memory, so the broker resends all
+	// of them when Tenure changes.
 	Tenure int64
-	// TookTrash says that the request had news of the trash, and that the controller has read it. An older one has not.
+	// TookTrash confirms that the controller has read Request.Trash. Older controllers never set
+	// it.
 	TookTrash bool
 }
 
@@ -105,8 +110,9 @@ func (r *Response) GetVersion() int16          { return r.Version }
 func (*Response) IsFlexible() bool             { return false }
 func (r *Response) RequestKind() kmsg.Request  { return &Request{Version: r.Version} }
 
-// The sizes of the encoded parts. All fields have a fixed size, and are in the order of their structs. Only the
-// Epochs of all logs come together at the end, where an older controller ignores them.
+// The sizes of the encoded parts. All fields have a fixed size, and are encoded in the order of
+// their structs. The exception is Log.Epochs: the epochs of all logs follow after the last log,
+// where older controllers ignore them.
 const (
 	headBytes     = 4 + 8 + 8 + 4
 	logBytes      = 16 + 4 + 4 + 1 + 4 + 4 + 8 + 8
@@ -171,7 +177,8 @@ func (r *Request) ReadFrom(b []byte) error {
 	return r.readEpochs(b)
 }
 
-// readEpochs decodes what follows the logs. An older broker sends nothing there.
+// readEpochs decodes the epochs and the trash news that follow the logs. Older brokers send
+// neither.
 func (r *Request) readEpochs(b []byte) error {
 	if len(b) == 0 {
 		return nil
@@ -212,6 +219,6 @@ func (r *Response) ReadFrom(b []byte) error {
 	return nil
 }
 
-// NeedsOffer tells package peer to send the request only to a node that has offered it. Apache Kafka and older versions of gregor
-// would close the connection.
+// NeedsOffer marks the request for package peer, which then sends it only to nodes that advertise
+// it. Apache Kafka and older releases of gregor would close the connection.
 func (*Request) NeedsOffer() {}

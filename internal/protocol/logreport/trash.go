@@ -2,7 +2,8 @@ package logreport
 
 import "gregor/internal/base/binlist"
 
-// TrashNews is what a broker tells the controller about topics in the trash. Unlike the reports of logs, it goes into the metadata.
+// TrashNews is a broker's report about topics in the trash. Unlike the other reports, the
+// controller stores it in the metadata.
 type TrashNews struct {
 	Logs    []TrashedLog
 	Open    []OpenTxn
@@ -15,38 +16,43 @@ type Fate int8
 const (
 	// Kept means that the log is synced and set aside.
 	Kept Fate = iota
-	// NotFound means that the broker has started without it.
+	// NotFound means that the log was missing when the broker started.
 	NotFound
-	// GivenUp means that the broker has removed it to make room.
+	// GivenUp means that the broker has removed the log to free space.
 	GivenUp
-	// Found means that the broker has started with it again after NotFound.
+	// Found means that a log that was reported as NotFound was present again at a later start.
 	Found
-	// Listed means that the log takes no more records, and that TrashNews.Open has all its open transactions.
+	// Listed means that the log accepts no more records, and that TrashNews.Open contains all its
+	// open transactions.
 	Listed
 )
 
-// TrashedLog is the news of one replica.
+// TrashedLog is the report about one replica of a topic in the trash.
 type TrashedLog struct {
-	TopicID     [16]byte
-	Partition   int32
-	LeaderEpoch int32 // of the partition in the trash, which tells one deletion of a topic from the next
+	TopicID   [16]byte
+	Partition int32
+	// LeaderEpoch is the partition's leader epoch in the trash. It distinguishes successive
+	// deletions of the same topic.
+	LeaderEpoch int32
 	Fate        Fate
-	LastEpoch   int32 // as in Log; only with Kept
-	EndOffset   int64
+	// LastEpoch is the leader epoch of the last record. It is set only if Fate is Kept.
+	LastEpoch int32
+	EndOffset int64
 }
 
 // OpenTxn is a transaction that is open in a log.
 type OpenTxn struct {
-	Log           int32 // an index of TrashNews.Logs
+	Log           int32 // Log is an index into TrashNews.Logs.
 	ProducerID    int64
 	ProducerEpoch int16
 }
 
-// TxnEnd is a marker that a partition in the trash cannot get.
+// TxnEnd is the result of a transaction whose marker cannot be written, because the partition is in
+// the trash.
 type TxnEnd struct {
 	TopicID            [16]byte
 	Partition          int32
-	LeaderEpoch        int32 // as in TrashedLog
+	LeaderEpoch        int32 // LeaderEpoch identifies the deletion, as in TrashedLog.
 	ProducerID         int64
 	ProducerEpoch      int16
 	TransactionVersion int8
@@ -56,7 +62,8 @@ type TxnEnd struct {
 // Outcome says how a transaction has ended.
 type Outcome int8
 
-// The outcomes. InDoubt follows one of the others if the producer goes on while a log may still take its records.
+// The outcomes of a transaction. A coordinator sends InDoubt after Aborted or Committed if the
+// producer starts another transaction while a log may still accept its records.
 const (
 	Aborted Outcome = iota
 	Committed
@@ -76,7 +83,7 @@ func (n TrashNews) appendTo(b []byte) []byte {
 }
 
 func (n *TrashNews) readFrom(b []byte) (err error) {
-	if len(b) < 12 { // not even the three counts
+	if len(b) < 12 { // Without room for the three counts, the request has no trash news.
 		return nil
 	}
 	n.Logs, b, err = binlist.Cut[TrashedLog](b)

@@ -12,7 +12,8 @@ import (
 // Apache Kafka and of older versions ignore it.
 const unreachedTag = 26510
 
-// SetUnreachedLeaders adds brokers to the tags of a heartbeat.
+// SetUnreachedLeaders adds the ids of the leaders that this broker cannot reach to the tags of a
+// heartbeat.
 func SetUnreachedLeaders(tags *kmsg.Tags, brokers []int32) {
 	var value []byte
 	for _, id := range brokers {

@@ -96,9 +96,9 @@ func Next(buf []byte) (b Batch, rest []byte, err error) {
 // length.
 const minLegacyLength = 4 + 1 + 1 + 4 + 4
 
-// SizeOf returns the size in bytes of the batch or message that starts at head, according to its length field. head
-// must have LogOverhead bytes. It is for readers that read a file in pieces. It only checks that the size is
-// positive.
+// SizeOf returns the size in bytes of the batch or message that starts at head, according to its
+// length field. head must have at least LogOverhead bytes. SizeOf is for callers that read a file
+// in pieces, and checks only that the size is enough for the smallest message.
 func SizeOf(head []byte) (int64, error) {
 	if len(head) < LogOverhead {
 		return 0, fmt.Errorf("%w: %d bytes, a batch starts with %d", ErrTruncated, len(head), LogOverhead)
@@ -202,8 +202,8 @@ func (b Batch) SetLogAppendTime(ms int64) {
 	b.sum()
 }
 
-// SetMaxTimestamp sets the largest timestamp of a batch whose records have the time of their producer, and updates
-// the checksum.
+// SetMaxTimestamp sets the largest timestamp of the batch, sets its timestamp type to CreateTime,
+// and updates the checksum.
 func (b Batch) SetMaxTimestamp(ms int64) {
 	b.put16(attributesAt, b.Attributes()&^AttrLogAppendTime)
 	b.put64(maxTimestampAt, ms)

@@ -9,21 +9,22 @@ import (
 type Producer struct {
 	ID           int64
 	Epoch        int16
-	BaseSequence int32 // of the first record in the batch
+	BaseSequence int32 // BaseSequence is the sequence number of the first record.
 }
 
 // BuilderOptions are the header fields of a new batch. The zero value means an uncompressed batch at offset 0 without
 // a producer.
 type BuilderOptions struct {
-	BaseOffset      int64
-	LeaderEpoch     int32
-	Codec           Codec
-	Level           int // compression level; 0: default of the codec
-	Producer        *Producer
-	Transactional   bool
-	Control         bool
-	LogAppendTime   bool  // all records have the timestamp LogAppendTimeMs
-	LogAppendTimeMs int64 //
+	BaseOffset    int64
+	LeaderEpoch   int32
+	Codec         Codec
+	Level         int // Level is the compression level; 0 selects the codec's default.
+	Producer      *Producer
+	Transactional bool
+	Control       bool
+	// LogAppendTime gives all records the timestamp LogAppendTimeMs.
+	LogAppendTime   bool
+	LogAppendTimeMs int64
 
 	// DeleteHorizon stores DeleteHorizonMs, the time from which the cleaner may remove the batch's tombstones,
 	// instead of the base timestamp (KIP-534).
@@ -84,8 +85,8 @@ func (b *Builder) AppendRecord(r Record) {
 	b.n++
 }
 
-// ReachTo makes offset the last one of the batch, as if records up to there had been removed. It does nothing for a
-// lower offset.
+// ReachTo raises the last offset of the batch to offset, as if compaction had removed the records
+// in between. It does nothing if offset is lower, or is too far from the base offset.
 func (b *Builder) ReachTo(offset int64) {
 	if offset-b.o.BaseOffset <= math.MaxInt32 {
 		b.lastOff = max(b.lastOff, offset)

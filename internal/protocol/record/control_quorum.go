@@ -14,8 +14,9 @@ type Voter struct {
 	DirectoryID [16]byte // since version 1
 }
 
-// LeaderChangeMessage is the value of the first record of a new leader. Version 0 belongs to kraft.version 0. The
-// tools of Apache Kafka 4.3 decode all versions as if they were 0 and fail with version 1.
+// LeaderChangeMessage is the value of the first record that a new quorum leader writes.
+// kraft.version 0 uses version 0. The tools of Apache Kafka 4.3 decode every version as version 0,
+// and fail on version 1.
 type LeaderChangeMessage struct {
 	Version        int16
 	LeaderID       int32
@@ -42,10 +43,12 @@ type Voters struct {
 
 // VoterNode is a voter in a Voters record.
 type VoterNode struct {
-	ID                                       int32
-	DirectoryID                              [16]byte
-	Endpoints                                []VoterEndpoint
-	MinSupportedVersion, MaxSupportedVersion int16 // of the quorum's protocol
+	ID          int32
+	DirectoryID [16]byte
+	Endpoints   []VoterEndpoint
+	// MinSupportedVersion and MaxSupportedVersion are the range of kraft.version that the voter
+	// supports.
+	MinSupportedVersion, MaxSupportedVersion int16
 }
 
 // VoterEndpoint is an address of a voter.
@@ -106,7 +109,7 @@ func (m Voters) AppendTo(dst []byte) []byte {
 		}
 		dst = binary.BigEndian.AppendUint16(dst, uint16(v.MinSupportedVersion))
 		dst = binary.BigEndian.AppendUint16(dst, uint16(v.MaxSupportedVersion))
-		dst = append(dst, 0, 0) // no tags: of the version range, of the voter
+		dst = append(dst, 0, 0) // The version range and the voter each end with an empty tag section.
 	}
 	return append(dst, 0)
 }

@@ -1,7 +1,8 @@
 package record
 
-// Emptied returns the batch without its records, but with its offsets, its producer and its kind. The cleaner keeps
-// this for the sequence number if the producer may still write.
+// Emptied returns a copy of the batch without its records, but with the same offsets, producer, and
+// transactional and control flags. The log cleaner keeps such a batch to preserve the last sequence
+// number of an active producer.
 func (b Batch) Emptied() Batch {
 	e := make(Batch, HeaderSize)
 	copy(e, b)

@@ -11,12 +11,13 @@ const (
 	ValueField
 	HeaderKeyField
 	HeaderValueField
-	EndOfRecord // has no bytes
+	EndOfRecord // EndOfRecord follows the last field, and has no bytes.
 )
 
-// VisitFields calls visit with the first frontBytes of each field of each record, or with nil for null. The bytes are valid only during
-// the call. Unlike with [Batch.Records], the memory depends neither on the size of a record nor on the number of its headers, so it
-// suits batches from the network. The errors are those of Records.
+// VisitFields calls visit with the first frontBytes bytes of each field of each record, or with nil
+// for a null field. The bytes are valid only during the call. Unlike [Batch.Records], it uses
+// memory that depends neither on the size of a record nor on the number of its headers, so it is
+// safe for untrusted batches. It returns the same errors as Records.
 func (b Batch) VisitFields(frontBytes int, visit func(f Field, front []byte)) error {
 	s, err := openSource(b.Codec(), b.Payload(), MaxDecompressedBytes)
 	if err != nil {

@@ -22,7 +22,8 @@ func (g *gzipReader) Read(p []byte) (int, error) { return g.z.Read(p) }
 
 func (g *gzipReader) forget() { g.src.Reset(nil) }
 
-// appendGzip writes one member. The levels are 1 to 9; 0 and -1 mean zlib's default of 6.
+// appendGzip compresses src as one gzip member. The levels are 1 to 9; 0 and -1 select the default
+// level.
 func appendGzip(dst []byte, level int, src []byte) ([]byte, error) {
 	if level == 0 {
 		level = gzip.DefaultCompression

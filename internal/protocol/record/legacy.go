@@ -16,17 +16,17 @@ const (
 	messageFieldsAt     = 18
 )
 
-// maxMessageSetBytes limits the content of a compressed message of format 0 or 1. Its offsets are only known after
-// the last one, so it is decompressed completely.
+// maxMessageSetBytes limits the decompressed size of a wrapper message of format 0 or 1. A wrapper
+// must be decompressed completely, because the absolute offsets depend on its last inner message.
 const maxMessageSetBytes = 64 << 20
 
 // Message is an entry of a message set of format 0 or 1, as returned by NextMessage: a record, or a wrapper around a
 // compressed message set.
 type Message []byte
 
-// NextMessage returns the first message of format 0 or 1 in buf and the rest. m refers to the memory of buf. It
-// checks the lengths of all fields, but not the checksum. The errors are those of Next; a batch of magic 2 is
-// ErrCorrupt.
+// NextMessage returns the first message of format 0 or 1 in buf, and the rest of buf. m refers to
+// the memory of buf. NextMessage checks the lengths of all fields, but not the checksum. It returns
+// the same errors as Next, and ErrCorrupt for a batch of magic 2.
 func NextMessage(buf []byte) (m Message, rest []byte, err error) {
 	if len(buf) == 0 {
 		return nil, buf, io.EOF

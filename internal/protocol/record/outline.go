@@ -11,13 +11,13 @@ func quickOutline(p []byte) (o outline, size int, ok bool) {
 		return outline{}, 0, false
 	}
 	p = p[:i+length]
-	u, i = number(p, i+1, maxVarlong) // after the attributes
+	u, i = number(p, i+1, maxVarlong) // i+1 skips the attributes byte.
 	o.timestampDelta = int64(u>>1) ^ -int64(u&1)
 	u, i = number(p, i, maxVarint)
 	o.offsetDelta = int64(signed(u))
-	u, i = number(p, i, maxVarint) // the key
+	u, i = number(p, i, maxVarint) // Read the length of the key.
 	o.hasKey = signed(u) >= 0
-	u, i = number(p, skip(p, i, u), maxVarint) // the value
+	u, i = number(p, skip(p, i, u), maxVarint) // Skip the key, and read the length of the value.
 	u, i = number(p, skip(p, i, u), maxVarint)
 	headers := signed(u)
 	for ; headers > 0 && i <= len(p); headers-- {
@@ -31,8 +31,9 @@ func quickOutline(p []byte) (o outline, size int, ok bool) {
 	return o, len(p), headers == 0 && i == len(p)
 }
 
-// number reads a number of at most limit bytes at p[i], still zigzag-coded, and returns the position after it. If it is invalid the
-// position is len(p)+1, where all further reads fail too. So only the last position needs a check.
+// number reads a varint of at most limit bytes at p[i], without undoing the zigzag coding, and
+// returns the position after it. For an invalid varint it returns the position len(p)+1, at which
+// all further reads fail too. So the caller needs to check only the final position.
 func number(p []byte, i, limit int) (u uint64, next int) {
 	for shift := 0; uint(i) < uint(len(p)) && shift < 7*limit; shift += 7 {
 		c := p[i]
@@ -48,7 +49,8 @@ func number(p []byte, i, limit int) (u uint64, next int) {
 // signed decodes a zigzag-coded number of 32 bits.
 func signed(u uint64) int { return int(uint32(u)>>1) ^ -int(u&1) }
 
-// skip returns the position after a field of a zigzag-coded length. -1 is null.
+// skip returns the position after a field that starts at p[i]. length is still zigzag-coded, and -1
+// means null. Like number, skip returns len(p)+1 for invalid input.
 func skip(p []byte, i int, length uint64) (next int) {
 	n := signed(length)
 	if n < -1 || n > len(p)-i {

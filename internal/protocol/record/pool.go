@@ -15,21 +15,24 @@ type decompressor interface {
 	forget()
 }
 
-// shared has codec state and buffers that are not in use. It is the only package-level variable. That is safe: the
-// content of a sync.Pool cannot be observed, and the garbage collector may empty it at any time. So two nodes in one
-// process do not affect each other.
+// shared pools the codec state and the buffers that are not in use. Sharing them across the process
+// is safe: callers cannot observe the content of a sync.Pool, so two nodes in one process do not
+// affect each other's results.
 var shared struct {
-	readers [len(codecNames)]sync.Pool // decompressor
-	scratch sync.Pool                  // *[]byte, read buffers of sources
-	gzip    [11]sync.Pool              // *gzip.Writer by level+1
-	lz4     sync.Pool                  // *lz4.Writer
-	zstd    [5]sync.Pool               // *zstd.Encoder by zstd.EncoderLevel
-	bigZstd sync.Mutex                 // one frame with a large window is decoded at a time
+	readers [len(codecNames)]sync.Pool // readers pools the decompressors of each codec.
+	scratch sync.Pool                  // scratch pools buffers, as *[]byte.
+	gzip    [11]sync.Pool              // gzip pools *gzip.Writer, indexed by level+1.
+	lz4     sync.Pool                  // lz4 pools *lz4.Writer.
+	zstd    [5]sync.Pool               // zstd pools *zstd.Encoder, indexed by zstd.EncoderLevel.
+	// bigZstd limits memory by decoding only one zstd frame with a large window at a time.
+	bigZstd sync.Mutex
 }
 
 const (
-	scratchSize     = 64 << 10
-	scratchKeepSize = 4 << 20 // larger ones have grown for one huge record or batch and are not reused
+	scratchSize = 64 << 10
+	// scratchKeepSize is the size of the largest buffer that is reused. A larger buffer has grown
+	// for one unusually large record or batch.
+	scratchKeepSize = 4 << 20
 )
 
 func getScratch() *[]byte {

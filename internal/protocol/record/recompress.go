@@ -2,16 +2,17 @@ package record
 
 import "slices"
 
-// Recompressor gives the batches of one partition the codec of its topic's compression.type. The zero value is ready to use. It is safe
-// for concurrent use.
+// Recompressor converts the batches of one partition to the codec in its topic's compression.type.
+// The zero value is ready to use. It is safe for concurrent use.
 type Recompressor struct {
 	zstd zstdChoice
 }
 
-// Recompress returns a batch with the same header and records but another codec. level is that of compression.<codec>.level, 0 for
-// the default. If the batch already has codec c, it is returned unchanged: like in Kafka, a different level alone is not enough.
+// Recompress returns a batch with the same header and records as b, compressed with codec c. level
+// is the value of compression.<codec>.level, or 0 for the default. As in Kafka, a batch that
+// already uses c is returned unchanged, whatever its level.
 //
-// The errors are those of Records.
+// It returns the same errors as Batch.Records.
 func (r *Recompressor) Recompress(b Batch, c Codec, level int) (Batch, error) {
 	if b.Codec() == c {
 		return b, nil
@@ -28,7 +29,8 @@ func (r *Recompressor) Recompress(b Batch, c Codec, level int) (Batch, error) {
 	return r.rebuild(b, plain, c, level)
 }
 
-// ValidateAndRecompress is [ValidateProduced] and then Recompress to another codec, but decompresses only once.
+// ValidateAndRecompress is like [ValidateProduced] followed by Recompress to a different codec, but
+// decompresses the batch only once.
 func (r *Recompressor) ValidateAndRecompress(b Batch, rules Rules, c Codec, level int) (Batch, error) {
 	s := source{keep: true}
 	defer s.close()
@@ -38,7 +40,8 @@ func (r *Recompressor) ValidateAndRecompress(b Batch, rules Rules, c Codec, leve
 	return r.rebuild(b, s.buf, c, level)
 }
 
-// rebuild returns a new batch with the header of b.
+// rebuild returns a new batch with the header of b, and with the records in plain compressed by
+// codec c.
 func (r *Recompressor) rebuild(b Batch, plain []byte, c Codec, level int) (Batch, error) {
 	scratch := getScratch()
 	defer putScratch(scratch)

@@ -82,7 +82,7 @@ func (b Batch) checkEnd(s *source) error {
 
 func (b Batch) at(err error) error { return fmt.Errorf("batch at offset %d: %w", b.BaseOffset(), err) }
 
-// outline has the properties of a record that validation needs.
+// outline contains the few properties of a record that validation needs.
 type outline struct {
 	timestampDelta int64
 	offsetDelta    int64
@@ -132,9 +132,11 @@ func walkOutline(s *source) (outline, error) {
 	return o, w.err
 }
 
-// walker skips the fields of one record that has left bytes remaining. After the first error it does nothing.
+// walker skips over the fields of one record; left is the number of unread bytes in that record.
+// After the first error it does nothing.
 type walker struct {
-	s    source // a copy: with a pointer the source of each batch would be on the heap
+	// s is a copy of the source. A pointer would make the source of every batch escape to the heap.
+	s    source
 	left int64
 	err  error
 }

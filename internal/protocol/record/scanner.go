@@ -16,9 +16,12 @@ import (
 // are ErrTruncated (it extends beyond limit), ErrCorrupt and ErrOldMagic. All other errors come from reading the
 // file.
 type Scanner struct {
-	f     io.ReaderAt
-	chunk int64 // size of a read
-	piece int64 // size of a read in a large batch or a search: a chunk, but not too small
+	f io.ReaderAt
+	// chunk is the usual number of bytes to read at once.
+	chunk int64
+	// piece is the read size for large batches and searches. It is chunk, but at least
+	// minPieceBytes.
+	piece int64
 	buf   []byte
 	at    int64 // position in the file of buf[0]
 	head  [HeaderSize]byte
@@ -32,8 +35,8 @@ const (
 
 var scanners = sync.Pool{New: func() any { return new(Scanner) }}
 
-// NewScanner returns a scanner from a pool. The caller must call Close. chunkBytes is how much a read gets at once: a
-// large value for reading a whole file, a small one for a single batch.
+// NewScanner returns a Scanner from a pool. The caller must call Close. chunkBytes is the size of
+// each read: pass a large value to scan a whole file, and a small value to read a single batch.
 func NewScanner(f io.ReaderAt, chunkBytes int) *Scanner {
 	s := scanners.Get().(*Scanner)
 	s.f, s.chunk, s.at, s.buf = f, int64(chunkBytes), 0, s.buf[:0]
@@ -119,7 +122,8 @@ func (s *Scanner) oldMessage(pos, size, limit int64) error {
 	return fmt.Errorf("%w: neither a batch nor an old message at position %d", ErrCorrupt, pos)
 }
 
-// sum computes the checksum of a range in pieces. It begins with what the buffer has of it, so that no byte is read twice.
+// sum computes the checksum of a range of the file, one piece at a time. It starts with the bytes
+// that are already buffered, so that no byte is read twice.
 func (s *Scanner) sum(table *crc32.Table, from, to, limit int64) (sum uint32, err error) {
 	for from < to {
 		ahead := max(s.chunk, min(s.piece, to-from))
@@ -160,7 +164,8 @@ func (s *Scanner) Check(pos, limit int64) (b Batch, sizeBytes int64, err error) 
 	return b, size, nil
 }
 
-// Find returns the first intact batch at or after a position whose header matches fits.
+// Find searches byte by byte, starting at from, for the first batch with a valid checksum whose
+// header fits accepts.
 func (s *Scanner) Find(from, limit int64, fits func(header Batch) bool) (pos int64, found bool, err error) {
 	for pos = from; limit-pos >= HeaderSize; pos++ {
 		if _, err := s.bytes(pos, HeaderSize, s.piece, limit); err != nil {
@@ -191,6 +196,6 @@ func (s *Scanner) Find(from, limit int64, fits func(header Batch) bool) (pos int
 	return 0, false, nil
 }
 
-// IsBadBatch reports whether an error is about the bytes of a batch, not about reading them. An intact message of an
-// old format is not bad.
+// IsBadBatch reports whether err means that a batch is truncated or corrupt. It returns false for
+// I/O errors, and for an intact message of an old format.
 func IsBadBatch(err error) bool { return errors.Is(err, ErrTruncated) || errors.Is(err, ErrCorrupt) }

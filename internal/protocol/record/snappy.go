@@ -18,8 +18,9 @@ const (
 	xerialBlockSize  = 32 << 10 // default of SnappyOutputStream
 )
 
-// snappyReader stores the output of one block. An element of three bytes expands to at most 64 bytes. So a block that
-// claims to grow more than 22-fold is refused before memory is allocated.
+// snappyReader decompresses one block at a time. In snappy, three bytes of input expand to at most
+// 64 bytes. So the reader refuses a block that claims to grow more than 22-fold, before it
+// allocates memory.
 type snappyReader struct {
 	framed bool
 	src    []byte
@@ -30,7 +31,8 @@ type snappyReader struct {
 func (s *snappyReader) open(payload []byte) error {
 	s.framed, s.src, s.unread = false, payload, nil
 	if len(payload) >= xerialHeaderSize && bytes.HasPrefix(payload, xerialMagic) {
-		// Version and oldest compatible version follow. The library only refuses versions below its own, 1.
+		// The magic is followed by the version and the oldest compatible version. Like the xerial
+		// library, refuse only versions below 1.
 		if version := int32(binary.BigEndian.Uint32(payload[8:])); version < 1 {
 			return corruptf("snappy framing of version %d", version)
 		}

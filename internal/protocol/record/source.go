@@ -22,11 +22,11 @@ type source struct {
 	buf     []byte // buf[pos:] is unread
 	pos     int
 	codec   Codec
-	dec     decompressor // nil: buf has everything
-	scratch *[]byte      // memory of buf if dec is set
+	dec     decompressor // dec is nil if the payload is uncompressed, and buf is the payload.
+	scratch *[]byte      // scratch is the pooled memory behind buf, if dec is set.
 	budget  int64        // number of decompressed bytes that may still be read
 	eof     bool
-	keep    bool // buf also keeps what was read
+	keep    bool // keep retains the consumed bytes in buf, for recompression.
 	idle    int  // consecutive reads without data
 }
 
@@ -171,7 +171,7 @@ func (s *source) all() ([]byte, error) {
 	return s.buf[s.pos:], nil
 }
 
-// Decompress returns a copy of what a payload contains, or ErrTooLarge if that is more than maxBytes.
+// Decompress returns the decompressed payload in new memory, or ErrTooLarge if it exceeds maxBytes.
 func Decompress(c Codec, payload []byte, maxBytes int) ([]byte, error) {
 	s, err := openSource(c, payload, MaxDecompressedBytes)
 	if err != nil {
@@ -184,7 +184,7 @@ func Decompress(c Codec, payload []byte, maxBytes int) ([]byte, error) {
 	return bytes.Clone(s.buf), nil
 }
 
-// nextLength returns the length that the next record claims to have, without reading on.
+// nextLength returns the length field of the next record without consuming it.
 func (s *source) nextLength() (int64, error) {
 	_, err := s.fill(maxVarint)
 	length, _ := binary.Varint(s.buf[s.pos:])

@@ -9,16 +9,24 @@ import (
 
 // Rules are the requirements of a topic for new batches.
 type Rules struct {
-	Compacted      bool  // cleanup.policy includes compact: all records need a key
-	LogAppendTime  bool  // message.timestamp.type: timestamps of producers are ignored
-	NowMs          int64 // current time for the two following limits
-	BeforeMaxMs    int64 // message.timestamp.before.max.ms
-	AfterMaxMs     int64 // message.timestamp.after.max.ms
-	MaxBytes       int   // max.message.bytes; 0: no limit
-	MaxRecordBytes int   // max.decompressed.message.bytes: of one record in a compressed batch; 0: no limit
-	Trusted        bool  // created by this broker: control records and offset gaps are allowed
+	// Compacted is set if cleanup.policy includes compact, so that every record needs a key.
+	Compacted bool
+	// LogAppendTime is set if message.timestamp.type is LogAppendTime, so that the producer's
+	// timestamps are ignored.
+	LogAppendTime bool
+	NowMs         int64 // NowMs is the time that BeforeMaxMs and AfterMaxMs are relative to.
+	BeforeMaxMs   int64 // message.timestamp.before.max.ms
+	AfterMaxMs    int64 // message.timestamp.after.max.ms
+	MaxBytes      int   // MaxBytes is max.message.bytes, or 0 for no limit.
+	// MaxRecordBytes is max.decompressed.message.bytes, the limit for one record in a compressed
+	// batch. 0 means no limit.
+	MaxRecordBytes int
+	// Trusted is set for batches that this broker has created, which may contain control records
+	// and offset gaps.
+	Trusted bool
 
-	Topic     string // for error messages to clients
+	// Topic and Partition appear in error messages to clients.
+	Topic     string
 	Partition int32
 }
 
@@ -32,7 +40,7 @@ type RecordError struct {
 // RecordErrors is the error for a batch with invalid records. It wraps ErrInvalidTimestamp if any record has that
 // error, otherwise ErrInvalidRecord.
 type RecordErrors struct {
-	Records []RecordError // the first maxRecordErrors of them
+	Records []RecordError // Records contains the first maxRecordErrors errors.
 	Total   int
 }
 
@@ -90,8 +98,8 @@ func (b Batch) validate(rules *Rules, s *source) error {
 	}
 	maxTimestamp, err := b.validateRecords(rules, s)
 	if errors.Is(err, ErrCorrupt) {
-		// The checksum is correct, so the producer sent exactly these bytes. After ErrCorrupt it would send them
-		// again and again.
+		// The checksum is correct, so the producer really sent these bytes. ErrCorrupt is
+		// retriable, and would make the producer resend them again and again.
 		return fmt.Errorf("%w: %v", ErrInvalidRecord, err)
 	}
 	if err != nil {
@@ -185,7 +193,8 @@ func (b Batch) validateRecords(rules *Rules, s *source) (int64, error) {
 	return maxTimestamp, nil
 }
 
-// with adds a record to e, which is nil at first.
+// with adds the error of one record to e, and returns e. If e is nil, it allocates a new
+// RecordErrors.
 func (e *RecordErrors) with(index int32, err error, reason string) *RecordErrors {
 	if e == nil {
 		e = &RecordErrors{}
@@ -197,7 +206,8 @@ func (e *RecordErrors) with(index int32, err error, reason string) *RecordErrors
 	return e
 }
 
-// timestampFits compares without overflow, because both limits are 2^63-1 by default.
+// timestampFits reports whether ts is within the allowed distance from NowMs. It uses unsigned
+// differences to avoid overflow, because either limit may be 2^63-1.
 func (r *Rules) timestampFits(ts int64) bool {
 	if r.LogAppendTime || ts == NoTimestamp {
 		return true

@@ -84,8 +84,9 @@ func (r *zstdReader) forget() {
 	r.all = nil
 }
 
-// appendZstd writes one frame. The levels are those of zstd, -131072 to 22; 0 is its default, 3. The nearest of
-// the library's levels is used, but not its "ultra": that takes up to 40 times as long, on the way of a Produce request.
+// appendZstd compresses src as one frame. level is a zstd level from -131072 to 22, or 0 for the
+// default of 3. It is mapped to the nearest level of the library, except for "ultra", which would
+// delay a Produce request up to 40 times as long.
 func appendZstd(dst []byte, level int, src []byte) ([]byte, error) {
 	if level < zstdMinLevel || level > zstdMaxLevel {
 		return dst, fmt.Errorf("invalid zstd level %d, must be %d to %d", level, zstdMinLevel, zstdMaxLevel)

@@ -2,22 +2,23 @@ package record
 
 import "sync/atomic"
 
-// zstdChoice finds out whether zstd's default level is worth its time for the records of one partition. Level 1 takes two thirds of that
-// time. Its result is a tenth larger for prose, but often smaller for records of one shape with numbers and ids. So a few batches are
-// compressed both ways, and level 1 is used only while it does not lose.
+// zstdChoice chooses between zstd's level 1 and its default level for one partition. Level 1 takes
+// two thirds of the time. Its output is a tenth larger for prose, but often smaller for uniform
+// records with numbers and ids. So an occasional batch is compressed at both levels as a trial, and
+// level 1 is used only while it gives the smaller result.
 //
-// Concurrent batches may see an outdated choice. That costs only bytes or time.
+// Concurrent batches may see an outdated choice, which costs only space or time.
 type zstdChoice struct {
-	untilTrial atomic.Int32 // batches
+	untilTrial atomic.Int32 // untilTrial counts down the batches until both levels are tried again.
 	fast       atomic.Bool
 }
 
 const (
 	zstdFastLevel      = 1
-	zstdBatchesOfTrial = 32 // for which the result of a trial holds
+	zstdBatchesOfTrial = 32 // This many batches use the result of one trial.
 )
 
-// compress appends one frame.
+// compress appends src as one zstd frame, at the currently chosen level.
 func (z *zstdChoice) compress(dst, src []byte) ([]byte, error) {
 	if z.untilTrial.Add(-1) < 0 {
 		z.untilTrial.Store(zstdBatchesOfTrial)
@@ -29,7 +30,7 @@ func (z *zstdChoice) compress(dst, src []byte) ([]byte, error) {
 	return appendZstd(dst, zstdDefaultLevel, src)
 }
 
-// tryBoth appends the smaller of the two frames, and remembers which it was.
+// tryBoth compresses src at both levels, appends the smaller frame, and remembers which level won.
 func (z *zstdChoice) tryBoth(dst, src []byte) ([]byte, error) {
 	fast, err := appendZstd(nil, zstdFastLevel, src)
 	if err != nil {
@@ -39,7 +40,7 @@ func (z *zstdChoice) tryBoth(dst, src []byte) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	// Equal sizes, as of a tiny batch, say nothing about the next one.
+	// The default level wins a tie. Tiny batches often tie, which says nothing about later batches.
 	wins := len(fast) < len(withDefault)-len(dst)
 	z.fast.Store(wins)
 	if wins {

@@ -14,7 +14,7 @@ var (
 )
 
 const (
-	tagMemory  = 64        // a map entry for an unknown tag
+	tagMemory  = 64        // estimated bytes of the map entry for an unknown tag
 	sliceGrain = 16        // allocations are rounded up to this
 	maxDecoded = 256 << 20 // maximum decoded size of a request; Kafka's largest requests decode to a few MB
 )
@@ -66,7 +66,8 @@ func (c *cursor) uvarint() uint32 {
 	return 0
 }
 
-// length decodes a length, or -1 for null. wide means four bytes in the old encoding.
+// length decodes a length, and returns -1 for null. Unless the length is compact, it has four bytes
+// if wide is set, and otherwise two.
 func (c *cursor) length(compact, wide bool) int {
 	if compact {
 		return int(c.uvarint()) - 1
@@ -89,7 +90,8 @@ func (c *cursor) length(compact, wide bool) int {
 	return v
 }
 
-// present checks whether null is allowed, and reports whether a value follows.
+// present reports whether a value follows the length n. If n means null and sh is not nullable, it
+// records an error.
 func (c *cursor) present(sh *shape, n int) bool { return c.presentOr(sh.nullable, n) }
 
 func (c *cursor) presentOr(nullable bool, n int) bool {
@@ -120,7 +122,7 @@ func (c *cursor) walk(sh *shape) {
 			c.skip(n)
 			c.memory += n + sliceGrain
 		}
-	case shapeBytes, shapeRecords: // decoded as a slice of the body
+	case shapeBytes, shapeRecords: // These decode to slices of the body, and need no memory.
 		if n := c.length(sh.compact, true); c.present(sh, n) {
 			c.skip(n)
 		}
@@ -139,7 +141,9 @@ func (c *cursor) structure(sh *shape) {
 			c.fail(errShort)
 			return
 		}
-		there := int8(c.b[0]) != -1 // as kmsg reads it, which would otherwise decode bytes that were not checked
+		// Only -1 means absent, exactly as in kmsg. With any other rule, kmsg could decode bytes
+		// that were not checked here.
+		there := int8(c.b[0]) != -1
 		c.b = c.b[1:]
 		if !there {
 			return
@@ -177,7 +181,7 @@ func (c *cursor) array(sh *shape) {
 	}
 }
 
-// tags skips tagged fields and checks those that sh knows. sh may be nil.
+// tags skips a section of tagged fields, and validates the fields that sh defines. sh may be nil.
 func (c *cursor) tags(sh *shape) {
 	n := c.uvarint()
 	for ; n > 0 && c.err == nil; n-- {

@@ -1,20 +1,12 @@
-// Package wire implements Kafka's framing around the message bodies of kmsg: frames with a size limit, request and
-// response headers, a check of a message before it is decoded, and a Fetch response whose records stay in their
-// files.
+// Package wire implements Kafka's framing around the message bodies of package kmsg. [FrameReader]
+// reads size-limited frames, and [Shapes] validates a message before kmsg decodes it. The busiest
+// messages, Produce, Fetch and Metadata, have hand-written codecs; a [FetchResponse] leaves its
+// records in their files.
 //
-// The peer is not trusted: each length is compared with the bytes that have arrived before memory is allocated for
-// it.
+// The peer is not trusted: each length is compared with the bytes that have arrived before memory
+// is allocated for it.
 //
-// The caller must Release each frame, and return buffers to the [Pool] from which they came.
-//
-// Where things are:
-//
-//	frame.go, read_ahead.go, pool.go       frames of a connection, and their memory
-//	early_conn.go                          a connection whose first bytes were read before its server ran
-//	header.go                              headers of requests and responses
-//	long_strings.go                        messages with a string that is too long to encode
-//	shape.go, requests.txt, responses.txt  the check of a message before it is decoded
-//	produce.go, fetch.go                   the two messages that carry records
-//	metadata.go                            a Metadata response that is put together from encoded topics
-//	metadata_offset.go                     a private tagged field
+// The caller must Release each frame, and return buffers to the [Pool] from which they came. A
+// borrowed frame points into its reader's buffer, so the caller must finish with it, or call
+// [Frame.Own], before reading on.
 package wire

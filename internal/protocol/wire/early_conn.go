@@ -2,8 +2,9 @@ package wire
 
 import "net"
 
-// EarlyConn is a connection that was accepted before its server ran. Nothing has been written to it. A listener may return it from
-// Accept. The server then uses Conn, and takes Received as its first bytes.
+// EarlyConn is a connection that was accepted and read from before its server started. Nothing has
+// been written to it. If a listener returns an EarlyConn from Accept, the server processes Received
+// first, and then continues to read from Conn.
 type EarlyConn struct {
 	net.Conn
 	Received []byte

@@ -9,7 +9,8 @@ import (
 // Range is a part of a file in a response, such as a slice of a log. Close is called once.
 type Range interface {
 	Len() int
-	// InMemory reports whether the bytes lie in memory instead, as those of the remote tier do.
+	// InMemory reports whether the bytes are in memory rather than in a file, as are records from
+	// the remote store.
 	InMemory() bool
 	io.ReaderAt
 	// WriteTo writes the bytes. If w is a socket (syscall.Conn), it does so without copying them to user memory
@@ -29,7 +30,7 @@ type Part struct {
 type FetchResponse struct {
 	Version      int16
 	ThrottleMs   int32
-	ErrorCode    int16 // of the session, version 7 and up
+	ErrorCode    int16 // ErrorCode is the error of the fetch session, since version 7.
 	SessionID    int32 // version 7 and up
 	Topics       []FetchTopic
 	NodeEndpoint []FetchNode // version 16 and up: addresses of the leaders in the partitions (KIP-951)
@@ -51,10 +52,10 @@ type FetchPartition struct {
 	LastStableOffset     int64
 	LogStartOffset       int64                // version 5 and up
 	Aborted              []AbortedTransaction // nil means null, for read_uncommitted
-	PreferredReadReplica int32                // version 11 and up; -1: none
+	PreferredReadReplica int32                // since version 11; -1 if there is no preferred replica
 	Diverging            *EpochEnd            // version 12 and up
 	CurrentLeader        *LeaderAndEpoch      // version 12 and up
-	Records              Range                // nil: empty
+	Records              Range                // Records is nil if there are no records.
 }
 
 // AbortedTransaction identifies an aborted transaction and its first offset.
@@ -77,8 +78,9 @@ type FetchNode struct {
 	Rack *string
 }
 
-// Append appends the complete frame without the records to dst. head is the part before the first range. parts are
-// the ranges with the bytes that follow each. They share the memory of head.
+// Append appends the frame of the response to dst, without the records, and returns the extended
+// buffer as all. To send the response, write head, and then the Range and After of each part. head
+// and each After are slices of all.
 func (f *FetchResponse) Append(dst []byte, correlationID int32) (all, head []byte, parts []Part) {
 	w := fetchWriter{encoder: encoder{b: dst, flexible: f.Version >= 12}, version: f.Version}
 	start := len(dst)
@@ -133,7 +135,7 @@ func Inline(head []byte, parts []Part, limit int, get func(n int) []byte) ([]byt
 type fetchWriter struct {
 	encoder
 	version int16
-	cuts    []int // position in b of parts[i]
+	cuts    []int // cuts[i] is the position in b at which parts[i] is inserted.
 	parts   []Part
 }
 
@@ -215,7 +217,7 @@ func (w *fetchWriter) partitionTags(p *FetchPartition) {
 	}
 	w.b = append(w.b, n)
 	if d := p.Diverging; d != nil {
-		w.b = append(w.b, 0, 13) // tag, size: an int32, an int64, no tags
+		w.b = append(w.b, 0, 13) // Tag 0 has 13 bytes: an int32, an int64 and an empty tag section.
 		w.int32(d.Epoch)
 		w.int64(d.EndOffset)
 		w.noTags()

@@ -8,7 +8,7 @@ import (
 	"math/bits"
 )
 
-// Errors of ReadFrame caused by the bytes of the peer. All other errors come from the connection.
+// The errors of a FrameReader for invalid input from the peer.
 var (
 	// ErrFrameSize means that the length of a frame is negative or above the limit.
 	ErrFrameSize = errors.New("invalid frame size")
@@ -16,7 +16,8 @@ var (
 	ErrFrameTruncated = errors.New("connection ended inside a frame")
 )
 
-// FrameSizeError is an [ErrFrameSize] with the length: the first four bytes, which may belong to another protocol.
+// FrameSizeError is an [ErrFrameSize] that includes the invalid length. These four bytes can reveal
+// that the peer speaks another protocol.
 type FrameSizeError struct{ Size, Limit int }
 
 func (e *FrameSizeError) Error() string {
@@ -33,10 +34,13 @@ const firstChunk = 64 << 10
 // Budget limits the memory of requests. The frame reader only counts memory that it allocates, not what a peer
 // announces.
 type Budget interface {
-	// Acquire waits until n bytes are available. more says that the frame already has some. Then the budget must
-	// allow one such frame even if it is used up. Otherwise frames that each have a part could wait for each other
-	// forever. An error means that the reader should give up. held is how many bytes must be returned with Release:
-	// n, or 0 if nothing is counted.
+	// Acquire waits until n bytes are available, and reserves them. held is the amount that the
+	// caller must pass to Release: n, or 0 if the budget does not count the memory. After an error
+	// the reader gives up.
+	//
+	// more is set if the frame already holds part of the budget. The budget must then admit one
+	// such frame even when it is exhausted. Otherwise partly read frames could wait for each other
+	// for ever.
 	Acquire(n int, more bool) (held int, err error)
 	// Charge takes n bytes without waiting.
 	Charge(n int)
@@ -47,7 +51,7 @@ type Budget interface {
 // it is valid only until the next use of the reader.
 type Frame struct {
 	Bytes    []byte
-	pool     *Pool // nil: nothing was read yet
+	pool     *Pool // pool is nil until a frame has been read into this value.
 	budget   Budget
 	held     int
 	borrowed bool // Bytes refers to the reader's memory
@@ -61,7 +65,8 @@ func (f *Frame) Release() {
 	f.Abandon()
 }
 
-// Abandon returns the budget but not the buffer, because a caller may still read its bytes.
+// Abandon is like Release, but leaves the buffer to the garbage collector, because other code may
+// still be reading it.
 func (f *Frame) Abandon() {
 	f.Bytes = nil
 	if f.held > 0 {
@@ -102,19 +107,22 @@ type FrameReader struct {
 	// FewSizes rounds the buffers of large frames up to powers of two. A reader that gets frames of many sizes, like
 	// a follower, would otherwise leave buffers of four times as many sizes in the pool.
 	FewSizes bool
-	// Far also reads large frames ahead, if the connection is a [PooledReader]. The budget does not see that memory. The caller
-	// must call Close.
+	// Far enables read-ahead buffers of up to 1 MB for large frames, if the connection is a
+	// [PooledReader]. These buffers are not charged to the budget. A caller that sets Far must call
+	// Close.
 	Far bool
 
-	r       io.Reader
-	pooled  PooledReader // r, if it implements PooledReader
-	pool    *Pool
-	budget  Budget
-	buf     []byte // bytes read ahead are in buf[pos:end]; nil if there are none
-	pos     int
-	end     int
-	last    int // length of the previous frame
-	trusted int // length of the largest complete frame so far: for a peer that has sent one, the whole buffer is allocated at once
+	r      io.Reader
+	pooled PooledReader // r, if it implements PooledReader
+	pool   *Pool
+	budget Budget
+	buf    []byte // bytes read ahead are in buf[pos:end]; nil if there are none
+	pos    int
+	end    int
+	last   int // length of the previous frame
+	// trusted is the size up to which a frame's buffer is allocated before its bytes arrive. It
+	// grows to the largest complete frame that this peer has sent.
+	trusted int
 }
 
 // NewFrameReader returns a reader of frames. budget may be nil.
@@ -177,7 +185,9 @@ func (fr *FrameReader) Next(f *Frame, limit int) error {
 	fr.pos += 4
 	*f = Frame{pool: fr.pool, budget: fr.budget}
 	var err error
-	if size <= fr.end-fr.pos || size <= len(fr.buf) && len(fr.buf) <= readAhead { // a far buffer does not wait for the rest of a frame
+	// Borrow the frame if it has arrived completely, or if it fits into a small read-ahead buffer.
+	// A large read-ahead buffer is never held while waiting for the rest of a frame.
+	if size <= fr.end-fr.pos || size <= len(fr.buf) && len(fr.buf) <= readAhead {
 		err = fr.borrow(f, size)
 	} else {
 		err = fr.fill(f, size)
@@ -217,7 +227,8 @@ func (fr *FrameReader) more() error {
 	return err
 }
 
-// borrow reads a frame into the reader's buffer. It must fit.
+// borrow reads a frame into the reader's own buffer, and points f at it. The frame must fit into
+// that buffer.
 func (fr *FrameReader) borrow(f *Frame, size int) error {
 	for fr.end-fr.pos < size {
 		if err := fr.more(); err != nil {
@@ -232,8 +243,8 @@ func (fr *FrameReader) borrow(f *Frame, size int) error {
 	return nil
 }
 
-// fill reads size bytes. They are more than what was read ahead. Beyond the trusted size the buffer grows eightfold
-// at a time.
+// fill reads a frame that is larger than the buffered bytes into its own memory. Beyond the size
+// fr.trusted, that memory grows eightfold each time the arriving bytes fill it.
 func (fr *FrameReader) fill(f *Frame, size int) error {
 	next := min(size, max(fr.trusted, fr.end-fr.pos))
 	if err := f.acquire(next); err != nil {
@@ -256,7 +267,8 @@ func (fr *FrameReader) fill(f *Frame, size int) error {
 		if have == size {
 			return nil
 		}
-		// Take the rest of the budget at once: a frame waits at most twice, and the second time with priority.
+		// Reserve the budget for the whole frame now. So a frame waits for the budget at most
+		// twice, and the second time with priority.
 		if err := f.acquire(size); err != nil {
 			return err
 		}

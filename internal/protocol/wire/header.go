@@ -74,8 +74,9 @@ func AppendResponseHeader(dst []byte, correlationID int32, resp kmsg.Response) [
 	return dst
 }
 
-// AppendResponse appends a complete response frame: length, header and body. Like [AppendResponseMessage] it cuts
-// error messages that are too long, and returns nil if another field is.
+// AppendResponse appends a complete response frame: length, header and body. Like
+// [AppendResponseMessage] it truncates error messages that are too long, and returns nil if any
+// other field is too long.
 func AppendResponse(dst []byte, correlationID int32, resp kmsg.Response) []byte {
 	at := len(dst)
 	dst = append(dst, 0, 0, 0, 0)

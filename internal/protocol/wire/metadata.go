@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 // MetadataResponse is a response whose partitions are encoded already, so that many responses can share them.
 type MetadataResponse struct {
-	kmsg.MetadataResponse // all fields but its Topics
+	kmsg.MetadataResponse // The embedded response supplies all fields except Topics.
 	Topics                []MetadataTopic
 }
 
@@ -15,16 +15,19 @@ type MetadataTopic struct {
 	ErrorCode            int16
 	IsInternal           bool
 	AuthorizedOperations int32
-	Partitions           *MetadataPartitions // nil: none
+	Partitions           *MetadataPartitions // Partitions is nil if there are no partitions.
 }
 
 // MetadataPartitions is the encoded partitions of a topic. It is immutable.
 type MetadataPartitions struct {
 	encoded []byte
-	Failed  []struct{ ErrorCode int16 } // one for each partition with an error, so that the server can count them
+	// Failed has one entry for each partition with an error, so that the server can count the
+	// errors without decoding.
+	Failed []struct{ ErrorCode int16 }
 }
 
-// MetadataPartitionsVersion returns the first version of Metadata in which partitions are the same as in this one.
+// MetadataPartitionsVersion returns the lowest version of Metadata whose partitions are encoded
+// exactly as in the given version. Versions with the same result can share encoded partitions.
 func MetadataPartitionsVersion(version int16) int16 {
 	switch version {
 	case 2, 3, 4:
@@ -39,7 +42,7 @@ func MetadataPartitionsVersion(version int16) int16 {
 
 // EncodeMetadataPartitions encodes the partitions 0 to count-1 of a topic.
 func EncodeMetadataPartitions(version int16, count int, partition func(id int) kmsg.MetadataResponseTopicPartition) *MetadataPartitions {
-	const usualBytes = 42 // of a partition with three replicas
+	const usualBytes = 42 // This is the encoded size of a partition with three replicas.
 	all := &MetadataPartitions{}
 	w := newMetadataWriter(make([]byte, 0, 4+count*usualBytes), version)
 	w.arrayLen(count)
@@ -54,7 +57,7 @@ func EncodeMetadataPartitions(version int16, count int, partition func(id int) k
 	return all
 }
 
-// UsualSize returns the size of a buffer in which the response will most likely have room.
+// UsualSize estimates the encoded size of a response, for choosing its initial buffer.
 func UsualSize(resp kmsg.Response) int {
 	const ofResponse, ofBroker, ofTopic = 1 << 10, 128, 32
 	r, ok := resp.(*MetadataResponse)

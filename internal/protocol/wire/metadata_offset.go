@@ -8,8 +8,9 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// metadataOffsetTag is a private tagged field: how far a node has applied the metadata log. With it a broker or a tool can wait
-// until a change has arrived. Apache Kafka ignores unknown tags.
+// metadataOffsetTag is a private tagged field with the offset up to which a node has applied the
+// metadata log. It lets a broker or a tool wait until a change has reached that node. Apache Kafka
+// ignores unknown tags.
 const metadataOffsetTag = 26484
 
 // SetMetadataOffset puts an offset into the tagged fields of a message.

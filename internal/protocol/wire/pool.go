@@ -20,8 +20,8 @@ const (
 // Pool provides byte slices for reuse. The zero value is ready to use. It is safe for concurrent use.
 type Pool struct {
 	classes [classes]sync.Pool
-	boxes   sync.Pool    // empty *[]byte, so that Put allocates nothing
-	far     atomic.Int64 // bytes of far buffers in use, see read_ahead.go
+	boxes   sync.Pool    // boxes recycles the *[]byte wrappers, so that Put does not allocate.
+	far     atomic.Int64 // far is the total size of the large read-ahead buffers in use.
 }
 
 // Get returns a slice of length n with undefined content.
@@ -45,7 +45,8 @@ func (p *Pool) Put(b []byte) {
 	if n < minClass || n > maxClass {
 		return
 	}
-	c := class(n) // or the class below, so that n is enough for each Get
+	// Round down to a class, so that the buffer is large enough for every Get from that class.
+	c := class(n)
 	if classSize(c) > n {
 		c--
 	}

@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DecodeProduce decodes the body of a Produce request of req.Version, 3 to 13, without allocations of other decoders.
-// Strings and records refer to body, and the slices of req are reused if they are large enough. Like [Shapes.Check]
-// it does not trust counts, and returns the memory size of the decoded form. It skips tags, because no version
-// defines any.
+// DecodeProduce decodes the body of a Produce request of req.Version, 3 to 13, with fewer
+// allocations than kmsg. Strings and records refer to body, and the slices of req are reused if
+// they are large enough. Like [Shapes.Check] it does not trust counts, and returns the memory size
+// of the decoded form. It skips tags, because no version defines any.
 //
-// It accepts and returns the same as Check and kmsg: FuzzDecodeProduce compares them.
+// It accepts the same input as Check, and decodes it as kmsg does; FuzzDecodeProduce compares them.
 func DecodeProduce(req *kmsg.ProduceRequest, body []byte) (decodedBytes int, err error) {
 	d := produceDecoder{cursor: cursor{b: body}, version: req.Version, flexible: req.Version >= 9}
 	d.request(req)
@@ -63,8 +63,8 @@ func (d *produceDecoder) request(req *kmsg.ProduceRequest) {
 	d.skipTags()
 }
 
-// count decodes the length of an array. memory is the size of a decoded element, least its minimum size in the
-// message, apart from what the flexible encoding saves.
+// count decodes and validates the length of an array. memory is the size of a decoded element.
+// least is the minimum size of an encoded element in the versions that are not flexible.
 func (d *produceDecoder) count(memory, least int) int {
 	n := d.length(d.flexible, true)
 	if !d.presentOr(false, n) {
@@ -194,7 +194,7 @@ func (w *produceWriter) partition(p *kmsg.ProduceResponseTopicPartition) {
 		w.noTags()
 		return
 	}
-	w.b = append(w.b, 1, 0, 9) // one tag: number 0, two int32 and no tags
+	w.b = append(w.b, 1, 0, 9) // One tag follows: tag 0, with 9 bytes for two int32 and an empty tag section.
 	w.int32(p.CurrentLeader.LeaderID)
 	w.int32(p.CurrentLeader.LeaderEpoch)
 	w.noTags()

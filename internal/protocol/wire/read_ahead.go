@@ -2,15 +2,23 @@ package wire
 
 import "math/bits"
 
-// A reader takes many frames with one system call, and the server answers them with another. So the size of its buffer follows
-// that of the last frame. A buffer above readAhead is called far: it reads far ahead.
+// A FrameReader reads ahead, so that it gets many frames with one system call, and the server can
+// answer them with one write. It sizes its buffer according to the previous frame. A buffer that is
+// larger than readAhead is called a far buffer.
 const (
-	readAhead  = 16 << 10 // for small frames
-	shortAhead = 1 << 10  // before a frame that is read into its own memory: what was read ahead must be copied
+	// readAhead is the buffer size for small frames.
+	readAhead = 16 << 10
+	// shortAhead is the buffer size if the next frame will probably need its own memory. It is
+	// small, because the bytes that were read ahead must then be copied.
+	shortAhead = 1 << 10
 
-	farFrames   = 8        // a far buffer has room for so many frames,
-	farAhead    = 1 << 20  // but has at most so many bytes
-	allFarAhead = 16 << 20 // the far buffers of a Pool together: many readers can wait for a slow disk
+	// farFrames is the number of frames that a large read-ahead buffer should hold.
+	farFrames = 8
+	// farAhead is the maximum size of one read-ahead buffer.
+	farAhead = 1 << 20
+	// allFarAhead limits the total size of the large read-ahead buffers of a Pool, because many
+	// readers may hold theirs while they wait for a slow disk.
+	allFarAhead = 16 << 20
 )
 
 // Buffers gives a [PooledReader] its buffer.
@@ -46,7 +54,8 @@ func (fr *FrameReader) uncount(buf []byte) {
 	}
 }
 
-// Close ends a reader that was Far. Its buffer is not used again, so borrowed frames stay valid.
+// Close releases the reader's share of the limit on large read-ahead buffers. It does not return
+// the buffer to the pool, so borrowed frames stay valid.
 func (fr *FrameReader) Close() {
 	fr.uncount(fr.buf)
 	fr.buf, fr.pos, fr.end = nil, 0, 0

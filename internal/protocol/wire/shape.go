@@ -23,13 +23,13 @@ var requestShapes string
 type Shapes struct {
 	mu    sync.Mutex
 	apis  map[int16]*apiShapes
-	ready sync.Map // int32 (key<<16|version) -> *shape
+	ready sync.Map // ready caches the parsed *shape for each key<<16|version.
 }
 
 // apiShapes is the part of the table for one API.
 type apiShapes struct {
 	min, max int16
-	lines    []versionLine // ascending
+	lines    []versionLine // lines is sorted by version.
 }
 
 type versionLine struct {
@@ -120,22 +120,22 @@ func (s *Shapes) shape(key, version int16) (*shape, error) {
 type shapeKind uint8
 
 const (
-	shapeFixed   shapeKind = iota // size bytes
-	shapeString                   // int16 or compact length
-	shapeBytes                    // int32 or compact length
-	shapeArray                    // int32 or compact count, elem
-	shapeStruct                   // fields
-	shapeTags                     // count, then key, size, value
-	shapeRecords                  // like shapeBytes
+	shapeFixed   shapeKind = iota // a fixed number of bytes
+	shapeString                   // an int16 or compact length, and that many bytes
+	shapeBytes                    // an int32 or compact length, and that many bytes
+	shapeArray                    // an int32 or compact count, and that many elements
+	shapeStruct                   // a sequence of fields
+	shapeTags                     // a count, and the tag, size and value of each field
+	shapeRecords                  // record batches, encoded like shapeBytes
 )
 
 type shape struct {
 	kind     shapeKind
 	compact  bool
 	nullable bool
-	size     int // shapeFixed: size in bytes
-	minSize  int // minimum size in bytes in a message
-	memory   int // size in bytes of the decoded value, without what it refers to
+	size     int // size is the number of bytes of a shapeFixed.
+	minSize  int // minSize is the smallest possible encoded size.
+	memory   int // memory is the size of the decoded value, excluding data behind pointers.
 	elem     *shape
 	fields   []*shape
 	tags     map[uint32]*shape

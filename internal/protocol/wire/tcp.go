@@ -2,7 +2,8 @@ package wire
 
 import "net"
 
-// TCP is the TCP connection below a connection, which may be encrypted; nil if there is none.
+// TCP returns the TCP connection underneath c, unwrapping TLS if necessary. It returns nil if c
+// does not use TCP.
 func TCP(c net.Conn) *net.TCPConn {
 	for {
 		switch below := c.(type) {

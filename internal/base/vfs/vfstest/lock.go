@@ -43,7 +43,7 @@ func (l *memLock) NoteBoot(id string) error {
 	return nil
 }
 
-// Close leaves alone a lock that somebody else has taken since a Kill or an earlier Close.
+// Close releases the lock, unless another caller has taken it after a Kill or an earlier Close.
 func (l *memLock) Close() error {
 	m, n := l.f.m, l.f.n
 	m.mu.Lock()

@@ -5,7 +5,7 @@ import "slices"
 // span is a range of bytes.
 type span struct{ from, to int64 }
 
-// LoseSync is a sync that fails as Linux's may, see LostSync.
+// LoseSync marks all unsynced bytes as clean without making them durable; see vfs.LostSync.
 func (f *memFile) LoseSync() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
@@ -24,7 +24,7 @@ func (f *memFile) LoseSync() {
 	}
 }
 
-// clean takes a range that was written again, or cut off, out of what is lost.
+// clean removes a range from n.lost, because the range has been rewritten or truncated.
 func (n *memNode) clean(from, to int64) {
 	var rest []span
 	for _, s := range n.lost {
@@ -38,7 +38,8 @@ func (n *memNode) clean(from, to int64) {
 	n.lost = rest
 }
 
-// written is the content that a sync brings to disk: where bytes are lost, what was there before.
+// written returns the content that a sync would make durable. The ranges in n.lost keep their
+// previously synced bytes.
 func (n *memNode) written() []byte {
 	if len(n.lost) == 0 {
 		return n.data

@@ -18,8 +18,9 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Mem is a file system in memory that knows what a power failure would leave: of a file the content at its last Sync,
-// of a directory the entries at its last SyncDir. Crash gives that state as a new Mem.
+// Mem is an in-memory file system that tracks which data is durable: the content of each file at
+// its last Sync, and the entries of each directory at its last SyncDir. Crash returns that state as
+// a new Mem.
 type Mem struct {
 	mu    sync.Mutex
 	root  *memNode
@@ -27,7 +28,7 @@ type Mem struct {
 	files map[*memFile]bool // the files that the process has open
 	locks map[*memNode]*memLock
 	boot  int
-	limit int64 // bytes; 0: no limit
+	limit int64 // limit is the capacity in bytes, or 0 for no limit.
 	used  int64
 }
 
@@ -35,23 +36,37 @@ type Mem struct {
 type memNode struct {
 	dir bool
 	mod time.Time
-	id  memID // see Identity; zero until somebody asks
+	// id is the basis of vfs.Identity. It is assigned on first use, and changes with each crash.
+	id memID
 
-	firstID memID // see Origin; it outlasts a crash
+	// firstID is the inode number for vfs.Origin. It survives crashes.
+	firstID memID
 
-	// A file: data holds the bytes up to the last one written, size may be larger; what is between reads as zeros.
+	// data is the content of a file up to the last written byte. If size is larger, the rest reads
+	// as zeros. The synced fields hold the state at the last Sync.
 	data, syncedData []byte
 	size, syncedSize int64
-	lost             []span // of data: marked as clean by a sync that failed, but not on disk; see LostSync
-	opened           int    // how many of Mem.files refer to it
-	removed          bool   // it has no name, so its space is freed when it is no longer open
-	freed            bool   // its content no longer counts in Mem.used
+	// lost lists the ranges that a failed sync has marked as clean without writing them; see
+	// vfs.LostSync.
+	lost []span
+	// opened counts the open files that refer to the node.
+	opened int
+	// removed is set if the node has no name any more. Its space is freed when its last file is
+	// closed.
+	removed bool
+	// freed is set once the content no longer counts towards Mem.used.
+	freed bool
 
-	entries, syncedEntries map[string]*memNode // a directory
-	renamed                map[string]string   // names that were renamed since the last SyncDir, and names of the same renames
+	// entries contains the children of a directory, and syncedEntries the children at the last
+	// SyncDir.
+	entries, syncedEntries map[string]*memNode
+	// renamed is a union-find structure that groups the names connected by renames since the last
+	// SyncDir.
+	renamed map[string]string
 }
 
-// linked finds a name that stands for all names that renames have linked with one.
+// linked returns the representative of the group of names that unsynced renames have connected with
+// name.
 func (n *memNode) linked(name string) string {
 	for {
 		to, ok := n.renamed[name]
@@ -62,7 +77,7 @@ func (n *memNode) linked(name string) string {
 	}
 }
 
-// link notes a rename in the directory.
+// link records a rename, so that the changes of both names survive a crash together or not at all.
 func (n *memNode) link(from, to string) {
 	if n.renamed == nil {
 		n.renamed = map[string]string{}
@@ -72,7 +87,8 @@ func (n *memNode) link(from, to string) {
 	}
 }
 
-// NewMem is an empty file system; its root is durable. now stamps the files; nil: time.Now.
+// NewMem returns an empty file system whose root is durable. now provides the modification times;
+// nil means time.Now.
 func NewMem(now func() time.Time) *Mem {
 	if now == nil {
 		now = time.Now
@@ -91,22 +107,23 @@ func (m *Mem) SetLimit(bytes int64) {
 	m.limit = bytes
 }
 
-// Used is the content held, in bytes.
+// Used returns the number of bytes that the files occupy.
 func (m *Mem) Used() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.used
 }
 
-// Crash is the file system after a power failure now. With rnd nil nothing survives that was not synced. Else each
-// change that was not synced survives or not by chance, a file that grew may keep a part of its new bytes, and of blocks
-// that were written each may survive. A rename in a directory survives as a whole or not at all, as on every
-// journaling file system: what both names say comes from the same time.
+// Crash returns a new Mem with the state that a power failure would leave now. If rnd is nil, only
+// synced data survives. Otherwise each unsynced change survives at random: a file that grew may
+// keep a prefix of its new bytes, and each written block may be old or new. A rename within one
+// directory survives completely or not at all, as on every journaling file system.
 func (m *Mem) Crash(rnd *rand.Rand) *Mem {
-	return m.crash(rnd, 64) // small, so that a batch in a test has several
+	return m.crash(rnd, 64) // Blocks are small, so that a test's batch spans several.
 }
 
-// CrashSectors is Crash for code that relies on the size of a disk's sectors: blocks have 512 bytes.
+// CrashSectors is like Crash, but tears writes only at multiples of 512 bytes. It is for code that
+// relies on atomic sectors.
 func (m *Mem) CrashSectors(rnd *rand.Rand) *Mem { return m.crash(rnd, 512) }
 
 func (m *Mem) crash(rnd *rand.Rand, block int) *Mem {
@@ -137,7 +154,8 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 		for name := range n.syncedEntries {
 			names[name] = true
 		}
-		renames := map[string]bool{} // by linked name: did they survive?
+		// renames records, for each group of linked names, whether its changes survive.
+		renames := map[string]bool{}
 		for _, name := range slices.Sorted(maps.Keys(names)) {
 			child := n.syncedEntries[name]
 			if rnd != nil && child != n.entries[name] {
@@ -164,7 +182,7 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 		switch rnd.IntN(4) {
 		case 0:
 			data, size = written, n.size
-		case 1: // torn: the old bytes, and some of the new ones behind them
+		case 1: // A torn append keeps the old bytes and a prefix of the new bytes.
 			if len(written) > len(n.syncedData) {
 				keep := len(n.syncedData) + rnd.IntN(len(written)-len(n.syncedData)+1)
 				data = append(slices.Clone(n.syncedData), written[len(n.syncedData):keep]...)
@@ -184,7 +202,8 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 	return s
 }
 
-// mixed is a file of a size with each of its blocks the old one or the new one. Behind what was synced the old ones are zeros.
+// mixed returns up to size bytes of content in which each block is, at random, the synced or the
+// current version. Beyond the synced data, the old version of a block is zeros.
 func (n *memNode) mixed(rnd *rand.Rand, block int, size int64) []byte {
 	data := slices.Clone(n.written()[:min(size, int64(len(n.data)))])
 	for at := 0; at < len(data); at += block {
@@ -222,7 +241,7 @@ func (m *Mem) find(op, name string) (*memNode, error) {
 	return n, nil
 }
 
-// findDir is find for a directory.
+// findDir is like find, but fails if the node is not a directory.
 func (m *Mem) findDir(op, name string) (*memNode, error) {
 	n, err := m.find(op, name)
 	if err == nil && !n.dir {
@@ -282,7 +301,7 @@ func (m *Mem) open(name string, create, truncate, write bool) (vfs.File, error) 
 	return f, nil
 }
 
-// release takes a file from the process, which has closed it or has ended.
+// release removes f from the open files, after Close or Kill.
 func (m *Mem) release(f *memFile) {
 	if m.files[f] {
 		delete(m.files, f)
@@ -313,7 +332,7 @@ func (m *Mem) write(n *memNode, p []byte, off int64) {
 	}
 	end := off + int64(len(p))
 	if off < int64(len(n.data)) {
-		n.data = slices.Clone(n.data) // what was synced stays as it was
+		n.data = slices.Clone(n.data) // Copy first, because syncedData may share the array.
 	}
 	if grow := end - int64(len(n.data)); grow > 0 {
 		m.count(n, grow)
@@ -490,8 +509,8 @@ func (m *Mem) SyncDir(name string) error {
 	return nil
 }
 
-// Kill is the file system after the process ended: everything written is there, no lock is held, and removed files
-// take no space.
+// Kill simulates the end of the process without a power failure. All written data stays, all locks
+// are released, and removed files that were still open free their space.
 func (m *Mem) Kill() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
