@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -35,14 +36,8 @@ func OpenListeners(setting func(key string) string) (open []Listener) {
 		if err != nil || l.IsLoopback() {
 			continue
 		}
-		l.Protocol = protocols[l.Name]
-		if l.Protocol == "" {
-			l.Protocol = "PLAINTEXT" // a controller's listener need not be in the default map
-		}
-		auth := setting(l.ClientAuthKey())
-		if auth == "" {
-			auth = setting("ssl.client.auth")
-		}
+		l.Protocol = cmp.Or(protocols[l.Name], "PLAINTEXT") // The default map has no entry for a controller listener.
+		auth := cmp.Or(setting(l.ClientAuthKey()), setting("ssl.client.auth"))
 		if l.Protocol == "PLAINTEXT" || l.Protocol == "SSL" && !strings.EqualFold(trim(auth), "required") {
 			open = append(open, l)
 		}
@@ -52,7 +47,7 @@ func OpenListeners(setting func(key string) string) (open []Listener) {
 
 // ClientAuthKey returns the name of the setting that overrides ssl.client.auth for this listener.
 func (l Listener) ClientAuthKey() string {
-	return "listener.name." + strings.ToLower(l.Name) + ".ssl.client.auth"
+	return l.prefix() + "ssl.client.auth"
 }
 
 func (v *Values) anonymousWarnings() (list []Warning) {

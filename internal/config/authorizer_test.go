@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAuthorizer(t *testing.T) {
+func TestAuthorizerSettingsAreParsedAndChecked(t *testing.T) {
 	const class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	v := parse(t, map[string]string{"authorizer.class.name": class, "super.users": " User:CN=a,O=b; User:bob ;"})
 	if !v.HasAuthorizer() || !slices.Equal(v.SuperUsers(), []string{"User:CN=a,O=b", "User:bob"}) {

@@ -25,7 +25,7 @@ func ParseBroker(props map[string]string) (*Values, []Warning, error) {
 	}
 	for _, name := range unresolved {
 		if name == "log.dirs" || name == "log.dir" || name == "metadata.log.dir" {
-			return nil, nil, whole(name, "%s=%s: the provider in config.providers has no such value; define it where the broker starts, or write the path itself", name, props[name])
+			return nil, nil, verbatimError(name, "%s=%s: the provider in config.providers has no such value; define it where the broker starts, or write the path itself", name, props[name])
 		}
 	}
 	v, list, err := parseBroker(resolved)
@@ -141,11 +141,11 @@ func (v *Values) CheckCordoned(props map[string]string) error {
 		return nil
 	}
 	if slices.Contains(cordoned, "*") {
-		return whole(cordonedKey, "When %s is set to *, it must not contain other values", cordonedKey)
+		return verbatimError(cordonedKey, "When %s is set to *, it must not contain other values", cordonedKey)
 	}
 	for _, dir := range cordoned {
 		if !slices.Contains(v.LogDirs(), DecodeDir(dir)) {
-			return whole(cordonedKey, "All entries in %s must be present in log.dirs or log.dir. Missing entries : %s", cordonedKey, dir)
+			return verbatimError(cordonedKey, "All entries in %s must be present in log.dirs or log.dir. Missing entries : %s", cordonedKey, dir)
 		}
 	}
 	return nil
@@ -177,7 +177,7 @@ func (v *Values) Directories() []string {
 // Set returns the values with some static properties changed. An empty string removes a property. Callers use it for
 // values that they find during the start, such as the node id in a log directory.
 func (v *Values) Set(props map[string]string) (*Values, error) {
-	next := maps.Clone(v.layers[len(v.layers)-1].props)
+	next := maps.Clone(v.staticProps())
 	for k, text := range props {
 		if text == "" {
 			delete(next, k)
@@ -190,7 +190,7 @@ func (v *Values) Set(props map[string]string) (*Values, error) {
 }
 
 // Static returns a copy of the properties that the broker was started with.
-func (v *Values) Static() map[string]string { return maps.Clone(v.layers[len(v.layers)-1].props) }
+func (v *Values) Static() map[string]string { return maps.Clone(v.staticProps()) }
 
 func warnings(v *Values, props map[string]string) []Warning {
 	list, _ := CheckJava(props, v.javaUses()) // checkRefused has already reported any error.
@@ -230,7 +230,7 @@ func mayBeSecret(name, value string) bool {
 // doubts returns warnings about valid values that may not do what was intended.
 func (v *Values) doubts() []Warning {
 	list := slices.Concat(groupWarnings(v), v.openDoubts(), v.anonymousWarnings(), v.tieringWarnings())
-	for _, name := range sortedKeys(v.layers[len(v.layers)-1].props) {
+	for _, name := range sortedKeys(v.staticProps()) {
 		if k := Lookup(ScopeBroker, name); k != nil && k.Type == TypeList {
 			if text, _ := v.Text(name); len(splitList(text)) > len(v.List(name)) {
 				list = append(list, Warning{name, "a value is listed twice; the second one is ignored"})
@@ -240,7 +240,7 @@ func (v *Values) doubts() []Warning {
 	if beat, session := v.Int64("broker.heartbeat.interval.ms"), v.Int64("broker.session.timeout.ms"); beat*2 > session {
 		list = append(list, Warning{"broker.heartbeat.interval.ms", fmt.Sprintf("%d ms is more than half of broker.session.timeout.ms=%d: the controller fences the broker when one heartbeat is late; set at most %d", beat, session, session/2)})
 	}
-	if _, ok := v.layers[len(v.layers)-1].props["sasl.jaas.config"]; ok {
+	if _, ok := v.staticProps()["sasl.jaas.config"]; ok {
 		list = append(list, Warning{"sasl.jaas.config", "a broker does not use it: put listener.name.NAME.MECHANISM. in front, such as listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config"})
 	}
 	list = append(list, prefixWarnings(v)...)
@@ -297,7 +297,7 @@ func checkBroker(v *Values) error {
 func checkDirs(v *Values) error {
 	for _, dir := range append(slices.Clone(v.logDirsAsWritten()), v.String("metadata.log.dir")) {
 		if strings.Contains(dir, "${") {
-			return whole("log.dirs", "%s is not a directory: ${...} in a properties file is replaced only by a provider. Write the path, or use ${env:NAME} with config.providers=env and config.providers.env.class=%sEnvVarConfigProvider", dir, kafkaProvider)
+			return verbatimError("log.dirs", "%s is not a directory: ${...} in a properties file is replaced only by a provider. Write the path, or use ${env:NAME} with config.providers=env and config.providers.env.class=%sEnvVarConfigProvider", dir, kafkaProvider)
 		}
 	}
 	for _, key := range []string{"log.dirs", "log.dir"} {
@@ -315,7 +315,7 @@ func checkDirs(v *Values) error {
 		for i, dir := range dirs {
 			same := func(other string) bool { return filepath.Clean(other) == filepath.Clean(dir) }
 			if j := slices.IndexFunc(dirs[:i], same); j >= 0 {
-				return whole(key, "%s names one directory twice, as %s and as %s: remove one of them", key, dirs[j], dir)
+				return verbatimError(key, "%s names one directory twice, as %s and as %s: remove one of them", key, dirs[j], dir)
 			}
 		}
 	}

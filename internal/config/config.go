@@ -145,7 +145,7 @@ var statusNames = map[string]Status{"used": Used, "refused": Refused, "irrelevan
 
 // missingFeatures maps Key.Why of a key with the status Later to a description of the missing
 // feature.
-var laterBrings = map[string]string{
+var missingFeatures = map[string]string{
 	"metrics": "JMX and Java reporters of metrics (web.listener serves Prometheus)",
 }
 
@@ -240,7 +240,7 @@ func (k *Key) parseType(text string) (any, error) {
 		}
 		return f, nil
 	case TypeList:
-		return once(splitList(text)), nil
+		return withoutDuplicates(splitList(text)), nil
 	default:
 		return trimmed, nil
 	}
@@ -248,7 +248,7 @@ func (k *Key) parseType(text string) (any, error) {
 
 // withoutDuplicates keeps only the first occurrence of each element, as Kafka does for lists
 // (KIP-1161).
-func once(list []string) []string {
+func withoutDuplicates(list []string) []string {
 	var kept []string
 	for _, s := range list {
 		if !slices.Contains(kept, s) {

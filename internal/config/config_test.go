@@ -57,7 +57,7 @@ func TestInheritedKeysExist(t *testing.T) {
 	}
 }
 
-func TestBadValues(t *testing.T) {
+func TestInvalidValuesAreRefused(t *testing.T) {
 	for _, c := range []struct{ key, value, want string }{
 		{"num.partitions", "0", "Value must be at least 1"},
 		{"num.partitions", "many", "Not a number of type INT; valid values: [1,...]"},
@@ -97,7 +97,7 @@ func TestASecretIsNotInItsError(t *testing.T) {
 	}
 }
 
-func TestWarnings(t *testing.T) {
+func TestIgnoredSettingsCauseWarnings(t *testing.T) {
 	_, warnings, err := ParseBroker(map[string]string{
 		"num.partition": "3", "nobody.knows.this": "1", "zookeeper.session.timeout.ms": "5", "num.partitions": "3",
 		"metric.reporters": "x", "num.io.threads": "3", "listener.name.plaintext.metric.reporters": "x",
@@ -123,7 +123,7 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-func TestNodeID(t *testing.T) {
+func TestNodeIDAndBrokerIDAreOneSetting(t *testing.T) {
 	for _, c := range []struct {
 		props map[string]string
 		id    int32
@@ -155,7 +155,7 @@ func TestWhatComesLaterIsRefused(t *testing.T) {
 	}
 }
 
-func TestTopicInherits(t *testing.T) {
+func TestTopicsInheritTheBrokersValues(t *testing.T) {
 	const hour = 3600000
 	for _, c := range []struct {
 		broker map[string]string
@@ -204,7 +204,7 @@ func TestTopicInherits(t *testing.T) {
 	}
 }
 
-func TestValidateTopic(t *testing.T) {
+func TestOnlyValidTopicOverridesAreAccepted(t *testing.T) {
 	broker := parse(t, nil)
 	for _, props := range []map[string]string{
 		{"retention.ms": "-2"},
@@ -235,7 +235,7 @@ func TestValidateTopic(t *testing.T) {
 	}
 }
 
-func TestValidateGroup(t *testing.T) {
+func TestOnlyValidGroupOverridesAreAccepted(t *testing.T) {
 	broker := parse(t, nil)
 	for props, ok := range map[[2]string]bool{
 		{"consumer.session.timeout.ms", "50000"}:                true,
@@ -253,7 +253,7 @@ func TestValidateGroup(t *testing.T) {
 	}
 }
 
-func TestLive(t *testing.T) {
+func TestDynamicSettingsOverrideStaticSettings(t *testing.T) {
 	l := NewLive(parse(t, map[string]string{"num.io.threads": "3", "log.retention.ms": "10"}))
 	var seen []int
 	cancel := l.Subscribe(func(old, new *Values) {
@@ -288,7 +288,7 @@ func TestLive(t *testing.T) {
 	}
 }
 
-func TestValidateBrokerUpdate(t *testing.T) {
+func TestOnlyValidDynamicSettingsAreAccepted(t *testing.T) {
 	static := parse(t, nil)
 	for _, c := range []struct {
 		key, value string
@@ -315,7 +315,7 @@ func TestValidateBrokerUpdate(t *testing.T) {
 	}
 }
 
-func TestApply(t *testing.T) {
+func TestApplyPerformsIncrementalOperations(t *testing.T) {
 	props := map[string]string{"retention.ms": "5"}
 	for _, c := range []struct {
 		op          Op

@@ -40,9 +40,9 @@ func checkBrokerProtection(props map[string]string) error {
 		meant := strings.TrimPrefix(name, "log.")
 		switch {
 		case strings.HasPrefix(meant, DeletionProtectionKey) && !strings.EqualFold(trim(props[name]), "false"):
-			return whole(name, "%s protects nothing as a setting of a broker. Remove it, and set %s=true for each topic", name, DeletionProtectionKey)
+			return verbatimError(name, "%s protects nothing as a setting of a broker. Remove it, and set %s=true for each topic", name, DeletionProtectionKey)
 		case strings.HasPrefix(meant, "deleted.topic.retention") && Lookup(ScopeBroker, name) == nil:
-			return whole(name, "%s is unknown, and would keep no deleted topic. Replace it with deleted.topic.retention.ms", name)
+			return verbatimError(name, "%s is unknown, and would keep no deleted topic. Replace it with deleted.topic.retention.ms", name)
 		}
 	}
 	return nil

@@ -153,10 +153,8 @@ func brokerSynonyms(name string) []string {
 		return []string{name, "log.flush.scheduler.interval.ms"}
 	}
 	for _, group := range groupsOfSynonyms {
-		for _, member := range group {
-			if member == name {
-				return group
-			}
+		if slices.Contains(group, name) {
+			return group
 		}
 	}
 	return []string{name}

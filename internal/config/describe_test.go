@@ -81,7 +81,7 @@ func compare(t *testing.T, file, got string) {
 	}
 }
 
-func TestDescribeAsKafka(t *testing.T) {
+func TestSettingsAreDescribedAsInKafka(t *testing.T) {
 	l := kafkaLive(t)
 	compare(t, "kafka-broker.txt", lines(l.DescribeBroker()))
 	topic, err := Topic(l.Load(), map[string]string{"retention.ms": "1000"})

@@ -8,7 +8,7 @@ import (
 )
 
 // Apache Kafka starts with these settings and warns about them.
-func TestDoubts(t *testing.T) {
+func TestDoubtfulSettingsCauseWarnings(t *testing.T) {
 	controller := map[string]string{"process.roles": "controller", "node.id": "1", "controller.quorum.voters": "1@c1:9093", "controller.listener.names": "CONTROLLER",
 		"listeners": "CONTROLLER://:9093", "advertised.listeners": "PLAINTEXT://b1:9092,CONTROLLER://c1:9093"}
 	for _, c := range []struct {
@@ -38,7 +38,7 @@ func TestDoubts(t *testing.T) {
 }
 
 // A topic from before 4.0 keeps removed settings and can still be changed.
-func TestValidateTopicChange(t *testing.T) {
+func TestATopicMayKeepRemovedSettings(t *testing.T) {
 	broker := parse(t, nil)
 	old := map[string]string{"message.format.version": "2.8-IV1", "retention.ms": "5"}
 	if err := ValidateTopicChange(broker, old, map[string]string{"message.format.version": "2.8-IV1", "retention.ms": "6"}); err != nil {

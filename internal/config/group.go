@@ -12,21 +12,21 @@ import (
 // checkGroups checks that the group timeouts are between their minimum and maximum.
 func checkGroups(v *Values) error {
 	if low, high := v.Int64("group.min.session.timeout.ms"), v.Int64("group.max.session.timeout.ms"); low > high {
-		return number(v, "group.max.session.timeout.ms", "must be at least group.min.session.timeout.ms=%d", low)
+		return conflictError(v, "group.max.session.timeout.ms", "must be at least group.min.session.timeout.ms=%d", low)
 	}
 	for _, kind := range []string{"consumer", "share", "streams"} {
 		for _, what := range []string{"heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"} {
 			key := "group." + kind + "." + what
 			low, high := v.Int64("group."+kind+".min."+what), v.Int64("group."+kind+".max."+what)
 			if high < low {
-				return number(v, "group."+kind+".max."+what, "must be at least group.%s.min.%s=%d", kind, what, low)
+				return conflictError(v, "group."+kind+".max."+what, "must be at least group.%s.min.%s=%d", kind, what, low)
 			}
 			if n := v.Int64(key); n < low || n > high {
-				return number(v, key, "must be between group.%s.min.%s=%d and group.%s.max.%s=%d", kind, what, low, kind, what, high)
+				return conflictError(v, key, "must be between group.%s.min.%s=%d and group.%s.max.%s=%d", kind, what, low, kind, what, high)
 			}
 		}
 		if beat, session := v.Int64("group."+kind+".heartbeat.interval.ms"), v.Int64("group."+kind+".session.timeout.ms"); beat >= session {
-			return number(v, "group."+kind+".heartbeat.interval.ms", "must be less than group.%s.session.timeout.ms=%d", kind, session)
+			return conflictError(v, "group."+kind+".heartbeat.interval.ms", "must be less than group.%s.session.timeout.ms=%d", kind, session)
 		}
 	}
 	return nil
@@ -107,23 +107,23 @@ func checkGroup(v *Values) error {
 		switch under, over := b.low != "" && n < v.parent.Int64(b.low), b.high != "" && n > v.parent.Int64(b.high); {
 		case !under && !over || v.Source(b.key) != SourceGroup:
 		case b.low == "":
-			return whole(b.key, "%s must be less than or equal to %d", b.key, v.parent.Int64(b.high))
+			return verbatimError(b.key, "%s must be less than or equal to %d", b.key, v.parent.Int64(b.high))
 		case b.high == "":
-			return whole(b.key, "%s must be greater than or equal to %d", b.key, v.parent.Int64(b.low))
+			return verbatimError(b.key, "%s must be greater than or equal to %d", b.key, v.parent.Int64(b.low))
 		default:
-			return whole(b.key, "%s must be in the range %d to %d inclusive.", b.key, v.parent.Int64(b.low), v.parent.Int64(b.high))
+			return verbatimError(b.key, "%s must be in the range %d to %d inclusive.", b.key, v.parent.Int64(b.low), v.parent.Int64(b.high))
 		}
 	}
 	for _, kind := range []string{"consumer", "share", "streams"} {
 		if beat, session := v.Int64(kind+".heartbeat.interval.ms"), v.Int64(kind+".session.timeout.ms"); beat >= session {
-			return whole(kind+".session.timeout.ms", "%[1]s.session.timeout.ms must be greater than %[1]s.heartbeat.interval.ms", kind)
+			return verbatimError(kind+".session.timeout.ms", "%[1]s.session.timeout.ms must be greater than %[1]s.heartbeat.interval.ms", kind)
 		}
 	}
 	if key := "streams.assignor.name"; v.Source(key) == SourceGroup && v.String(key) != "sticky" {
-		return whole(key, "%s '%s' is not a registered task assignor. Registered assignors are: [sticky].", key, v.String(key))
+		return verbatimError(key, "%s '%s' is not a registered task assignor. Registered assignors are: [sticky].", key, v.String(key))
 	}
 	if key := "errors.deadletterqueue.topic.name"; strings.HasPrefix(v.String(key), "__") {
-		return whole(key, "%s: DLQ topic name must not start with '__'", key)
+		return verbatimError(key, "%s: DLQ topic name must not start with '__'", key)
 	}
 	return nil
 }

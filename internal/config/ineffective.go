@@ -110,7 +110,7 @@ func (v *Values) openDoubts() (list []Warning) {
 	all := slices.Concat(ls.Broker, ls.Controller)
 	isSet := func(key string) bool { return v.Source(key) != SourceDefault }
 	asksForCertificates := func(l Listener) bool {
-		_, own := v.Text("listener.name." + strings.ToLower(l.Name) + ".ssl.client.auth")
+		_, own := v.Text(l.prefix() + "ssl.client.auth")
 		return l.Protocol == "SSL" || own
 	}
 	if strings.EqualFold(v.String("ssl.client.auth"), "required") && !slices.ContainsFunc(all, asksForCertificates) {
@@ -144,7 +144,7 @@ func checkConfluent(v *Values) error {
 		text := trim(v.staticProps()[p.key])
 		onlyACLs := text == "ZK_ACL" || text == "KRAFT_ACL"
 		if text != "" && !strings.EqualFold(text, p.off) && !(onlyACLs && v.HasAuthorizer()) {
-			return whole(p.key, "%s of Confluent Server is not supported: %s. Then remove the setting", p.key, p.instead)
+			return verbatimError(p.key, "%s of Confluent Server is not supported: %s. Then remove the setting", p.key, p.instead)
 		}
 	}
 	return nil

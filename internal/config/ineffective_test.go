@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestIneffectiveSecurity: Apache Kafka starts with these settings and ignores them. Each gets one warning that says what to do.
-func TestIneffectiveSecurity(t *testing.T) {
+// TestIneffectiveSecuritySettingsCauseWarnings: Apache Kafka starts with these settings and ignores them. Each gets one warning that says what to do.
+func TestIneffectiveSecuritySettingsCauseWarnings(t *testing.T) {
 	for _, c := range []struct{ protocol, line, want string }{
 		{"PLAINTEXT", "authoriser.class.name=x", "protects nothing (is authorizer.class.name meant?)"},
 		{"SSL", "SSL_CLIENT_AUTH=required", "protects nothing (is ssl.client.auth meant?)"},

@@ -31,8 +31,8 @@ func securityFile(t *testing.T, text string) (option string) {
 	return "-Djava.security.properties=" + path
 }
 
-// TestJavaRefusals: what asks for a protection that is not given refuses the start, and the error has no value.
-func TestJavaRefusals(t *testing.T) {
+// TestUnsupportedJavaProtectionsAreRefused: what asks for a protection that is not given refuses the start, and the error has no value.
+func TestUnsupportedJavaProtectionsAreRefused(t *testing.T) {
 	const oauth = "sasl.enabled.mechanisms=OAUTHBEARER"
 	for _, c := range []struct {
 		props map[string]string
@@ -66,8 +66,8 @@ func TestJavaRefusals(t *testing.T) {
 	}
 }
 
-// TestHarmlessJavaOptions: these start, and all that is said about them shares one line.
-func TestHarmlessJavaOptions(t *testing.T) {
+// TestHarmlessJavaOptionsAreAccepted: these start, and all that is said about them shares one line.
+func TestHarmlessJavaOptionsAreAccepted(t *testing.T) {
 	for _, c := range []struct {
 		props map[string]string
 		want  []string
@@ -157,7 +157,7 @@ func TestNewListenerMeetsJavaOptions(t *testing.T) {
 	}
 }
 
-func TestJavaTable(t *testing.T) {
+func TestTheJavaTableIsConsistent(t *testing.T) {
 	seen := map[string]bool{}
 	for _, k := range JavaKeys() {
 		kinds := []string{"system", "security", "both", "only system", "only security"}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -63,7 +64,7 @@ func CheckJava(props map[string]string, uses Uses) ([]Warning, error) {
 	ignored := ignoredOptions(props, options)
 	for _, name := range sortedKeys(props) {
 		if base := javaForListener(name); base != "" && LookupJava(base).Subject&uses != 0 {
-			return nil, whole(name, "%s: a property of Java counts for the whole process, not for one listener; write %s", name, base)
+			return nil, verbatimError(name, "%s: a property of Java counts for the whole process, not for one listener; write %s", name, base)
 		}
 		isOption := slices.ContainsFunc(options, func(o jvm.Option) bool { return o.Name == name && settingValue(o) == props[name] })
 		if k := LookupJava(name); k != nil && IsJava(name) && !isOption && !ignored(name) {
@@ -83,7 +84,7 @@ func checkMechanisms(props map[string]string, uses Uses) error {
 	}
 	for _, mechanism := range splitList(strings.ToUpper(props[key])) {
 		if mechanismUses[mechanism]&uses != 0 {
-			return whole(key, "%s forbids %s, but the settings use it: choose another mechanism, or remove it from that list", key, mechanism)
+			return verbatimError(key, "%s forbids %s, but the settings use it: choose another mechanism, or remove it from that list", key, mechanism)
 		}
 	}
 	return nil
@@ -167,7 +168,7 @@ func (c *javaCheck) conflict(k *JavaKey, o jvm.Option) error {
 		c.warnings = append(c.warnings, Warning{o.Name, "the value in " + other + " counts, not the different one in " + o.Source})
 		return nil
 	}
-	return whole(o.Name, "%s has one value in %s and another in %s; remove one of them", o.Name, o.Source, other)
+	return verbatimError(o.Name, "%s has one value in %s and another in %s; remove one of them", o.Name, o.Source, other)
 }
 
 // unreadable handles a variable or file of options that could not be read. It returns an error if
@@ -183,7 +184,7 @@ func (c *javaCheck) unreadable(o jvm.Option) error {
 		return nil
 	}
 	if o.Name == o.Source {
-		return whole(o.Name, "%s cannot be read: %s; correct the variable", o.Name, o.Value)
+		return verbatimError(o.Name, "%s cannot be read: %s; correct the variable", o.Name, o.Value)
 	}
 	return refuseJava(o, "cannot be read: "+o.Value)
 }
@@ -207,7 +208,7 @@ func (c *javaCheck) stray(o jvm.Option) error {
 	name := strings.TrimLeftFunc(o.Name, func(r rune) bool { return r < 'a' || r > 'z' })
 	for _, name := range []string{name, strings.TrimPrefix(name, "d")} {
 		if k := LookupJava(name); k != nil && k.Status != Irrelevant && k.Subject&c.uses != 0 {
-			return whole(name, "%s: %s is not written as an option of Java; write -D%[2]s=VALUE", o.Source, name)
+			return verbatimError(name, "%s: %s is not written as an option of Java; write -D%[2]s=VALUE", o.Source, name)
 		}
 	}
 	return nil
@@ -247,7 +248,7 @@ func refuseJava(o jvm.Option, why string) error {
 	if o.Source != "" {
 		where = " in " + o.Source
 	}
-	return whole(o.Name, "%s%s %s. Remove it, or go on without it: add -D%s=%[1]s to KAFKA_OPTS", o.Name, where, why, IgnoreJavaKey)
+	return verbatimError(o.Name, "%s%s %s. Remove it, or go on without it: add -D%s=%[1]s to KAFKA_OPTS", o.Name, where, why, IgnoreJavaKey)
 }
 
 // javaUses returns the features that a node with these settings uses.
@@ -265,7 +266,7 @@ func (v *Values) javaUses() Uses {
 		return uses // checkBroker reports this error.
 	}
 	for _, l := range slices.Concat(ls.Broker, ls.Controller) {
-		mechanisms, own := v.Text("listener.name." + strings.ToLower(l.Name) + ".sasl.enabled.mechanisms")
+		mechanisms, own := v.Text(l.prefix() + "sasl.enabled.mechanisms")
 		if !own {
 			mechanisms, _ = v.Text("sasl.enabled.mechanisms")
 		}
@@ -281,10 +282,7 @@ func (v *Values) javaUses() Uses {
 
 // ClientUses returns the features that a Kafka client with these properties uses.
 func ClientUses(props map[string]string) Uses {
-	mechanism := props["sasl.mechanism"]
-	if mechanism == "" {
-		mechanism = "GSSAPI"
-	}
+	mechanism := cmp.Or(props["sasl.mechanism"], "GSSAPI")
 	return protocolUses(props["security.protocol"], mechanism)
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestListeners(t *testing.T) {
+func TestValidListenersAreParsed(t *testing.T) {
 	host, _ := os.Hostname()
 	for _, c := range []struct {
 		props                           map[string]string
@@ -43,7 +43,7 @@ func TestListeners(t *testing.T) {
 	}
 }
 
-func TestBadListeners(t *testing.T) {
+func TestInvalidListenersAreRefused(t *testing.T) {
 	for _, c := range []struct {
 		key, value, want string
 	}{

@@ -98,7 +98,7 @@ func whyUnreplaced(static map[string]string, placeholder string) string {
 // props must also contain the definitions of the providers.
 func CheckPlaceholder(props map[string]string, name string) error {
 	if err := placeholderIn(props, name, props[name]); err != nil {
-		return whole(name, "%s: %v", name, err)
+		return verbatimError(name, "%s: %v", name, err)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (v *Values) CheckTemplate(name, text string) error {
 		return "value"
 	})
 	if err := placeholderIn(v.staticProps(), name, withoutReferences); err != nil {
-		return whole(name, "%s: %v", name, err)
+		return verbatimError(name, "%s: %v", name, err)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/base/properties"
 )
 
-func TestReadProperties(t *testing.T) {
+func TestPropertiesFilesAreReadAsInJava(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "server.properties")
 	text := "# a comment\n! another\nlog.dirs=/a,\\\n   /b  \nnode.id : 3\nbroker.rack=${HOME}\nempty=\nnode.id=4\n\u00fc=\u00e4\nwin=C:\\\\data\n"
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -28,7 +28,7 @@ func TestReadProperties(t *testing.T) {
 }
 
 // Blanks around a value are part of it in the file, but not in the value of a typed key.
-func TestBlanksAroundValues(t *testing.T) {
+func TestTypedValuesAreTrimmed(t *testing.T) {
 	v := parse(t, map[string]string{"log.dirs": " /a , /b\t", "broker.rack": "r1 ", "num.partitions": "3 \f", "compression.type": "zstd  ", "plugin.separator": ", "})
 	if !slices.Equal(v.LogDirs(), []string{"/a", "/b"}) || v.String("broker.rack") != "r1" || v.Int("num.partitions") != 3 || v.String("compression.type") != "zstd" {
 		t.Errorf("%q %q %d %q", v.LogDirs(), v.String("broker.rack"), v.Int("num.partitions"), v.String("compression.type"))
@@ -38,7 +38,7 @@ func TestBlanksAroundValues(t *testing.T) {
 	}
 }
 
-func TestReadClientProperties(t *testing.T) {
+func TestClientPropertiesAreTrimmed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "client.properties")
 	if err := os.WriteFile(path, []byte("security.protocol=SSL \r\nsasl.jaas.config=Login required \\\r\n  password=\"p\xe4\";\r\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestReadClientProperties(t *testing.T) {
 	}
 }
 
-func TestOverride(t *testing.T) {
+func TestCommandLinePairsOverrideProperties(t *testing.T) {
 	props := map[string]string{"a": "1"}
 	if err := Override(props, []string{"a=2", "b=x=y", "c="}); err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func CheckImplementation(name, text string) error {
 	if k == nil || k.Status != Used || !strings.HasPrefix(k.Name, "ssl.") || builtIn[k.Name] == nil || trim(text) == "" || k.IsBuiltIn(text) {
 		return nil
 	}
-	return whole(name, "%s=%s is not supported: Java classes cannot be loaded; remove it to use the TLS that is built in", name, trim(text))
+	return verbatimError(name, "%s=%s is not supported: Java classes cannot be loaded; remove it to use the TLS that is built in", name, trim(text))
 }
 
 // checkProtection refuses settings that ask for protection and would have no effect.
@@ -51,7 +51,7 @@ func checkProtection(v *Values) error {
 			return err
 		}
 		if meant := v.overlooked(name); meant != "" && !strings.Contains(meant, ".ssl.key") {
-			return whole(name, "%s would have no effect: write it as %s", name, meant)
+			return verbatimError(name, "%s would have no effect: write it as %s", name, meant)
 		}
 	}
 	return nil

@@ -57,7 +57,7 @@ func resolve(props map[string]string) (resolved map[string]string, unresolved []
 		}
 		r, err := all.replace(props[name])
 		if err != nil {
-			return nil, nil, whole(name, "%s: %v", name, err)
+			return nil, nil, verbatimError(name, "%s: %v", name, err)
 		}
 		resolved[name] = r.text
 		if r.missing != "" {
@@ -120,7 +120,7 @@ func checkProviderClasses(props map[string]string, allowed string) error {
 	for _, name := range splitList(props[providersKey]) {
 		key := providerClassKey(name)
 		if class, ok := props[key]; ok && !slices.Contains(splitList(allowed), trim(class)) {
-			return whole(key, "%s: %s is not allowed; add it to %s", key, trim(class), allowedProvidersKey)
+			return verbatimError(key, "%s: %s is not allowed; add it to %s", key, trim(class), allowedProvidersKey)
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ func write(t *testing.T, name, text string) string {
 	return path
 }
 
-func TestProviders(t *testing.T) {
+func TestProvidersReplaceReferences(t *testing.T) {
 	t.Setenv("GREGOR_TEST_RACK", "r1")
 	t.Setenv("GREGOR_TEST_NESTED", "${env:GREGOR_TEST_RACK}")
 	secrets := write(t, "secrets", "rack=r2\nk\\:y = a\u00e4 \n")
@@ -67,7 +67,7 @@ func TestProviders(t *testing.T) {
 	}
 }
 
-func TestProvidersRefused(t *testing.T) {
+func TestInvalidProvidersAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		props map[string]string
 		want  string
@@ -88,7 +88,7 @@ func TestProvidersRefused(t *testing.T) {
 	}
 }
 
-func TestProvidersOfAClient(t *testing.T) {
+func TestClientsCanUseProviders(t *testing.T) {
 	t.Setenv("GREGOR_TEST_PASSWORD", "p=1 2")
 	path := write(t, "client.properties", "config.providers=env\nconfig.providers.env.class="+kafkaProvider+"EnvVarConfigProvider\nssl.key.password=${env:GREGOR_TEST_PASSWORD}\n")
 	props, err := ReadClientProperties(path, nil)

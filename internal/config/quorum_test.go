@@ -29,7 +29,7 @@ func with(props map[string]string, changes ...string) map[string]string {
 	return m
 }
 
-func TestQuorum(t *testing.T) {
+func TestValidQuorumSettingsAreParsed(t *testing.T) {
 	controller := with(combined, "process.roles=controller", "listeners=CONTROLLER://:9093")
 	broker := with(combined, "process.roles=broker", "node.id=4", "listeners=PLAINTEXT://:9092")
 	for _, c := range []struct {
@@ -62,7 +62,7 @@ func TestQuorum(t *testing.T) {
 	}
 }
 
-func TestBadQuorum(t *testing.T) {
+func TestInvalidQuorumSettingsAreRefused(t *testing.T) {
 	controller := with(combined, "process.roles=controller", "listeners=CONTROLLER://:9093")
 	broker := with(combined, "process.roles=broker", "node.id=4", "listeners=PLAINTEXT://:9092")
 	for _, c := range []struct {
@@ -107,7 +107,7 @@ func TestBadQuorum(t *testing.T) {
 }
 
 // The advertised addresses of controller listeners.
-func TestAdvertisedController(t *testing.T) {
+func TestControllerListenersGetAdvertisedAddresses(t *testing.T) {
 	controller := with(combined, "process.roles=controller", "listeners=CONTROLLER://0.0.0.0:9093")
 	for _, c := range []struct {
 		props             map[string]string

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ func (k *Key) Effect() string {
 	case Irrelevant:
 		return "without effect: " + k.Why
 	case Later:
-		return "without effect: " + laterBrings[k.Why] + " are not supported in this version"
+		return "without effect: " + missingFeatures[k.Why] + " are not supported in this version"
 	}
 	return ""
 }
@@ -33,10 +34,7 @@ func checkRefused(v *Values) error {
 	}
 	usesSASL := v.usesSASL()
 	for _, name := range sortedKeys(v.texts()) {
-		k := Lookup(ScopeBroker, name)
-		if k == nil {
-			k = listenerOverride(name)
-		}
+		k := keyOf(name)
 		if k == nil || k.Status != Refused || strings.HasPrefix(k.Name, "sasl.") && !usesSASL || k.Name == "password.encoder.secret" && !v.OnZooKeeper() {
 			continue
 		}
@@ -51,7 +49,7 @@ func checkRefused(v *Values) error {
 		if k.Sensitive() {
 			text = "[hidden]"
 		}
-		return whole(name, "%s=%s is not supported: %s", name, text, k.Why)
+		return verbatimError(name, "%s=%s is not supported: %s", name, text, k.Why)
 	}
 	return nil
 }
@@ -66,9 +64,7 @@ func (v *Values) usesSASL() bool {
 func (v *Values) texts() map[string]string {
 	all := map[string]string{}
 	for _, l := range slices.Backward(v.layers) {
-		for name, text := range l.props {
-			all[name] = text
-		}
+		maps.Copy(all, l.props)
 	}
 	return all
 }

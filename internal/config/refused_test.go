@@ -26,7 +26,7 @@ var asking = map[string]string{
 
 // Each key with the status refused is refused with such a value. The error names the key and says what to do. The
 // default is accepted. A value for a single listener is refused too.
-func TestRefused(t *testing.T) {
+func TestRefusedKeysAcceptOnlyTheirDefault(t *testing.T) {
 	const sasl = "SASL_PLAINTEXT://:9092" // without such a listener, settings of SASL have nothing to decide
 	n := 0
 	for _, k := range Keys(ScopeBroker) {

@@ -8,7 +8,7 @@ import (
 
 // The sample files of Apache Kafka 3.9 and 4.4 are accepted. They cause warnings only for features that this version
 // does not support.
-func TestKafkasSampleFiles(t *testing.T) {
+func TestKafkasSampleFilesAreAccepted(t *testing.T) {
 	common := map[string]string{
 		"num.network.threads": "3", "num.io.threads": "8", "socket.send.buffer.bytes": "102400", "socket.receive.buffer.bytes": "102400",
 		"socket.request.max.bytes": "104857600", "num.partitions": "1", "num.recovery.threads.per.data.dir": "1", "offsets.topic.replication.factor": "1",

@@ -95,7 +95,7 @@ func readTable(text []byte, scope Scope) ([]*Key, error) {
 		if k.Status, ok = statusNames[col[7]]; !ok {
 			return nil, fmt.Errorf("%s: status %q", k.Name, col[7])
 		}
-		if subject := laterBrings[k.Why]; k.Status == Later && subject == "" || k.Status != Used && k.Why == "" {
+		if subject := missingFeatures[k.Why]; k.Status == Later && subject == "" || k.Status != Used && k.Why == "" {
 			return nil, fmt.Errorf("%s: no reason why it is %s", k.Name, col[7])
 		}
 		switch col[6] {

@@ -100,10 +100,10 @@ func CheckTieringClass(name, text string) error {
 	class := trim(text)
 	switch {
 	case name == "remote.log.storage.manager.class.name" && class != "" && class != AivenPlugin:
-		return whole(name, "%s=%s is not supported: Java classes cannot be loaded, and only the objects of %s can be read. "+
+		return verbatimError(name, "%s=%s is not supported: Java classes cannot be loaded, and only the objects of %s can be read. "+
 			"For a new store, remove the setting and set %s", name, class, AivenPlugin, StoreURLKey)
 	case name == "remote.log.metadata.manager.class.name" && class != topicManager:
-		return whole(name, "%s=%s is not supported: Java classes cannot be loaded, and the metadata of remote segments is always in "+
+		return verbatimError(name, "%s=%s is not supported: Java classes cannot be loaded, and the metadata of remote segments is always in "+
 			"the topic __remote_log_metadata", name, class)
 	}
 	return nil
@@ -121,7 +121,7 @@ func checkTiering(v *Values) error {
 		}
 	}
 	if !v.Has(StoreURLKey) && !v.Has("remote.log.storage.manager.class.name") {
-		return whole(TieringKey, "%s=true needs a store: set %s to s3://BUCKET/PREFIX or to file:///DIRECTORY", TieringKey, StoreURLKey)
+		return verbatimError(TieringKey, "%s=true needs a store: set %s to s3://BUCKET/PREFIX or to file:///DIRECTORY", TieringKey, StoreURLKey)
 	}
 	plugins, err := v.Plugins()
 	if err != nil {
@@ -142,10 +142,10 @@ func checkPluginKey(plugins *Values, name string) error {
 	text, _ := plugins.Text(name)
 	switch {
 	case k == nil && aboutEncryption.MatchString(name) && !keyPairFile.MatchString(name):
-		return whole(name, "%s is unknown, and the objects would be stored without the encryption that it asks for. "+
+		return verbatimError(name, "%s is unknown, and the objects would be stored without the encryption that it asks for. "+
 			"Correct it, or remove it and have the bucket encrypt all objects", name)
 	case k != nil && k.Status == Refused && !strings.EqualFold(trim(text), *k.Default):
-		return whole(name, "%s=%s is not supported: %s", name, text, k.Why)
+		return verbatimError(name, "%s=%s is not supported: %s", name, text, k.Why)
 	}
 	return nil
 }

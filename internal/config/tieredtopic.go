@@ -50,9 +50,9 @@ func (v *Values) CheckTierable() error {
 	case !v.Bool(TieredKey):
 		return nil
 	case !v.parent.HasTiering():
-		return whole(TieredKey, "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+		return verbatimError(TieredKey, "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
 	case slices.Contains(v.List("cleanup.policy"), "compact"):
-		return whole("cleanup.policy", "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.")
+		return verbatimError("cleanup.policy", "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.")
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func checkCopyDisabled(v *Values) error {
 	}
 	for _, unit := range retentionUnits {
 		if v.LocalRetention(unit) != v.Int64("retention."+unit) {
-			return whole("local.retention."+unit, "When `remote.log.copy.disable` is set to true, the `local.retention.%s` and `retention.%s` must be "+
+			return verbatimError("local.retention."+unit, "When `remote.log.copy.disable` is set to true, the `local.retention.%s` and `retention.%s` must be "+
 				"set to the identical value because there will be no more logs copied to the remote storage.", unit, unit)
 		}
 	}
@@ -130,7 +130,7 @@ func checkSwitchingOff(old, next map[string]string) error {
 	if !IsTiered(old) || IsTiered(next) || isTrue(next["remote.log.delete.on.disable"]) {
 		return nil
 	}
-	return whole(TieredKey, "It is invalid to disable remote storage without deleting remote data. "+
+	return verbatimError(TieredKey, "It is invalid to disable remote storage without deleting remote data. "+
 		"If you want to keep the remote data and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. "+
 		"If you want to disable remote storage and delete all remote data, please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
 }

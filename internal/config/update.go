@@ -142,7 +142,7 @@ func Apply(scope Scope, props map[string]string, op Op, name, value string) erro
 		}
 		if k.Type != TypeList {
 			what := map[Op]string{OpAppend: "APPEND", OpSubtract: "SUBTRACT"}[op]
-			return whole(name, "Can't %s to key %s because its type is not LIST.", what, name)
+			return verbatimError(name, "Can't %s to key %s because its type is not LIST.", what, name)
 		}
 		text, ok := props[name]
 		if !ok && k.Default != nil {
@@ -165,11 +165,11 @@ func Apply(scope Scope, props map[string]string, op Op, name, value string) erro
 		}
 		joined := strings.Join(list, ",")
 		if len(joined) > maxValue {
-			return whole(name, "The value of %s would become %d bytes long, more than the %d that a reply can hold.", name, len(joined), maxValue)
+			return verbatimError(name, "The value of %s would become %d bytes long, more than the %d that a reply can hold.", name, len(joined), maxValue)
 		}
 		props[name] = joined
 	default:
-		return whole(name, "Unknown operations type %d", op)
+		return verbatimError(name, "Unknown operations type %d", op)
 	}
 	return nil
 }

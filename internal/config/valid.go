@@ -18,10 +18,8 @@ func parseRule(text string, t Type) (rule, error) {
 		return nil, nil
 	case text == "non-empty list":
 		return func(v any) string {
-			for _, s := range v.([]string) {
-				if s == "" {
-					return "element must not be empty"
-				}
+			if slices.Contains(v.([]string), "") {
+				return "element must not be empty"
 			}
 			return ""
 		}, nil

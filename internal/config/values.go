@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -94,11 +95,7 @@ func (v *Values) value(name string, want ...Type) any {
 	if k == nil {
 		panic(fmt.Sprintf("config: no %s key %s", v.scope, name))
 	}
-	ok := false
-	for _, t := range want {
-		ok = ok || t == k.Type
-	}
-	if !ok {
+	if !slices.Contains(want, k.Type) {
 		panic(fmt.Sprintf("config: %s is of type %s", name, k.Type))
 	}
 	if t, ok := v.typed[name]; ok {

@@ -18,7 +18,7 @@ func zookeeper(lines ...string) map[string]string {
 	return props
 }
 
-func TestZooKeeperServers(t *testing.T) {
+func TestZooKeeperConnectIsSplitIntoServersAndPath(t *testing.T) {
 	for _, c := range []struct {
 		connect string
 		addrs   []string
@@ -44,7 +44,7 @@ func TestZooKeeperServers(t *testing.T) {
 	}
 }
 
-func TestZooKeeperKeys(t *testing.T) {
+func TestZooKeeperSettingsAreParsed(t *testing.T) {
 	v := parse(t, zookeeper())
 	if !v.OnZooKeeper() || v.IsAlone() || v.Roles() != (Roles{Broker: true, Controller: true}) {
 		t.Errorf("%v %v", v.IsAlone(), v.Roles())
@@ -62,7 +62,7 @@ func TestZooKeeperKeys(t *testing.T) {
 	}
 }
 
-func TestZooKeeperRefused(t *testing.T) {
+func TestSettingsThatConflictWithZooKeeperAreRefused(t *testing.T) {
 	for _, c := range []struct{ lines, want []string }{
 		{[]string{"process.roles=broker"}, []string{"process.roles", "remove one of them"}},
 		{[]string{"controller.quorum.voters=0@localhost:9093"}, []string{"controller.quorum.voters", "no controller quorum"}},
@@ -82,7 +82,7 @@ func TestZooKeeperRefused(t *testing.T) {
 	}
 }
 
-func TestControlPlane(t *testing.T) {
+func TestTheControlPlaneListenerFollowsTheSettings(t *testing.T) {
 	for _, c := range []struct {
 		lines []string
 		want  string
@@ -98,8 +98,8 @@ func TestControlPlane(t *testing.T) {
 	}
 }
 
-// TestTutorialFiles: the three properties files of the tutorial differ in three lines and share the fourth.
-func TestTutorialFiles(t *testing.T) {
+// TestTheTutorialsFilesDescribeOneCluster: the three properties files of the tutorial differ in three lines and share the fourth.
+func TestTheTutorialsFilesDescribeOneCluster(t *testing.T) {
 	for n := range 3 {
 		props, err := ReadProperties(filepath.Join("..", "..", "config", fmt.Sprintf("server%d.properties", n)))
 		if err != nil {

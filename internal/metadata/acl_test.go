@@ -8,7 +8,7 @@ import (
 )
 
 // A delta tells which ACLs changed, whether it comes from records or from another image.
-func TestDeltaOfACLs(t *testing.T) {
+func TestADeltaListsTheChangedACLs(t *testing.T) {
 	apply := func(base *Image, records ...Record) (*Delta, *Image) {
 		d := NewDelta(base)
 		for _, r := range records {

@@ -1,6 +1,10 @@
 package metadata
 
-import "gregor/internal/protocol/logreport"
+import (
+	"slices"
+
+	"gregor/internal/protocol/logreport"
+)
 
 // SecurityProtocol is Kafka's number for the protocol of a listener.
 type SecurityProtocol int16
@@ -73,15 +77,7 @@ func (b *Broker) IsOnlineDir(dir UUID) bool {
 	if b.HasLost(dir) {
 		return false
 	}
-	if len(b.Dirs) == 0 || dir.IsReserved() {
-		return true
-	}
-	for _, d := range b.Dirs {
-		if d == dir {
-			return true
-		}
-	}
-	return false
+	return len(b.Dirs) == 0 || dir.IsReserved() || slices.Contains(b.Dirs, dir)
 }
 
 // Controller is a registered controller of an Image. It is immutable.

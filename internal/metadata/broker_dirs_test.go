@@ -3,7 +3,7 @@ package metadata
 import "testing"
 
 // The ids are those of Kafka's DirectoryId: MIGRATING, UNASSIGNED (lost in format version 1), LOST.
-func TestReservedDirectories(t *testing.T) {
+func TestReservedDirectoryIDsMarkLostReplicas(t *testing.T) {
 	b := &Broker{Dirs: []UUID{{9}}}
 	for id, online := range []bool{true, false, false} {
 		if got := b.IsOnlineDir(UUID{15: byte(id)}); got != online {

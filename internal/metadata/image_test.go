@@ -268,7 +268,7 @@ func checkBetween(t *rapid.T, before, after *Image) {
 	}
 }
 
-func TestInconsistentRecords(t *testing.T) {
+func TestInconsistentRecordsAreRefused(t *testing.T) {
 	id := UUID{1, 15: 200}
 	for name, records := range map[string][]Record{
 		"topic twice":            {&TopicRecord{Name: "t", TopicID: id}, &TopicRecord{Name: "t", TopicID: UUID{2, 15: 200}}},

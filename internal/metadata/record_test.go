@@ -17,7 +17,7 @@ import (
 const allTypes = 64
 
 // Every record in every version is read back as it was written, and unknown tagged fields do no harm.
-func TestRoundTrip(t *testing.T) {
+func TestEveryRecordSurvivesEncoding(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	rnd := rand.New(rand.NewPCG(kit.Seed(), 2))
 	kinds := 0
@@ -111,7 +111,7 @@ func fill(rnd *rand.Rand, v reflect.Value) {
 }
 
 // An empty array is not the same as null.
-func TestNullAndEmpty(t *testing.T) {
+func TestAnEmptyArrayIsNotNull(t *testing.T) {
 	r := NewPartitionChangeRecord()
 	r.RemovingReplicas = []int32{}
 	got, err := Parse(Versioned{r, 2}.Append(nil))

@@ -4,7 +4,7 @@ package metadata
 
 import "gregor/internal/metadata/codec"
 
-// NewRecord returns an empty record of a kind with default values in all fields, or nil for an unknown kind.
+// NewRecord returns a record with the given type number and default values, or nil for an unknown type.
 func NewRecord(kind int16) Record {
 	switch kind {
 	case 0:
@@ -65,19 +65,19 @@ func NewRecord(kind int16) Record {
 	return nil
 }
 
-// RegisterBrokerRecord is type 0 of the metadata log, versions 0 to 4.
+// RegisterBrokerRecord is the metadata record of type 0. Its newest version is 4.
 type RegisterBrokerRecord struct {
 	BrokerID             int32
-	IsMigratingZKBroker  bool // since version 2
+	IsMigratingZKBroker  bool // encoded since version 2
 	IncarnationID        UUID
 	BrokerEpoch          int64
 	EndPoints            []RecordEndpoint
 	Features             []RecordFeature
-	Rack                 *string // nil means null
-	Fenced               bool    // default true
-	InControlledShutdown bool    // since version 1
-	LogDirs              []UUID  // since version 3
-	CordonedLogDirs      []UUID  // since version 4, nil means null
+	Rack                 *string // nil encodes null
+	Fenced               bool    // the default is true
+	InControlledShutdown bool    // encoded since version 1
+	LogDirs              []UUID  // encoded since version 3
+	CordonedLogDirs      []UUID  // encoded since version 4; nil encodes null
 }
 
 // NewRegisterBrokerRecord returns a record with default values in all fields.
@@ -91,10 +91,10 @@ func (*RegisterBrokerRecord) Type() int16 { return 0 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*RegisterBrokerRecord) TypeName() string { return "REGISTER_BROKER_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*RegisterBrokerRecord) MaxVersion() int16 { return 4 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *RegisterBrokerRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.BrokerID)
@@ -121,7 +121,7 @@ func (r *RegisterBrokerRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *RegisterBrokerRecord) ReadFrom(b []byte, version int16) error {
 	*r = RegisterBrokerRecord{Fenced: true}
 	d := &codec.Decoder{B: b}
@@ -187,7 +187,7 @@ func (r *RegisterBrokerRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// UnregisterBrokerRecord is type 1 of the metadata log, versions 0 to 0.
+// UnregisterBrokerRecord is the metadata record of type 1. Its newest version is 0.
 type UnregisterBrokerRecord struct {
 	BrokerID    int32
 	BrokerEpoch int64
@@ -204,10 +204,10 @@ func (*UnregisterBrokerRecord) Type() int16 { return 1 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*UnregisterBrokerRecord) TypeName() string { return "UNREGISTER_BROKER_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*UnregisterBrokerRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *UnregisterBrokerRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.BrokerID)
@@ -216,7 +216,7 @@ func (r *UnregisterBrokerRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *UnregisterBrokerRecord) ReadFrom(b []byte, version int16) error {
 	*r = UnregisterBrokerRecord{}
 	d := &codec.Decoder{B: b}
@@ -235,12 +235,12 @@ func (r *UnregisterBrokerRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// TopicRecord is type 2 of the metadata log, versions 0 to 0.
+// TopicRecord is the metadata record of type 2. Its newest version is 0.
 type TopicRecord struct {
 	Name         string
 	TopicID      UUID
 	Restored     bool
-	FormerName   *string // nil means null
+	FormerName   *string // nil encodes null
 	RestoredMs   int64
 	PauseMs      int64
 	EarlierNames []string
@@ -257,10 +257,10 @@ func (*TopicRecord) Type() int16 { return 2 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*TopicRecord) TypeName() string { return "TOPIC_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*TopicRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *TopicRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.String(r.Name)
@@ -285,7 +285,7 @@ func (r *TopicRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *TopicRecord) ReadFrom(b []byte, version int16) error {
 	*r = TopicRecord{}
 	d := &codec.Decoder{B: b}
@@ -320,21 +320,21 @@ func (r *TopicRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// PartitionRecord is type 3 of the metadata log, versions 0 to 2.
+// PartitionRecord is the metadata record of type 3. Its newest version is 2.
 type PartitionRecord struct {
-	PartitionID            int32 // default -1
+	PartitionID            int32 // the default is -1
 	TopicID                UUID
 	Replicas               []int32
 	ISR                    []int32
 	RemovingReplicas       []int32
 	AddingReplicas         []int32
-	Leader                 int32 // default -1
+	Leader                 int32 // the default is -1
 	LeaderRecoveryState    int8
-	LeaderEpoch            int32   // default -1
-	PartitionEpoch         int32   // default -1
-	Directories            []UUID  // since version 1
-	EligibleLeaderReplicas []int32 // since version 2, nil means null
-	LastKnownELR           []int32 // since version 2, nil means null
+	LeaderEpoch            int32   // the default is -1
+	PartitionEpoch         int32   // the default is -1
+	Directories            []UUID  // encoded since version 1
+	EligibleLeaderReplicas []int32 // encoded since version 2; nil encodes null
+	LastKnownELR           []int32 // encoded since version 2; nil encodes null
 	Departures             []Departure
 	CleanEpochs            int32
 	Removals               []Removal
@@ -344,8 +344,8 @@ type PartitionRecord struct {
 	TxnEnds                []TxnEnd
 	EndsLost               bool
 	LossAccepted           bool
-	WrittenAs              *string // nil means null
-	Unlisted               []int32 // nil means null
+	WrittenAs              *string // nil encodes null
+	Unlisted               []int32 // nil encodes null
 	TxnLists               []TxnList
 	DoubtedEpoch           int32
 	RecoveredEpoch         int32
@@ -362,10 +362,10 @@ func (*PartitionRecord) Type() int16 { return 3 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*PartitionRecord) TypeName() string { return "PARTITION_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*PartitionRecord) MaxVersion() int16 { return 2 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.PartitionID)
@@ -436,7 +436,7 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 	*r = PartitionRecord{PartitionID: -1, Leader: -1, LeaderEpoch: -1, PartitionEpoch: -1}
 	d := &codec.Decoder{B: b}
@@ -535,12 +535,12 @@ func (r *PartitionRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// ConfigRecord is type 4 of the metadata log, versions 0 to 0.
+// ConfigRecord is the metadata record of type 4. Its newest version is 0.
 type ConfigRecord struct {
 	ResourceType int8
 	ResourceName string
 	Name         string
-	Value        *string // nil means null
+	Value        *string // nil encodes null
 }
 
 // NewConfigRecord returns a record with default values in all fields.
@@ -554,10 +554,10 @@ func (*ConfigRecord) Type() int16 { return 4 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*ConfigRecord) TypeName() string { return "CONFIG_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*ConfigRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *ConfigRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int8(r.ResourceType)
@@ -568,7 +568,7 @@ func (r *ConfigRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *ConfigRecord) ReadFrom(b []byte, version int16) error {
 	*r = ConfigRecord{}
 	d := &codec.Decoder{B: b}
@@ -593,22 +593,24 @@ func (r *ConfigRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// PartitionChangeRecord is type 5 of the metadata log, versions 0 to 2.
+// PartitionChangeRecord is the metadata record of type 5. Its newest version is 2.
 type PartitionChangeRecord struct {
-	PartitionID            int32 // default -1
+	PartitionID            int32 // the default is -1
 	TopicID                UUID
-	ISR                    []int32 // nil means null
-	Leader                 int32   // default -2
-	Replicas               []int32 // nil means null
-	RemovingReplicas       []int32 // nil means null
-	AddingReplicas         []int32 // nil means null
-	LeaderRecoveryState    int8    // default -1
-	Directories            []UUID  // since version 1, nil means null
-	EligibleLeaderReplicas []int32 // since version 2, nil means null
-	LastKnownELR           []int32 // since version 2, nil means null
+	ISR                    []int32 // nil encodes null
+	Leader                 int32   // the default is -2
+	Replicas               []int32 // nil encodes null
+	RemovingReplicas       []int32 // nil encodes null
+	AddingReplicas         []int32 // nil encodes null
+	LeaderRecoveryState    int8    // the default is -1
+	Directories            []UUID  // encoded since version 1; nil encodes null
+	EligibleLeaderReplicas []int32 // encoded since version 2; nil encodes null
+	LastKnownELR           []int32 // encoded since version 2; nil encodes null
 	Departures             []Departure
-	LeaderComplete         bool
-	ComesBackShort         bool
+	// LeaderComplete is set if the new leader is known to have all committed records.
+	LeaderComplete bool
+	// ComesBackShort is set if the first leader after a restore from the trash may lack records.
+	ComesBackShort bool
 }
 
 // NewPartitionChangeRecord returns a record with default values in all fields.
@@ -622,10 +624,10 @@ func (*PartitionChangeRecord) Type() int16 { return 5 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*PartitionChangeRecord) TypeName() string { return "PARTITION_CHANGE_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*PartitionChangeRecord) MaxVersion() int16 { return 2 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *PartitionChangeRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.PartitionID)
@@ -671,7 +673,7 @@ func (r *PartitionChangeRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *PartitionChangeRecord) ReadFrom(b []byte, version int16) error {
 	*r = PartitionChangeRecord{PartitionID: -1, Leader: -2, LeaderRecoveryState: -1}
 	d := &codec.Decoder{B: b}
@@ -756,7 +758,7 @@ func (r *PartitionChangeRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// FenceBrokerRecord is type 7 of the metadata log, versions 0 to 0.
+// FenceBrokerRecord is the metadata record of type 7. Its newest version is 0.
 type FenceBrokerRecord struct {
 	ID    int32
 	Epoch int64
@@ -773,10 +775,10 @@ func (*FenceBrokerRecord) Type() int16 { return 7 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*FenceBrokerRecord) TypeName() string { return "FENCE_BROKER_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*FenceBrokerRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *FenceBrokerRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.ID)
@@ -785,7 +787,7 @@ func (r *FenceBrokerRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *FenceBrokerRecord) ReadFrom(b []byte, version int16) error {
 	*r = FenceBrokerRecord{}
 	d := &codec.Decoder{B: b}
@@ -804,7 +806,7 @@ func (r *FenceBrokerRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// UnfenceBrokerRecord is type 8 of the metadata log, versions 0 to 0.
+// UnfenceBrokerRecord is the metadata record of type 8. Its newest version is 0.
 type UnfenceBrokerRecord struct {
 	ID    int32
 	Epoch int64
@@ -821,10 +823,10 @@ func (*UnfenceBrokerRecord) Type() int16 { return 8 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*UnfenceBrokerRecord) TypeName() string { return "UNFENCE_BROKER_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*UnfenceBrokerRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *UnfenceBrokerRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.ID)
@@ -833,7 +835,7 @@ func (r *UnfenceBrokerRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *UnfenceBrokerRecord) ReadFrom(b []byte, version int16) error {
 	*r = UnfenceBrokerRecord{}
 	d := &codec.Decoder{B: b}
@@ -852,10 +854,11 @@ func (r *UnfenceBrokerRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// RemoveTopicRecord is type 9 of the metadata log, versions 0 to 0.
+// RemoveTopicRecord is the metadata record of type 9. Its newest version is 0.
 type RemoveTopicRecord struct {
 	TopicID   UUID
 	DeletedMs int64
+	// ExpiresMs is when the topic expires from the trash. Zero deletes it permanently.
 	ExpiresMs int64
 }
 
@@ -870,10 +873,10 @@ func (*RemoveTopicRecord) Type() int16 { return 9 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*RemoveTopicRecord) TypeName() string { return "REMOVE_TOPIC_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*RemoveTopicRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *RemoveTopicRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.UUID(r.TopicID)
@@ -888,7 +891,7 @@ func (r *RemoveTopicRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *RemoveTopicRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveTopicRecord{}
 	d := &codec.Decoder{B: b}
@@ -914,7 +917,7 @@ func (r *RemoveTopicRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// DelegationTokenRecord is type 10 of the metadata log, versions 0 to 0.
+// DelegationTokenRecord is the metadata record of type 10. Its newest version is 0.
 type DelegationTokenRecord struct {
 	Owner               string
 	Requester           string
@@ -936,10 +939,10 @@ func (*DelegationTokenRecord) Type() int16 { return 10 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*DelegationTokenRecord) TypeName() string { return "DELEGATION_TOKEN_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*DelegationTokenRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *DelegationTokenRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.String(r.Owner)
@@ -953,7 +956,7 @@ func (r *DelegationTokenRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *DelegationTokenRecord) ReadFrom(b []byte, version int16) error {
 	*r = DelegationTokenRecord{}
 	d := &codec.Decoder{B: b}
@@ -987,7 +990,7 @@ func (r *DelegationTokenRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// UserScramCredentialRecord is type 11 of the metadata log, versions 0 to 0.
+// UserScramCredentialRecord is the metadata record of type 11. Its newest version is 0.
 type UserScramCredentialRecord struct {
 	Name       string
 	Mechanism  int8
@@ -1008,10 +1011,10 @@ func (*UserScramCredentialRecord) Type() int16 { return 11 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*UserScramCredentialRecord) TypeName() string { return "USER_SCRAM_CREDENTIAL_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*UserScramCredentialRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *UserScramCredentialRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.String(r.Name)
@@ -1024,7 +1027,7 @@ func (r *UserScramCredentialRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *UserScramCredentialRecord) ReadFrom(b []byte, version int16) error {
 	*r = UserScramCredentialRecord{}
 	d := &codec.Decoder{B: b}
@@ -1055,7 +1058,7 @@ func (r *UserScramCredentialRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// FeatureLevelRecord is type 12 of the metadata log, versions 0 to 0.
+// FeatureLevelRecord is the metadata record of type 12. Its newest version is 0.
 type FeatureLevelRecord struct {
 	Name         string
 	FeatureLevel int16
@@ -1072,10 +1075,10 @@ func (*FeatureLevelRecord) Type() int16 { return 12 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*FeatureLevelRecord) TypeName() string { return "FEATURE_LEVEL_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*FeatureLevelRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *FeatureLevelRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.String(r.Name)
@@ -1084,7 +1087,7 @@ func (r *FeatureLevelRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *FeatureLevelRecord) ReadFrom(b []byte, version int16) error {
 	*r = FeatureLevelRecord{}
 	d := &codec.Decoder{B: b}
@@ -1103,7 +1106,7 @@ func (r *FeatureLevelRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// ClientQuotaRecord is type 14 of the metadata log, versions 0 to 0.
+// ClientQuotaRecord is the metadata record of type 14. Its newest version is 0.
 type ClientQuotaRecord struct {
 	Entity []QuotaEntity
 	Key    string
@@ -1122,10 +1125,10 @@ func (*ClientQuotaRecord) Type() int16 { return 14 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*ClientQuotaRecord) TypeName() string { return "CLIENT_QUOTA_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*ClientQuotaRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *ClientQuotaRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	codec.Array(e, r.Entity, writeQuotaEntity)
@@ -1136,7 +1139,7 @@ func (r *ClientQuotaRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *ClientQuotaRecord) ReadFrom(b []byte, version int16) error {
 	*r = ClientQuotaRecord{}
 	d := &codec.Decoder{B: b}
@@ -1161,10 +1164,10 @@ func (r *ClientQuotaRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// ProducerIdsRecord is type 15 of the metadata log, versions 0 to 0.
+// ProducerIdsRecord is the metadata record of type 15. Its newest version is 0.
 type ProducerIdsRecord struct {
 	BrokerID       int32
-	BrokerEpoch    int64 // default -1
+	BrokerEpoch    int64 // the default is -1
 	NextProducerID int64
 	HighestSchemas []SchemaID
 }
@@ -1180,10 +1183,10 @@ func (*ProducerIdsRecord) Type() int16 { return 15 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*ProducerIdsRecord) TypeName() string { return "PRODUCER_IDS_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*ProducerIdsRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *ProducerIdsRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.BrokerID)
@@ -1197,7 +1200,7 @@ func (r *ProducerIdsRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *ProducerIdsRecord) ReadFrom(b []byte, version int16) error {
 	*r = ProducerIdsRecord{BrokerEpoch: -1}
 	d := &codec.Decoder{B: b}
@@ -1227,14 +1230,14 @@ func (r *ProducerIdsRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// BrokerRegistrationChangeRecord is type 17 of the metadata log, versions 0 to 3.
+// BrokerRegistrationChangeRecord is the metadata record of type 17. Its newest version is 3.
 type BrokerRegistrationChangeRecord struct {
 	BrokerID             int32
 	BrokerEpoch          int64
 	Fenced               int8
-	InControlledShutdown int8   // since version 1
-	LogDirs              []UUID // since version 2
-	CordonedLogDirs      []UUID // since version 3, nil means null
+	InControlledShutdown int8   // encoded since version 1
+	LogDirs              []UUID // encoded since version 2
+	CordonedLogDirs      []UUID // encoded since version 3; nil encodes null
 }
 
 // NewBrokerRegistrationChangeRecord returns a record with default values in all fields.
@@ -1248,10 +1251,10 @@ func (*BrokerRegistrationChangeRecord) Type() int16 { return 17 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*BrokerRegistrationChangeRecord) TypeName() string { return "BROKER_REGISTRATION_CHANGE_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*BrokerRegistrationChangeRecord) MaxVersion() int16 { return 3 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *BrokerRegistrationChangeRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.BrokerID)
@@ -1273,7 +1276,7 @@ func (r *BrokerRegistrationChangeRecord) AppendTo(b []byte, version int16) []byt
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *BrokerRegistrationChangeRecord) ReadFrom(b []byte, version int16) error {
 	*r = BrokerRegistrationChangeRecord{}
 	d := &codec.Decoder{B: b}
@@ -1322,7 +1325,7 @@ func (r *BrokerRegistrationChangeRecord) appendJSON(w *jsonWriter, version int16
 	w.close('}')
 }
 
-// AccessControlEntryRecord is type 18 of the metadata log, versions 0 to 0.
+// AccessControlEntryRecord is the metadata record of type 18. Its newest version is 0.
 type AccessControlEntryRecord struct {
 	ID             UUID
 	ResourceType   int8
@@ -1345,10 +1348,10 @@ func (*AccessControlEntryRecord) Type() int16 { return 18 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*AccessControlEntryRecord) TypeName() string { return "ACCESS_CONTROL_ENTRY_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*AccessControlEntryRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *AccessControlEntryRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.UUID(r.ID)
@@ -1363,7 +1366,7 @@ func (r *AccessControlEntryRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *AccessControlEntryRecord) ReadFrom(b []byte, version int16) error {
 	*r = AccessControlEntryRecord{}
 	d := &codec.Decoder{B: b}
@@ -1400,7 +1403,7 @@ func (r *AccessControlEntryRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// RemoveAccessControlEntryRecord is type 19 of the metadata log, versions 0 to 0.
+// RemoveAccessControlEntryRecord is the metadata record of type 19. Its newest version is 0.
 type RemoveAccessControlEntryRecord struct {
 	ID UUID
 }
@@ -1416,10 +1419,10 @@ func (*RemoveAccessControlEntryRecord) Type() int16 { return 19 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*RemoveAccessControlEntryRecord) TypeName() string { return "REMOVE_ACCESS_CONTROL_ENTRY_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*RemoveAccessControlEntryRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *RemoveAccessControlEntryRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.UUID(r.ID)
@@ -1427,7 +1430,7 @@ func (r *RemoveAccessControlEntryRecord) AppendTo(b []byte, version int16) []byt
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *RemoveAccessControlEntryRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveAccessControlEntryRecord{}
 	d := &codec.Decoder{B: b}
@@ -1443,14 +1446,16 @@ func (r *RemoveAccessControlEntryRecord) appendJSON(w *jsonWriter, version int16
 	w.close('}')
 }
 
-// NoOpRecord is type 20 of the metadata log, versions 0 to 0.
+// NoOpRecord is the metadata record of type 20. Its newest version is 0.
 type NoOpRecord struct {
+	// DeletedTopics lists the ids of permanently deleted topics, in a snapshot.
 	DeletedTopics   []UUID
 	TrashEntries    []TrashEntry
 	TrashPartitions []TrashPartition
 	TrashChanges    []TrashChange
 	TrashExpiries   []TrashExpiry
-	PurgedTopics    []UUID
+	// PurgedTopics lists the topics to remove from the trash permanently.
+	PurgedTopics []UUID
 }
 
 // NewNoOpRecord returns a record with default values in all fields.
@@ -1464,10 +1469,10 @@ func (*NoOpRecord) Type() int16 { return 20 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*NoOpRecord) TypeName() string { return "NO_OP_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*NoOpRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	var tags []codec.Tagged
@@ -1493,7 +1498,7 @@ func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *NoOpRecord) ReadFrom(b []byte, version int16) error {
 	*r = NoOpRecord{}
 	d := &codec.Decoder{B: b}
@@ -1524,7 +1529,7 @@ func (r *NoOpRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// ZkMigrationStateRecord is type 21 of the metadata log, versions 0 to 0.
+// ZkMigrationStateRecord is the metadata record of type 21. Its newest version is 0.
 type ZkMigrationStateRecord struct {
 	ZKMigrationState int8
 }
@@ -1540,10 +1545,10 @@ func (*ZkMigrationStateRecord) Type() int16 { return 21 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*ZkMigrationStateRecord) TypeName() string { return "ZK_MIGRATION_STATE_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*ZkMigrationStateRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *ZkMigrationStateRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int8(r.ZKMigrationState)
@@ -1551,7 +1556,7 @@ func (r *ZkMigrationStateRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *ZkMigrationStateRecord) ReadFrom(b []byte, version int16) error {
 	*r = ZkMigrationStateRecord{}
 	d := &codec.Decoder{B: b}
@@ -1567,7 +1572,7 @@ func (r *ZkMigrationStateRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// RemoveUserScramCredentialRecord is type 22 of the metadata log, versions 0 to 0.
+// RemoveUserScramCredentialRecord is the metadata record of type 22. Its newest version is 0.
 type RemoveUserScramCredentialRecord struct {
 	Name      string
 	Mechanism int8
@@ -1586,10 +1591,10 @@ func (*RemoveUserScramCredentialRecord) TypeName() string {
 	return "REMOVE_USER_SCRAM_CREDENTIAL_RECORD"
 }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*RemoveUserScramCredentialRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *RemoveUserScramCredentialRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.String(r.Name)
@@ -1598,7 +1603,7 @@ func (r *RemoveUserScramCredentialRecord) AppendTo(b []byte, version int16) []by
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *RemoveUserScramCredentialRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveUserScramCredentialRecord{}
 	d := &codec.Decoder{B: b}
@@ -1617,9 +1622,9 @@ func (r *RemoveUserScramCredentialRecord) appendJSON(w *jsonWriter, version int1
 	w.close('}')
 }
 
-// BeginTransactionRecord is type 23 of the metadata log, versions 0 to 0.
+// BeginTransactionRecord is the metadata record of type 23. Its newest version is 0.
 type BeginTransactionRecord struct {
-	Name *string // nil means null
+	Name *string // nil encodes null
 }
 
 // NewBeginTransactionRecord returns a record with default values in all fields.
@@ -1633,10 +1638,10 @@ func (*BeginTransactionRecord) Type() int16 { return 23 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*BeginTransactionRecord) TypeName() string { return "BEGIN_TRANSACTION_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*BeginTransactionRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *BeginTransactionRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	var tags []codec.Tagged
@@ -1647,7 +1652,7 @@ func (r *BeginTransactionRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *BeginTransactionRecord) ReadFrom(b []byte, version int16) error {
 	*r = BeginTransactionRecord{}
 	d := &codec.Decoder{B: b}
@@ -1672,7 +1677,7 @@ func (r *BeginTransactionRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// EndTransactionRecord is type 24 of the metadata log, versions 0 to 0.
+// EndTransactionRecord is the metadata record of type 24. Its newest version is 0.
 type EndTransactionRecord struct {
 }
 
@@ -1687,17 +1692,17 @@ func (*EndTransactionRecord) Type() int16 { return 24 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*EndTransactionRecord) TypeName() string { return "END_TRANSACTION_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*EndTransactionRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *EndTransactionRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Tags()
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *EndTransactionRecord) ReadFrom(b []byte, version int16) error {
 	*r = EndTransactionRecord{}
 	d := &codec.Decoder{B: b}
@@ -1710,9 +1715,9 @@ func (r *EndTransactionRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// AbortTransactionRecord is type 25 of the metadata log, versions 0 to 0.
+// AbortTransactionRecord is the metadata record of type 25. Its newest version is 0.
 type AbortTransactionRecord struct {
-	Reason *string // nil means null
+	Reason *string // nil encodes null
 }
 
 // NewAbortTransactionRecord returns a record with default values in all fields.
@@ -1726,10 +1731,10 @@ func (*AbortTransactionRecord) Type() int16 { return 25 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*AbortTransactionRecord) TypeName() string { return "ABORT_TRANSACTION_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*AbortTransactionRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *AbortTransactionRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	var tags []codec.Tagged
@@ -1740,7 +1745,7 @@ func (r *AbortTransactionRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *AbortTransactionRecord) ReadFrom(b []byte, version int16) error {
 	*r = AbortTransactionRecord{}
 	d := &codec.Decoder{B: b}
@@ -1765,7 +1770,7 @@ func (r *AbortTransactionRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// RemoveDelegationTokenRecord is type 26 of the metadata log, versions 0 to 0.
+// RemoveDelegationTokenRecord is the metadata record of type 26. Its newest version is 0.
 type RemoveDelegationTokenRecord struct {
 	TokenID string
 }
@@ -1781,10 +1786,10 @@ func (*RemoveDelegationTokenRecord) Type() int16 { return 26 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*RemoveDelegationTokenRecord) TypeName() string { return "REMOVE_DELEGATION_TOKEN_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*RemoveDelegationTokenRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *RemoveDelegationTokenRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.String(r.TokenID)
@@ -1792,7 +1797,7 @@ func (r *RemoveDelegationTokenRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *RemoveDelegationTokenRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveDelegationTokenRecord{}
 	d := &codec.Decoder{B: b}
@@ -1808,7 +1813,7 @@ func (r *RemoveDelegationTokenRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// RegisterControllerRecord is type 27 of the metadata log, versions 0 to 0.
+// RegisterControllerRecord is the metadata record of type 27. Its newest version is 0.
 type RegisterControllerRecord struct {
 	ControllerID     int32
 	IncarnationID    UUID
@@ -1828,10 +1833,10 @@ func (*RegisterControllerRecord) Type() int16 { return 27 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*RegisterControllerRecord) TypeName() string { return "REGISTER_CONTROLLER_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*RegisterControllerRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *RegisterControllerRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.ControllerID)
@@ -1843,7 +1848,7 @@ func (r *RegisterControllerRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *RegisterControllerRecord) ReadFrom(b []byte, version int16) error {
 	*r = RegisterControllerRecord{}
 	d := &codec.Decoder{B: b}
@@ -1871,7 +1876,7 @@ func (r *RegisterControllerRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// ClearElrRecord is type 28 of the metadata log, versions 0 to 0.
+// ClearElrRecord is the metadata record of type 28. Its newest version is 0.
 type ClearElrRecord struct {
 	TopicName string
 }
@@ -1887,10 +1892,10 @@ func (*ClearElrRecord) Type() int16 { return 28 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*ClearElrRecord) TypeName() string { return "CLEAR_ELR_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*ClearElrRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *ClearElrRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.String(r.TopicName)
@@ -1898,7 +1903,7 @@ func (r *ClearElrRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *ClearElrRecord) ReadFrom(b []byte, version int16) error {
 	*r = ClearElrRecord{}
 	d := &codec.Decoder{B: b}
@@ -1914,7 +1919,7 @@ func (r *ClearElrRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// UnregisterControllerRecord is type 29 of the metadata log, versions 0 to 0.
+// UnregisterControllerRecord is the metadata record of type 29. Its newest version is 0.
 type UnregisterControllerRecord struct {
 	ControllerID int32
 }
@@ -1930,10 +1935,10 @@ func (*UnregisterControllerRecord) Type() int16 { return 29 }
 // TypeName returns the name of the type in Kafka's tools.
 func (*UnregisterControllerRecord) TypeName() string { return "UNREGISTER_CONTROLLER_RECORD" }
 
-// MaxVersion returns the newest version.
+// MaxVersion returns the newest supported version of the record.
 func (*UnregisterControllerRecord) MaxVersion() int16 { return 0 }
 
-// AppendTo appends the body of the record.
+// AppendTo appends the body of the record, encoded in the given version, to b.
 func (r *UnregisterControllerRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.Int32(r.ControllerID)
@@ -1941,7 +1946,7 @@ func (r *UnregisterControllerRecord) AppendTo(b []byte, version int16) []byte {
 	return e.B
 }
 
-// ReadFrom decodes a body into the record.
+// ReadFrom replaces the record with the body that b encodes in the given version.
 func (r *UnregisterControllerRecord) ReadFrom(b []byte, version int16) error {
 	*r = UnregisterControllerRecord{}
 	d := &codec.Decoder{B: b}
@@ -1957,7 +1962,7 @@ func (r *UnregisterControllerRecord) appendJSON(w *jsonWriter, version int16) {
 	w.close('}')
 }
 
-// RecordEndpoint is a structure in records.
+// RecordEndpoint is a listener in the registration of a node.
 type RecordEndpoint struct {
 	Name             string
 	Host             string
@@ -1995,7 +2000,7 @@ func (w *jsonWriter) recordEndpoint(r RecordEndpoint) {
 	w.close('}')
 }
 
-// RecordFeature is a structure in records.
+// RecordFeature is a supported feature in the registration of a node.
 type RecordFeature struct {
 	Name                string
 	MinSupportedVersion int16
@@ -2028,7 +2033,7 @@ func (w *jsonWriter) recordFeature(r RecordFeature) {
 	w.close('}')
 }
 
-// Departure is a structure in records.
+// Departure describes a replica outside the ISR; departure.go explains the fields.
 type Departure struct {
 	BrokerID     int32
 	Behind       bool
@@ -2062,10 +2067,10 @@ func readDeparture(d *codec.Decoder) (r Departure) {
 	return r
 }
 
-// QuotaEntity is a structure in records.
+// QuotaEntity is a user, client id or IP address in a quota. A nil name means the default.
 type QuotaEntity struct {
 	EntityType string
-	EntityName *string // nil means null
+	EntityName *string // nil encodes null
 }
 
 func writeQuotaEntity(e *codec.Encoder, r QuotaEntity) {
@@ -2090,7 +2095,7 @@ func (w *jsonWriter) quotaEntity(r QuotaEntity) {
 	w.close('}')
 }
 
-// SchemaID is a structure in records.
+// SchemaID is the highest schema id that has been assigned in one registry context.
 type SchemaID struct {
 	Context string
 	Highest int32
@@ -2109,7 +2114,7 @@ func readSchemaID(d *codec.Decoder) (r SchemaID) {
 	return r
 }
 
-// Removal is a structure in records.
+// Removal records the leader epoch that followed the removal of a broker's replica.
 type Removal struct {
 	BrokerID    int32
 	LeaderEpoch int32
@@ -2128,7 +2133,7 @@ func readRemoval(d *codec.Decoder) (r Removal) {
 	return r
 }
 
-// TrashEntry is a structure in records.
+// TrashEntry stores a TrashedTopic, without its partitions, in a snapshot.
 type TrashEntry struct {
 	Name         string
 	TopicID      UUID
@@ -2168,7 +2173,7 @@ func readTrashEntry(d *codec.Decoder) (r TrashEntry) {
 	return r
 }
 
-// TrashSetting is a structure in records.
+// TrashSetting is one setting of a topic in the trash.
 type TrashSetting struct {
 	Name  string
 	Value string
@@ -2187,7 +2192,7 @@ func readTrashSetting(d *codec.Decoder) (r TrashSetting) {
 	return r
 }
 
-// TrashPartition is a structure in records.
+// TrashPartition contains the encoded PartitionRecord of a partition in the trash.
 type TrashPartition struct {
 	Record []byte
 }
@@ -2203,7 +2208,7 @@ func readTrashPartition(d *codec.Decoder) (r TrashPartition) {
 	return r
 }
 
-// TrashChange is a structure in records.
+// TrashChange updates a partition that has had no leader since its topic was deleted.
 type TrashChange struct {
 	TopicID       UUID
 	PartitionID   int32
@@ -2237,7 +2242,7 @@ func readTrashChange(d *codec.Decoder) (r TrashChange) {
 	return r
 }
 
-// TrashExpiry is a structure in records.
+// TrashExpiry sets a new expiry time for a topic in the trash.
 type TrashExpiry struct {
 	TopicID   UUID
 	ExpiresMs int64
@@ -2256,7 +2261,7 @@ func readTrashExpiry(d *codec.Decoder) (r TrashExpiry) {
 	return r
 }
 
-// TxnEnd is a structure in records.
+// TxnEnd is the result of a transaction whose marker a partition in the trash has missed.
 type TxnEnd struct {
 	ProducerID         int64
 	ProducerEpoch      int16
@@ -2284,7 +2289,7 @@ func readTxnEnd(d *codec.Decoder) (r TxnEnd) {
 	return r
 }
 
-// TxnList is a structure in records.
+// TxnList lists the open transactions in one broker's log of a partition in the trash.
 type TxnList struct {
 	BrokerID int32
 	Open     []OpenTxn
@@ -2303,7 +2308,7 @@ func readTxnList(d *codec.Decoder) (r TxnList) {
 	return r
 }
 
-// OpenTxn is a structure in records.
+// OpenTxn identifies an open transaction by its producer.
 type OpenTxn struct {
 	ProducerID    int64
 	ProducerEpoch int16

@@ -20,10 +20,7 @@ const RemoteNameKey = "remote.log.topic.name"
 
 // RemoteName returns the name of a topic in the remote tier.
 func RemoteName(topic string, settings map[string]string) string {
-	if name := settings[RemoteNameKey]; name != "" {
-		return name
-	}
-	return topic
+	return cmp.Or(settings[RemoteNameKey], topic)
 }
 
 // HasTrash reports whether a node that registered these features supports the trash.

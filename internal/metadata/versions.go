@@ -24,7 +24,6 @@ const (
 	levelCordonedDirs   int16 = 30 // 4.3-IV0: cordoned log directories (KIP-1066)
 	levelAddressRanges  int16 = 32 // 4.4-IV1: address ranges in ACLs (KIP-1276)
 	levelUnregistration int16 = 33 // 4.4-IV2: controllers can be unregistered (KIP-1312)
-	levelNewRegistry    int16 = levelCordonedDirs
 	levelISRShrinkEpoch int16 = 12 // below 3.6-IV0, removing a replica from the ISR increases the leader epoch
 )
 
@@ -77,7 +76,7 @@ func (i *Image) VersionFor(r Record) int16 {
 	switch r := r.(type) {
 	case *RegisterBrokerRecord:
 		switch {
-		case level >= levelNewRegistry:
+		case level >= levelCordonedDirs:
 			return 4
 		case level >= levelDirectories:
 			return 3

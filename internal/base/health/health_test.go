@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestKinds(t *testing.T) {
+func TestEachKindIsUniqueAndDescribed(t *testing.T) {
 	seen := map[Kind]bool{}
 	for _, d := range Kinds() {
 		if seen[d.Kind] || !regexp.MustCompile(`^[a-z]+(_[a-z]+)*$`).MatchString(string(d.Kind)) {
@@ -57,9 +57,9 @@ func TestTwinsAreOneProblem(t *testing.T) {
 	}
 }
 
-func TestSummaryHasPatienceAndLimits(t *testing.T) {
+func TestSummaryHasAGracePeriodAndLimits(t *testing.T) {
 	now := time.Now()
-	kinds := []Description{{Kind: "patient", Patience: time.Minute}, {Kind: "many"}, {Kind: "none"}}
+	kinds := []Description{{Kind: "patient", GracePeriod: time.Minute}, {Kind: "many"}, {Kind: "none"}}
 	problems := []Problem{
 		{Kind: "patient", Subject: "young", Since: now.Add(-59 * time.Second)},
 		{Kind: "patient", Subject: "old", Since: now.Add(-61 * time.Second)},
@@ -70,7 +70,7 @@ func TestSummaryHasPatienceAndLimits(t *testing.T) {
 	}
 	got := Summarize(kinds, problems, now)
 	if patient := got[0]; patient.Count != 2 || patient.Examples[0] != (Example{Subject: "old", AgeSeconds: 61}) {
-		t.Errorf("with patience: %+v", patient)
+		t.Errorf("with a grace period: %+v", patient)
 	}
 	many := got[1]
 	if detail := many.Examples[0].Detail; many.Count != 1000 || len(many.Examples) != MaxExamples || len(detail) > 1010 || !utf8.ValidString(detail) {

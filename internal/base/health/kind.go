@@ -25,7 +25,7 @@ type Description struct {
 	Severity Severity
 	// GracePeriod is how long the state may last in a healthy cluster, for example during a restart
 	// or an election. The metric and gregor doctor show only problems that are at least this old.
-	Patience time.Duration
+	GracePeriod time.Duration
 	// AlertAfter is how long the metric must show the problem before the alert fires. It is set for
 	// problems that are not urgent.
 	AlertAfter time.Duration

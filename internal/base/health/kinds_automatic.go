@@ -12,9 +12,9 @@ func automaticKinds() []Description {
 		Kind:     AutomaticBalancingBlocked,
 		Severity: Warning,
 		// A dead broker blocks the work for a few seconds, until the controller fences it.
-		Patience:   15 * time.Second,
-		AlertAfter: 5 * time.Minute,
-		Summary:    "Automatic balancing is on, but cannot do its work.",
+		GracePeriod: 15 * time.Second,
+		AlertAfter:  5 * time.Minute,
+		Summary:     "Automatic balancing is on, but cannot do its work.",
 		Advice: "Remove the cause that the detail names; the work is tried again by itself. " +
 			"gregor balance and gregor decommission show what they would do by hand. balance.auto.enable=false turns the mode off.",
 	}}

@@ -17,11 +17,11 @@ func balanceKinds() []Description {
 		Summary:    "The brokers have very different shares of the work.",
 		Advice:     "gregor balance --bootstrap-server HOST:PORT shows how to even that out, and does it with --execute.",
 	}, {
-		Kind:       MoveStalled,
-		Severity:   Warning,
-		Patience:   time.Minute,
-		AlertAfter: 10 * time.Minute,
-		Summary:    "A reassignment makes no progress: its new replicas do not get closer to their leaders.",
+		Kind:        MoveStalled,
+		Severity:    Warning,
+		GracePeriod: time.Minute,
+		AlertAfter:  10 * time.Minute,
+		Summary:     "A reassignment makes no progress: its new replicas do not get closer to their leaders.",
 		Advice: "Start the brokers of the new replicas. If they run, raise the throttle above the rate of the producers. " +
 			"gregor balance --cancel stops the moves that it has started, and kafka-reassign-partitions --cancel any others.",
 	}, {

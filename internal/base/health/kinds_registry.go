@@ -12,11 +12,11 @@ const (
 
 func registryKinds() []Description {
 	return []Description{{
-		Kind:     SchemasUnavailable,
-		Severity: Error,
-		Patience: time.Minute,
-		Summary:  "The broker cannot read the topic of the schema registry, so it serves only the schemas that it knows, and takes no new ones.",
-		Advice:   "Check that the topic has a leader and enough in-sync replicas, and that this broker reaches the leader.",
+		Kind:        SchemasUnavailable,
+		Severity:    Error,
+		GracePeriod: time.Minute,
+		Summary:     "The broker cannot read the topic of the schema registry, so it serves only the schemas that it knows, and takes no new ones.",
+		Advice:      "Check that the topic has a leader and enough in-sync replicas, and that this broker reaches the leader.",
 	}, {
 		Kind:     SchemasTopicUnfit,
 		Severity: Error,

@@ -10,10 +10,10 @@ const (
 
 func catalogKinds() []Description {
 	return []Description{{
-		Kind:     RemoteMetadataUnavailable,
-		Severity: Error,
-		Patience: time.Minute,
-		Summary:  "The broker cannot create or read __remote_log_metadata, so segments are not copied, and remote records may not be served.",
+		Kind:        RemoteMetadataUnavailable,
+		Severity:    Error,
+		GracePeriod: time.Minute,
+		Summary:     "The broker cannot create or read __remote_log_metadata, so segments are not copied, and remote records may not be served.",
 		Advice: "Start as many brokers as the topic has replicas, and check that its partitions have leaders. " +
 			"With ACLs, allow the brokers' principal to read and write the topic.",
 	}, {

@@ -33,29 +33,29 @@ func restoreKinds() []Description {
 		Advice: "That is right for a copy of a cluster that is still in use. If the cluster has moved, a backup was put back, or __remote_log_metadata " +
 			"has lost records, stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it.",
 	}, {
-		Kind:     RemoteBackupFailing,
-		Severity: Warning,
-		Patience: 10 * time.Minute,
-		Summary:  "The settings of topics, the offsets of groups or the schemas are not saved in the remote store, so a restore would use older ones.",
-		Advice:   "Check that the store can be reached, and that all partitions and group coordinators have leaders.",
+		Kind:        RemoteBackupFailing,
+		Severity:    Warning,
+		GracePeriod: 10 * time.Minute,
+		Summary:     "The settings of topics, the offsets of groups or the schemas are not saved in the remote store, so a restore would use older ones.",
+		Advice:      "Check that the store can be reached, and that all partitions and group coordinators have leaders.",
 	}, {
-		Kind:     RestoreUnfinished,
-		Severity: Warning,
-		Patience: 10 * time.Minute,
-		Summary:  "The restore of a topic from the remote store has begun and has not ended, so retention does not work on it.",
-		Advice:   "Run gregor tiered restore --execute again. It goes on where it has stopped.",
+		Kind:        RestoreUnfinished,
+		Severity:    Warning,
+		GracePeriod: 10 * time.Minute,
+		Summary:     "The restore of a topic from the remote store has begun and has not ended, so retention does not work on it.",
+		Advice:      "Run gregor tiered restore --execute again. It goes on where it has stopped.",
 	}, {
-		Kind:     LeaderWaitsForStore,
-		Severity: Error,
-		Patience: 10 * time.Second,
-		Summary:  "A partition serves nobody, because the remote store may have records that its new leader lacks.",
+		Kind:        LeaderWaitsForStore,
+		Severity:    Error,
+		GracePeriod: 10 * time.Second,
+		Summary:     "A partition serves nobody, because the remote store may have records that its new leader lacks.",
 		Advice: "Repair the store, and give all partitions of __remote_log_metadata leaders, with gregor recover if their disks are lost. " +
 			"To give up the remote records that cannot be read now, set remote.log.recovery.timeout.ms=0 for the topic, and remove that afterwards.",
 	}, {
-		Kind:     RemoteStartUnknown,
-		Severity: Warning,
-		Patience: time.Minute,
-		Summary:  "The files of a replica do not prove where its log starts. Its remote records and its copies may have to wait until the store tells.",
+		Kind:        RemoteStartUnknown,
+		Severity:    Warning,
+		GracePeriod: time.Minute,
+		Summary:     "The files of a replica do not prove where its log starts. Its remote records and its copies may have to wait until the store tells.",
 		Advice: "Repair the store, and give all partitions of __remote_log_metadata leaders. " +
 			"To give up the remote records, run kafka-delete-records with the earliest local offset.",
 	}}

@@ -88,7 +88,7 @@ func (r *Recent) problems() (found []Problem) {
 	}
 	for _, d := range Kinds() {
 		for subject, f := range r.failures[d.Kind] {
-			if f.last.Sub(f.first) >= d.Patience {
+			if f.last.Sub(f.first) >= d.GracePeriod {
 				found = append(found, Problem{Kind: d.Kind, Subject: subject, Detail: f.detail, Since: f.first})
 			}
 		}

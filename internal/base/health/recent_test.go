@@ -16,13 +16,13 @@ func TestFailureIsAProblemWhileItRecurs(t *testing.T) {
 		var r health.Recent
 		r.Note(health.ReplicationFailed, "t-0", "first")
 		time.Sleep(time.Minute)
-		problems.Want(t, r.Report) // it is older than the patience, but has happened only once
+		problems.Want(t, r.Report) // it is older than the grace period, but has happened only once
 		r.Note(health.ReplicationFailed, "t-0", "second")
 		problems.Want(t, r.Report, "replication_failed t-0: second")
 		r.Clear(health.ReplicationFailed, "t-0")
 		problems.Want(t, r.Report)
 
-		r.Note(health.DiskFull, "/a", "no patience")
+		r.Note(health.DiskFull, "/a", "no grace period")
 		problems.Want(t, r.Report, "disk_full /a")
 		r.Note(health.ReplicationFailed, "t-0", "third")
 		time.Sleep(3 * time.Minute)

@@ -52,7 +52,7 @@ func Summarize(kinds []Description, problems []Problem, now time.Time) []Tally {
 		var age time.Duration
 		if !p.Since.IsZero() {
 			age = max(now.Sub(p.Since), 0)
-			if age < kinds[i].Patience {
+			if age < kinds[i].GracePeriod {
 				continue
 			}
 		}

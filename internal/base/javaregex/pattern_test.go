@@ -49,7 +49,7 @@ func TestMatchesWhatJavaMatches(t *testing.T) {
 	}
 }
 
-func TestSplit(t *testing.T) {
+func TestSplitCutsAsJavaDoes(t *testing.T) {
 	for _, test := range []struct {
 		pattern, text string
 		want          []string
@@ -76,7 +76,7 @@ func TestSplit(t *testing.T) {
 }
 
 // A pattern that needs exponential time ends with an error, and none at all where package regexp can run it.
-func TestSlowPatterns(t *testing.T) {
+func TestSlowPatternsFinishOrTimeOut(t *testing.T) {
 	text := strings.Repeat("a", 60)
 	p, err := Compile("(a+)+b")
 	if err != nil {

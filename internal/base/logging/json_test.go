@@ -14,7 +14,7 @@ type login struct{ User, Password string }
 
 func (l login) String() string { return l.User }
 
-func TestJSON(t *testing.T) {
+func TestAMessageBecomesOneJSONObject(t *testing.T) {
 	var out bytes.Buffer
 	logs := NewJSON(&out, slog.LevelInfo)
 	log := logs.Part("broker").With("node", 1)

@@ -126,7 +126,7 @@ func TestSpendRenewsEachMinute(t *testing.T) {
 	})
 }
 
-func TestSourceOf(t *testing.T) {
+func TestClientsAreIdentifiedByUserOrAddress(t *testing.T) {
 	for _, c := range [][3]string{
 		{"User:ann", "/10.0.0.7", "User:ann"},
 		{"User:ANONYMOUS", "/10.0.0.7", "10.0.0.7"},

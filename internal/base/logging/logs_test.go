@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestLogLine(t *testing.T) {
+func TestLinesHaveKafkasFormat(t *testing.T) {
 	var b bytes.Buffer
 	logs := New(&b, slog.LevelInfo)
 	l := logs.Part("broker").With("listener", "PLAINTEXT").WithGroup("peer")
@@ -20,7 +20,7 @@ func TestLogLine(t *testing.T) {
 	}
 }
 
-func TestLogLevels(t *testing.T) {
+func TestEachPartHasItsOwnLevel(t *testing.T) {
 	var b bytes.Buffer
 	logs := New(&b, slog.LevelInfo)
 	broker, log := logs.Part("broker"), logs.Part("log")

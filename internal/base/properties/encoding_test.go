@@ -31,7 +31,7 @@ func latin1Of(text string) []byte {
 }
 
 // The same text has the same properties in all supported encodings.
-func TestEncodings(t *testing.T) {
+func TestAllEncodingsYieldTheSameProperties(t *testing.T) {
 	want := map[string]string{"log.dirs": "/data/Übung,/data/b", "node.id": "7"}
 	for name, data := range map[string][]byte{
 		"UTF-8":                    []byte(sample),
@@ -52,7 +52,7 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestMalformedFilesAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		data []byte
 		err  error

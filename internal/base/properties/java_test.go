@@ -22,9 +22,9 @@ const (
 	kept        = 400
 )
 
-// TestAsJava compares Parse with java.util.Properties. Each line of the file has the text of a properties file and
+// TestFilesAreParsedAsInJava compares Parse with java.util.Properties. Each line of the file has the text of a properties file and
 // Java's result.
-func TestAsJava(t *testing.T) {
+func TestFilesAreParsedAsInJava(t *testing.T) {
 	if *java > 0 {
 		writeAnswers(t, *java)
 	}

@@ -19,7 +19,7 @@ func (OS) OpenDisk(name string) (Disk, error) {
 		return nil, err
 	}
 	// Overlayfs does not pass on the errors of the file system below it, and a network file system does not pass on those of its server.
-	return &osDisk{f, isLocal(int(f.Fd())) && syncfsTellsErrors()}, nil
+	return &osDisk{f, isLocal(int(f.Fd())) && syncfsReportsErrors()}, nil
 }
 
 // isLocal reports whether fd is on one of the common local file systems: ext4, XFS, Btrfs or F2FS.
@@ -49,8 +49,8 @@ func (d *osDisk) Sync() error {
 
 func (d *osDisk) Reliable() bool { return d.reliable }
 
-// syncfsTellsErrors is true from Linux 5.8 on, where syncfs reports the write errors since its descriptor was opened.
-func syncfsTellsErrors() bool {
+// syncfsReportsErrors is true from Linux 5.8 on, where syncfs reports the write errors since its descriptor was opened.
+func syncfsReportsErrors() bool {
 	var u unix.Utsname
 	if err := unix.Uname(&u); err != nil {
 		return false

@@ -84,8 +84,8 @@ func TestFaultPassesErrorsOn(t *testing.T) {
 	wantLocked(t, errorOf(fault.Lock("lock")), "lock")
 }
 
-// TestShortWrite checks that the first bytes reach the file, and that the caller learns their number and the error.
-func TestShortWrite(t *testing.T) {
+// TestAShortWriteStoresItsFirstBytes checks that the first bytes reach the file, and that the caller learns their number and the error.
+func TestAShortWriteStoresItsFirstBytes(t *testing.T) {
 	for n, want := range map[int]string{0: "ab", 2: "a12", 9: "a123"} {
 		m, _ := memWith("f", "ab")
 		f := must((&vfs.Fault{FS: m, Hook: failing(vfs.OpWrite, &vfs.ShortWrite{N: n, Err: vfs.ErrNoSpace})}).Reopen("f"))

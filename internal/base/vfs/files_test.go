@@ -10,8 +10,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// TestReplaceFile checks that the new content replaces a longer one, and that no temporary file stays.
-func TestReplaceFile(t *testing.T) {
+// TestReplaceFileLeavesOnlyTheNewContent checks that the new content replaces a longer one, and that no temporary file stays.
+func TestReplaceFileLeavesOnlyTheNewContent(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "f")
 		check(vfs.WriteFile(fsys, name+vfs.TmpSuffix, []byte("left by a crash"), vfs.Unsynced))

@@ -65,8 +65,8 @@ func TestDiskSyncReachesTheKernel(t *testing.T) {
 	wantError(t, "the sync of a closed disk", d.Sync(), unix.EBADF)
 }
 
-// TestKernelRelease checks that releases are compared by number, and that an unreadable one counts as old.
-func TestKernelRelease(t *testing.T) {
+// TestKernelReleasesAreComparedByNumber checks that releases are compared by number, and that an unreadable one counts as old.
+func TestKernelReleasesAreComparedByNumber(t *testing.T) {
 	for release, want := range map[string]bool{
 		"5.8.0": true, "5.10.0-generic": true, "6.1.0-13-amd64": true, "10.0": true, "5.7.19": false, "4.18.0-553.el8": false, "6": false, "": false,
 	} {
@@ -74,8 +74,8 @@ func TestKernelRelease(t *testing.T) {
 	}
 }
 
-// TestBootID checks that the boot id is the kernel's UUID without the end of its line, so that it comes back the same from a lock file.
-func TestBootID(t *testing.T) {
+// TestTheBootIDIsAUUID checks that the boot id is the kernel's UUID without the end of its line, so that it comes back the same from a lock file.
+func TestTheBootIDIsAUUID(t *testing.T) {
 	if id := (vfs.OS{}).BootID(); !regexp.MustCompile(`^[0-9a-f-]{36}$`).MatchString(id) {
 		t.Errorf("got the boot id %q, want a UUID", id)
 	}

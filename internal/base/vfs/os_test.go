@@ -25,8 +25,8 @@ func TestOpenFileOutlastsItsName(t *testing.T) {
 	})
 }
 
-// TestFreeBytes checks that the free space is a part of the whole.
-func TestFreeBytes(t *testing.T) {
+// TestFreeSpaceIsPartOfTheTotal checks that the free space is a part of the whole.
+func TestFreeSpaceIsPartOfTheTotal(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		if free, total, err := fsys.FreeBytes(dir); err != nil || free <= 0 || free > total {
 			t.Errorf("got %d of %d bytes free and the error %v, want some and at most all", free, total, err)

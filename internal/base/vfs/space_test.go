@@ -8,8 +8,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// TestFullDisk checks that a write puts in what fits and reports ErrNoSpace, and that the bytes of a file can still be replaced.
-func TestFullDisk(t *testing.T) {
+// TestAFullDiskStoresOnlyWhatFits checks that a write puts in what fits and reports ErrNoSpace, and that the bytes of a file can still be replaced.
+func TestAFullDiskStoresOnlyWhatFits(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		limit, at int64

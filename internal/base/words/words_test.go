@@ -2,7 +2,7 @@ package words
 
 import "testing"
 
-func TestWords(t *testing.T) {
+func TestNumbersAndListsReadAsEnglish(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
 		{Count(0, "topic"), "0 topics"},
 		{Count(1, "topic"), "1 topic"},

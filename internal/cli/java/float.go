@@ -14,6 +14,3 @@ func Fixed(v float64, decimals int) string {
 	}
 	return strconv.FormatFloat(v, 'f', decimals, 64)
 }
-
-// Float formats a number as Java does.
-func Float(v float64, bits int) string { return javafloat.Format(v, bits) }

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/buildinfo"
-	"gregor/internal/cli/java"
+	"gregor/internal/base/javafloat"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
 )
@@ -148,6 +148,6 @@ func quotaEntry(q *metadata.Quota) (string, node) {
 		}
 		parts = append(parts, strings.Replace(part.EntityType, "client-id", "clientId", 1)+"("+name+")")
 	}
-	values := directoryOf(maps.Keys(q.Values), func(key string) (string, node) { return key, file(java.Float(q.Values[key], 64)) })
+	values := directoryOf(maps.Keys(q.Values), func(key string) (string, node) { return key, file(javafloat.Format(q.Values[key], 64)) })
 	return strings.Join(parts, "_"), values
 }

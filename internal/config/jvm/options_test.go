@@ -30,8 +30,8 @@ func texts(options Options) []string {
 	return all
 }
 
-// TestPrecedence: each variable overrides those before it, and an option knows its variable.
-func TestPrecedence(t *testing.T) {
+// TestLaterVariablesOverrideEarlierVariables: each variable overrides those before it, and an option knows its variable.
+func TestLaterVariablesOverrideEarlierVariables(t *testing.T) {
 	env := pairs{}
 	for _, name := range []string{
 		"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "SERVER_JVMFLAGS", "JVMFLAGS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS",
@@ -53,7 +53,7 @@ func TestVariablesOfOtherPrograms(t *testing.T) {
 	}
 }
 
-func TestForms(t *testing.T) {
+func TestEachFormOfOptionIsRecognized(t *testing.T) {
 	for _, c := range []struct {
 		variable, text string
 		files          pairs
@@ -77,8 +77,8 @@ func TestForms(t *testing.T) {
 	}
 }
 
-// TestSecurityFile: an included file counts at the place of its line.
-func TestSecurityFile(t *testing.T) {
+// TestIncludesAreExpandedInPlace: an included file counts at the place of its line.
+func TestIncludesAreExpandedInPlace(t *testing.T) {
 	files := pairs{
 		"a b":        "one=first\ntwo=first\ninclude ${which}.security\ntwo=x, \\\r\n  y \ninclude=DIR/last",
 		"x.security": "one=included\ntwo=included", "last": "three=3",
@@ -91,7 +91,7 @@ func TestSecurityFile(t *testing.T) {
 	}
 }
 
-func TestUnreadable(t *testing.T) {
+func TestUnreadableSourcesAreReported(t *testing.T) {
 	files := pairs{"circle": "include circle", "args": "@DIR/args", "large": strings.Repeat(" ", maxFileBytes+1), "includes": "include missing",
 		"cut": "-Xmx1g#heap\n-Dadmin.password=a#bcdef"}
 	for text, want := range map[string]string{

@@ -52,11 +52,11 @@ func newRecord(kind int16) Record {
 	return nil
 }
 
-// ShareSnapshot is the record of type 0.
+// ShareSnapshot is the coordinator record of type 0.
 type ShareSnapshot struct {
-	Group         string // in the key
-	TopicID       UUID   // in the key
-	Partition     int32  // in the key
+	Group         string // part of the record's key
+	TopicID       UUID   // part of the record's key
+	Partition     int32  // part of the record's key
 	SnapshotEpoch int32
 	StateEpoch    int32
 	LeaderEpoch   int32
@@ -64,7 +64,7 @@ type ShareSnapshot struct {
 	CreatedMs     int64
 	WrittenMs     int64
 	Batches       []StateBatch
-	Completed     int32 // default -1
+	Completed     int32 // the default is -1
 }
 
 // Type implements Record.
@@ -119,16 +119,16 @@ func (r *ShareSnapshot) readValue(d *codec.Decoder) {
 	})
 }
 
-// ShareUpdate is the record of type 1.
+// ShareUpdate is the coordinator record of type 1.
 type ShareUpdate struct {
-	Group         string // in the key
-	TopicID       UUID   // in the key
-	Partition     int32  // in the key
+	Group         string // part of the record's key
+	TopicID       UUID   // part of the record's key
+	Partition     int32  // part of the record's key
 	SnapshotEpoch int32
 	LeaderEpoch   int32
 	StartOffset   int64
 	Batches       []StateBatch
-	Completed     int32 // default -1
+	Completed     int32 // the default is -1
 }
 
 // Type implements Record.
@@ -177,7 +177,7 @@ func (r *ShareUpdate) readValue(d *codec.Decoder) {
 	})
 }
 
-// StateBatch is a structure in records.
+// StateBatch is a structure that is nested in records.
 type StateBatch struct {
 	First      int64
 	Last       int64
@@ -202,9 +202,9 @@ func readStateBatch(d *codec.Decoder) (r StateBatch) {
 	return r
 }
 
-// ConsumerGroup is the record of type 3.
+// ConsumerGroup is the coordinator record of type 3.
 type ConsumerGroup struct {
-	Group      string // in the key
+	Group      string // part of the record's key
 	Epoch      int32
 	TopicsHash int64
 }
@@ -245,9 +245,9 @@ func (r *ConsumerGroup) readValue(d *codec.Decoder) {
 	})
 }
 
-// ConsumerOldTopics is the record of type 4.
+// ConsumerOldTopics is the coordinator record of type 4.
 type ConsumerOldTopics struct {
-	Group  string // in the key
+	Group  string // part of the record's key
 	Topics []OldTopic
 }
 
@@ -275,7 +275,7 @@ func (r *ConsumerOldTopics) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// OldTopic is a structure in records.
+// OldTopic is a structure that is nested in records.
 type OldTopic struct {
 	TopicID       UUID
 	Name          string
@@ -300,7 +300,7 @@ func readOldTopic(d *codec.Decoder) (r OldTopic) {
 	return r
 }
 
-// OldPartition is a structure in records.
+// OldPartition is a structure that is nested in records.
 type OldPartition struct {
 	Partition int32
 	Racks     []string
@@ -319,19 +319,19 @@ func readOldPartition(d *codec.Decoder) (r OldPartition) {
 	return r
 }
 
-// ConsumerMember is the record of type 5.
+// ConsumerMember is the coordinator record of type 5.
 type ConsumerMember struct {
-	Group              string  // in the key
-	Member             string  // in the key
-	InstanceID         *string // nil means null
-	Rack               *string // nil means null
+	Group              string  // part of the record's key
+	Member             string  // part of the record's key
+	InstanceID         *string // nil encodes null
+	Rack               *string // nil encodes null
 	ClientID           string
 	ClientHost         string
 	Topics             []string
-	Regex              *string // nil means null
+	Regex              *string // nil encodes null
 	RebalanceTimeoutMs int32
-	Assignor           *string        // nil means null
-	Classic            *ClassicMember // nil means null
+	Assignor           *string        // nil encodes null
+	Classic            *ClassicMember // nil encodes null
 }
 
 // Type implements Record.
@@ -384,7 +384,7 @@ func (r *ConsumerMember) readValue(d *codec.Decoder) {
 	})
 }
 
-// ClassicMember is a structure in records.
+// ClassicMember is a structure that is nested in records.
 type ClassicMember struct {
 	SessionTimeoutMs int32
 	Protocols        []ClassicProtocol
@@ -403,7 +403,7 @@ func readClassicMember(d *codec.Decoder) (r ClassicMember) {
 	return r
 }
 
-// ClassicProtocol is a structure in records.
+// ClassicProtocol is a structure that is nested in records.
 type ClassicProtocol struct {
 	Name     string
 	Metadata []byte
@@ -422,9 +422,9 @@ func readClassicProtocol(d *codec.Decoder) (r ClassicProtocol) {
 	return r
 }
 
-// ConsumerTargetEpoch is the record of type 6.
+// ConsumerTargetEpoch is the coordinator record of type 6.
 type ConsumerTargetEpoch struct {
-	Group       string // in the key
+	Group       string // part of the record's key
 	Epoch       int32
 	TimestampMs int64
 }
@@ -465,10 +465,10 @@ func (r *ConsumerTargetEpoch) readValue(d *codec.Decoder) {
 	})
 }
 
-// ConsumerTarget is the record of type 7.
+// ConsumerTarget is the coordinator record of type 7.
 type ConsumerTarget struct {
-	Group  string // in the key
-	Member string // in the key
+	Group  string // part of the record's key
+	Member string // part of the record's key
 	Topics []Partitions
 }
 
@@ -498,10 +498,10 @@ func (r *ConsumerTarget) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// ConsumerCurrent is the record of type 8.
+// ConsumerCurrent is the coordinator record of type 8.
 type ConsumerCurrent struct {
-	Group         string // in the key
-	Member        string // in the key
+	Group         string // part of the record's key
+	Member        string // part of the record's key
 	Epoch         int32
 	PreviousEpoch int32
 	State         int8
@@ -543,11 +543,11 @@ func (r *ConsumerCurrent) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// Partitions is a structure in records.
+// Partitions is a structure that is nested in records.
 type Partitions struct {
 	TopicID    UUID
 	Partitions []int32
-	Epochs     []int32 // nil means null
+	Epochs     []int32 // nil encodes null
 }
 
 func writePartitions(e *codec.Encoder, r Partitions) {
@@ -575,10 +575,10 @@ func readPartitions(d *codec.Decoder) (r Partitions) {
 	return r
 }
 
-// ConsumerRegex is the record of type 16.
+// ConsumerRegex is the coordinator record of type 16.
 type ConsumerRegex struct {
-	Group       string // in the key
-	Regex       string // in the key
+	Group       string // part of the record's key
+	Regex       string // part of the record's key
 	Topics      []string
 	Version     int64
 	TimestampMs int64
@@ -614,11 +614,11 @@ func (r *ConsumerRegex) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// ShareMember is the record of type 10.
+// ShareMember is the coordinator record of type 10.
 type ShareMember struct {
-	Group      string  // in the key
-	Member     string  // in the key
-	Rack       *string // nil means null
+	Group      string  // part of the record's key
+	Member     string  // part of the record's key
+	Rack       *string // nil encodes null
 	ClientID   string
 	ClientHost string
 	Topics     []string
@@ -656,9 +656,9 @@ func (r *ShareMember) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// ShareGroup is the record of type 11.
+// ShareGroup is the coordinator record of type 11.
 type ShareGroup struct {
-	Group      string // in the key
+	Group      string // part of the record's key
 	Epoch      int32
 	TopicsHash int64
 }
@@ -689,9 +689,9 @@ func (r *ShareGroup) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// ShareTargetEpoch is the record of type 12.
+// ShareTargetEpoch is the coordinator record of type 12.
 type ShareTargetEpoch struct {
-	Group       string // in the key
+	Group       string // part of the record's key
 	Epoch       int32
 	TimestampMs int64
 }
@@ -732,10 +732,10 @@ func (r *ShareTargetEpoch) readValue(d *codec.Decoder) {
 	})
 }
 
-// ShareTarget is the record of type 13.
+// ShareTarget is the coordinator record of type 13.
 type ShareTarget struct {
-	Group  string // in the key
-	Member string // in the key
+	Group  string // part of the record's key
+	Member string // part of the record's key
 	Topics []Partitions
 }
 
@@ -765,10 +765,10 @@ func (r *ShareTarget) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// ShareCurrent is the record of type 14.
+// ShareCurrent is the coordinator record of type 14.
 type ShareCurrent struct {
-	Group         string // in the key
-	Member        string // in the key
+	Group         string // part of the record's key
+	Member        string // part of the record's key
 	Epoch         int32
 	PreviousEpoch int32
 	State         int8
@@ -807,9 +807,9 @@ func (r *ShareCurrent) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// ShareTopics is the record of type 15.
+// ShareTopics is the coordinator record of type 15.
 type ShareTopics struct {
-	Group        string // in the key
+	Group        string // part of the record's key
 	Initializing []NamedPartitions
 	Initialized  []NamedPartitions
 	Deleting     []NamedTopic
@@ -843,7 +843,7 @@ func (r *ShareTopics) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// NamedPartitions is a structure in records.
+// NamedPartitions is a structure that is nested in records.
 type NamedPartitions struct {
 	TopicID    UUID
 	Name       string
@@ -865,7 +865,7 @@ func readNamedPartitions(d *codec.Decoder) (r NamedPartitions) {
 	return r
 }
 
-// NamedTopic is a structure in records.
+// NamedTopic is a structure that is nested in records.
 type NamedTopic struct {
 	TopicID UUID
 	Name    string
@@ -884,15 +884,15 @@ func readNamedTopic(d *codec.Decoder) (r NamedTopic) {
 	return r
 }
 
-// StreamsGroup is the record of type 17.
+// StreamsGroup is the coordinator record of type 17.
 type StreamsGroup struct {
-	Group                  string // in the key
+	Group                  string // part of the record's key
 	Epoch                  int32
 	TopicsHash             int64
-	ValidatedTopologyEpoch int32      // default -1
-	AssignmentConfigs      []KeyValue // nil means null
-	StoredDescriptionEpoch int32      // default -1
-	FailedDescriptionEpoch int32      // default -1
+	ValidatedTopologyEpoch int32      // the default is -1
+	AssignmentConfigs      []KeyValue // nil encodes null
+	StoredDescriptionEpoch int32      // the default is -1
+	FailedDescriptionEpoch int32      // the default is -1
 }
 
 // Type implements Record.
@@ -948,7 +948,7 @@ func (r *StreamsGroup) readValue(d *codec.Decoder) {
 	})
 }
 
-// KeyValue is a structure in records.
+// KeyValue is a structure that is nested in records.
 type KeyValue struct {
 	Key   string
 	Value string
@@ -967,18 +967,18 @@ func readKeyValue(d *codec.Decoder) (r KeyValue) {
 	return r
 }
 
-// StreamsMember is the record of type 19.
+// StreamsMember is the coordinator record of type 19.
 type StreamsMember struct {
-	Group              string  // in the key
-	Member             string  // in the key
-	InstanceID         *string // nil means null
-	Rack               *string // nil means null
+	Group              string  // part of the record's key
+	Member             string  // part of the record's key
+	InstanceID         *string // nil encodes null
+	Rack               *string // nil encodes null
 	ClientID           string
 	ClientHost         string
 	RebalanceTimeoutMs int32
 	TopologyEpoch      int32
 	ProcessID          string
-	Endpoint           *Endpoint // nil means null
+	Endpoint           *Endpoint // nil encodes null
 	Tags               []KeyValue
 }
 
@@ -1024,7 +1024,7 @@ func (r *StreamsMember) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// Endpoint is a structure in records.
+// Endpoint is a structure that is nested in records.
 type Endpoint struct {
 	Host string
 	Port uint16
@@ -1043,9 +1043,9 @@ func readEndpoint(d *codec.Decoder) (r Endpoint) {
 	return r
 }
 
-// StreamsTargetEpoch is the record of type 20.
+// StreamsTargetEpoch is the coordinator record of type 20.
 type StreamsTargetEpoch struct {
-	Group       string // in the key
+	Group       string // part of the record's key
 	Epoch       int32
 	TimestampMs int64
 }
@@ -1086,10 +1086,10 @@ func (r *StreamsTargetEpoch) readValue(d *codec.Decoder) {
 	})
 }
 
-// StreamsTarget is the record of type 21.
+// StreamsTarget is the coordinator record of type 21.
 type StreamsTarget struct {
-	Group   string // in the key
-	Member  string // in the key
+	Group   string // part of the record's key
+	Member  string // part of the record's key
 	Active  []Tasks
 	Standby []Tasks
 	Warmup  []Tasks
@@ -1125,10 +1125,10 @@ func (r *StreamsTarget) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// StreamsCurrent is the record of type 22.
+// StreamsCurrent is the coordinator record of type 22.
 type StreamsCurrent struct {
-	Group           string // in the key
-	Member          string // in the key
+	Group           string // part of the record's key
+	Member          string // part of the record's key
 	Epoch           int32
 	PreviousEpoch   int32
 	State           int8
@@ -1182,11 +1182,11 @@ func (r *StreamsCurrent) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// Tasks is a structure in records.
+// Tasks is a structure that is nested in records.
 type Tasks struct {
 	Subtopology string
 	Partitions  []int32
-	Epochs      []int32 // nil means null
+	Epochs      []int32 // nil encodes null
 }
 
 func writeTasks(e *codec.Encoder, r Tasks) {
@@ -1214,9 +1214,9 @@ func readTasks(d *codec.Decoder) (r Tasks) {
 	return r
 }
 
-// StreamsTopology is the record of type 23.
+// StreamsTopology is the coordinator record of type 23.
 type StreamsTopology struct {
-	Group         string // in the key
+	Group         string // part of the record's key
 	Epoch         int32
 	Subtopologies []Subtopology
 }
@@ -1247,7 +1247,7 @@ func (r *StreamsTopology) readValue(d *codec.Decoder) {
 	d.Tags(codec.NoTags)
 }
 
-// Subtopology is a structure in records.
+// Subtopology is a structure that is nested in records.
 type Subtopology struct {
 	ID                 string
 	Sources            []string
@@ -1281,7 +1281,7 @@ func readSubtopology(d *codec.Decoder) (r Subtopology) {
 	return r
 }
 
-// InternalTopic is a structure in records.
+// InternalTopic is a structure that is nested in records.
 type InternalTopic struct {
 	Name              string
 	Partitions        int32
@@ -1306,7 +1306,7 @@ func readInternalTopic(d *codec.Decoder) (r InternalTopic) {
 	return r
 }
 
-// Copartition is a structure in records.
+// Copartition is a structure that is nested in records.
 type Copartition struct {
 	Sources            []int16
 	SourceRegexes      []int16

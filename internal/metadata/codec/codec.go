@@ -177,9 +177,7 @@ func (d *Decoder) NullString() *string {
 func (d *Decoder) String() string {
 	s := d.NullString()
 	if s == nil {
-		if d.Err == nil {
-			d.fail("null instead of a string")
-		}
+		d.fail("null instead of a string")
 		return ""
 	}
 	return *s
@@ -188,9 +186,7 @@ func (d *Decoder) String() string {
 func (d *Decoder) Bytes() []byte {
 	n := d.length()
 	if n < 0 {
-		if d.Err == nil {
-			d.fail("null instead of bytes")
-		}
+		d.fail("null instead of bytes")
 		return nil
 	}
 	return append([]byte(nil), d.take(n)...)

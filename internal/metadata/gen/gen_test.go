@@ -36,7 +36,7 @@ func checkGenerated(t *testing.T, dir string) {
 	}
 }
 
-func TestBadFacts(t *testing.T) {
+func TestInvalidDefinitionsAreRefused(t *testing.T) {
 	for _, facts := range []string{
 		"R type=1 versions=0-0\n  name", "R type=x", "R colour=red", "R struct\n  a int8 since=soon", "R struct\n  a int8 big", "  a int8",
 	} {
@@ -46,7 +46,7 @@ func TestBadFacts(t *testing.T) {
 	}
 }
 
-func TestNames(t *testing.T) {
+func TestJSONNamesBecomeGoNames(t *testing.T) {
 	for json, want := range map[string]string{"topicId": "TopicID", "isr": "ISR", "lastKnownElr": "LastKnownELR", "isMigratingZkBroker": "IsMigratingZKBroker", "endPoints": "EndPoints"} {
 		if got := goName(json); got != want {
 			t.Errorf("%s: %s, want %s", json, got, want)

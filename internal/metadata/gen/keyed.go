@@ -33,7 +33,7 @@ func generateKeyed(kinds []kind) []byte {
 }
 
 func (k *kind) writeKeyed(p printer) {
-	p("\n// %s is the record of type %d.\n", k.name, k.typeID)
+	p("\n// %s is the coordinator record of type %d.\n", k.name, k.typeID)
 	k.writeStruct(p)
 	p("\n// Type implements Record.\nfunc (*%s) Type() int16 { return %d }\n", k.name, k.typeID)
 	p("\n// GroupID implements Record.\nfunc (r *%s) GroupID() string { return r.Group }\n", k.name)

@@ -15,6 +15,7 @@ import (
 
 // kind is a record or a structure that records contain.
 type kind struct {
+	doc        string // doc is the comment of a structure, without the leading name.
 	name       string
 	private    bool // private marks a structure that is used only by private fields.
 	isStruct   bool
@@ -24,6 +25,7 @@ type kind struct {
 }
 
 type field struct {
+	doc       string // doc is the comment of the field, without the leading name.
 	json, typ string // json and typ are the field's name and type in records.txt.
 	since     int
 	tag       int // tag is -1 if the field is not tagged.
@@ -64,6 +66,7 @@ func parse(text []byte) ([]kind, error) {
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	for n := 1; lines.Scan(); n++ {
 		line, _, _ := strings.Cut(lines.Text(), "#")
+		line, doc, _ := strings.Cut(line, " // ")
 		words := strings.Fields(line)
 		if len(words) == 0 {
 			continue
@@ -73,6 +76,7 @@ func parse(text []byte) ([]kind, error) {
 			if err != nil {
 				return nil, fmt.Errorf("line %d: %w", n, err)
 			}
+			k.doc = doc
 			kinds = append(kinds, k)
 			continue
 		}
@@ -80,6 +84,7 @@ func parse(text []byte) ([]kind, error) {
 		if err != nil || len(kinds) == 0 {
 			return nil, fmt.Errorf("line %d: %v", n, err)
 		}
+		f.doc = doc
 		last := &kinds[len(kinds)-1]
 		last.fields = append(last.fields, f)
 	}

@@ -7,7 +7,7 @@ import (
 	"iter"
 
 	"gregor/internal/base/tagged"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,13 +18,6 @@ import (
 const logsTag = 26541
 
 const logBytes = 16 + 4
-
-// Log identifies a log that a broker keeps on disk although the metadata assigns it no such
-// replica.
-type Log struct {
-	Topic     metadata.UUID
-	Partition int32
-}
 
 // PutLogs adds the restorable logs to a directory of the response, if the request came from
 // [LogsIn].
@@ -41,7 +34,7 @@ func PutLogs(req *kmsg.DescribeLogDirsRequest, dir *kmsg.DescribeLogDirsResponse
 
 // LogsIn asks a broker for the restorable logs in one of its directories, including the logs of
 // topics in the trash.
-func LogsIn(ctx context.Context, broker kmsg.Requestor, path string) (map[Log]bool, error) {
+func LogsIn(ctx context.Context, broker kmsg.Requestor, path string) (map[ident.TopicIDPartition]bool, error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest()
 	req.UnknownTags.Set(logsTag, nil)
 	resp, err := req.RequestWith(ctx, broker)
@@ -56,9 +49,9 @@ func LogsIn(ctx context.Context, broker kmsg.Requestor, path string) (map[Log]bo
 		if dir.Dir != path || !tells {
 			continue
 		}
-		logs := map[Log]bool{}
+		logs := map[ident.TopicIDPartition]bool{}
 		for ; len(value) >= logBytes; value = value[logBytes:] {
-			logs[Log{metadata.UUID(value), int32(binary.BigEndian.Uint32(value[16:]))}] = true
+			logs[ident.TopicIDPartition{TopicID: ident.UUID(value), Partition: int32(binary.BigEndian.Uint32(value[16:]))}] = true
 		}
 		return logs, nil
 	}

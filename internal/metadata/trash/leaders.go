@@ -16,8 +16,8 @@ import (
 // AwaitLeaders waits after a Restore until all partitions have a leader, except for the partitions
 // in t.Waiting. If r.AcceptLoss is set, it requests unclean elections for t.Incomplete. It returns
 // at once if the client may not describe the topic.
-func AwaitLeaders(ctx context.Context, to kmsg.Requestor, t Topic, r Request, patience time.Duration) error {
-	return request.Retry(ctx, patience, func() error {
+func AwaitLeaders(ctx context.Context, to kmsg.Requestor, t Topic, r Request, limit time.Duration) error {
+	return request.Retry(ctx, limit, func() error {
 		if r.AcceptLoss && len(t.Incomplete) > 0 {
 			elect := kmsg.NewPtrElectLeadersRequest()
 			elect.ElectionType = request.UncleanElection

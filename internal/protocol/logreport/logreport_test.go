@@ -17,7 +17,7 @@ func example() *Request {
 }
 
 // Messages are decoded as they were encoded, also with more bytes at their end. Messages that are cut short are refused.
-func TestEncoding(t *testing.T) {
+func TestMessagesSurviveEncoding(t *testing.T) {
 	type message interface {
 		AppendTo([]byte) []byte
 		ReadFrom([]byte) error
@@ -72,7 +72,7 @@ func FuzzRequest(f *testing.F) {
 }
 
 // The feature and the epoch survive the encoding of a registration.
-func TestAnnounce(t *testing.T) {
+func TestAnAnnouncementSurvivesEncoding(t *testing.T) {
 	for _, epoch := range []int64{-1, 0, 1 << 40} {
 		sent, got := kmsg.NewPtrBrokerRegistrationRequest(), kmsg.NewPtrBrokerRegistrationRequest()
 		Announce(sent, epoch)
@@ -89,7 +89,7 @@ func TestAnnounce(t *testing.T) {
 }
 
 // The progress of a leader survives the encoding of AlterPartition. A tag that is missing or too short is no progress.
-func TestProgress(t *testing.T) {
+func TestProgressSurvivesEncoding(t *testing.T) {
 	want := Progress{EndOffset: 1 << 40, LastEpoch: -1, Commits: true}
 	changes := make([]kmsg.AlterPartitionRequestTopicPartition, 3)
 	want.AddTo(&changes[0])

@@ -47,7 +47,7 @@ func sample(c Codec) Batch {
 	return b.Build()
 }
 
-func TestBatchHeader(t *testing.T) {
+func TestHeaderFieldsAreReadBack(t *testing.T) {
 	b := sample(None)
 	if b.BaseOffset() != 40 || b.LastOffset() != 42 || b.NextOffset() != 43 || b.LeaderEpoch() != 3 || b.NumRecords() != 3 {
 		t.Errorf("offsets %d..%d, epoch %d, %d records", b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), b.NumRecords())
@@ -78,7 +78,7 @@ func TestBatchHeader(t *testing.T) {
 	}
 }
 
-func TestNext(t *testing.T) {
+func TestNextAcceptsOnlyWholeBatches(t *testing.T) {
 	one := []byte(sample(None))
 	with := func(change func(b []byte)) []byte {
 		b := bytes.Clone(one)
@@ -115,7 +115,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-func TestBuildAndRead(t *testing.T) {
+func TestBuiltRecordsAreReadBack(t *testing.T) {
 	want := collect(t, sample(None).Records())
 	if len(want) != 3 || want[1].Key != nil || want[1].Value != nil || want[2].Key == nil || want[1].Timestamp != 900 || want[2].Offset != 42 {
 		t.Fatalf("%+v", want)
@@ -176,7 +176,7 @@ func TestRecompressKeepsTheHeader(t *testing.T) {
 	}
 }
 
-func TestBuilder(t *testing.T) {
+func TestTheBuilderFillsInTheHeader(t *testing.T) {
 	w := NewBuilder(BuilderOptions{BaseOffset: 100})
 	w.Append(5, nil, nil)
 	w.AppendRecord(Record{Offset: 107, Timestamp: 9})
@@ -208,7 +208,7 @@ func TestBuilder(t *testing.T) {
 	}
 }
 
-func TestLevels(t *testing.T) {
+func TestValidCompressionLevelsWork(t *testing.T) {
 	plain := sample(None)
 	for c, levels := range map[Codec][]int{Gzip: {-1, 1, 9}, LZ4: {1, 9, 12, 17}, Zstd: {-5, 1, 3, 9, 22}, Snappy: {0}} {
 		for _, level := range levels {

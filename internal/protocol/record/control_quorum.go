@@ -1,8 +1,6 @@
 package record
 
-import (
-	"encoding/binary"
-)
+import "encoding/binary"
 
 // The control records in the log of a quorum (KIP-595, KIP-630, KIP-853). Their values start with the version and are
 // flexible messages with compact lengths and tagged fields. Tagged fields are ignored when reading and never written.

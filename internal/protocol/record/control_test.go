@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestControlRecords(t *testing.T) {
+func TestTransactionMarkersSurviveEncoding(t *testing.T) {
 	b := EndTxnBatch(9, 1, true, 12, 1000)
 	if !b.IsControl() || !b.IsTransactional() || b.BaseSequence() != NoSequence {
 		t.Error("flags of a marker's batch")
@@ -28,7 +28,7 @@ func TestControlRecords(t *testing.T) {
 	}
 }
 
-func TestQuorumRecords(t *testing.T) {
+func TestQuorumRecordsSurviveEncoding(t *testing.T) {
 	id := [16]byte{1, 2, 3}
 	change := LeaderChangeMessage{1, 5, []Voter{{5, id}, {6, id}}, []Voter{{5, id}}}
 	if got, err := ParseLeaderChangeMessage(change.AppendTo(nil)); err != nil || !reflect.DeepEqual(got, change) {

@@ -40,7 +40,7 @@ func goldenRecords() []Record {
 	return want
 }
 
-func TestKafkaBatches(t *testing.T) {
+func TestKafkasBatchesCanBeRead(t *testing.T) {
 	for _, c := range codecs {
 		b, rest, err := Next(golden(t, c.String()+".log"))
 		if err != nil || len(rest) != 0 || b.Codec() != c {
@@ -84,7 +84,7 @@ func TestFramesAreKafkas(t *testing.T) {
 	}
 }
 
-func TestKafkasMessageSets(t *testing.T) {
+func TestKafkasMessageSetsCanBeRead(t *testing.T) {
 	for magic := range int64(2) {
 		for _, c := range []Codec{None, Gzip, Snappy, LZ4} {
 			name := fmt.Sprintf("magic%d-%s.bin", magic, c)

@@ -105,7 +105,7 @@ func records(m Message) func(func(Record, error) bool) {
 	}
 }
 
-func TestMessageSetRefuses(t *testing.T) {
+func TestInvalidMessageSetsAreRefused(t *testing.T) {
 	a := message(1, 0, 0, 10, []byte("a"), nil)
 	flip := func(m Message, at int) Message {
 		m = bytes.Clone(m)
@@ -140,7 +140,7 @@ func TestMessageSetRefuses(t *testing.T) {
 }
 
 // A wrapper that opens to more than the limit is refused.
-func TestMessageSetBomb(t *testing.T) {
+func TestAnOversizedMessageSetIsRefused(t *testing.T) {
 	skipUnderRace(t)
 	payload, err := compress(nil, Gzip, 0, make([]byte, maxMessageSetBytes+1))
 	if err != nil {

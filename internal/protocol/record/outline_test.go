@@ -7,9 +7,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestQuickOutline: what the quick way accepts, the careful way accepts and reads alike; and a record that lies whole in
+// TestQuickOutlineAgreesWithTheSlowPath: what the quick way accepts, the careful way accepts and reads alike; and a record that lies whole in
 // memory and is sound does not need the careful way.
-func TestQuickOutline(t *testing.T) {
+func TestQuickOutlineAgreesWithTheSlowPath(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	random := rand.New(rand.NewPCG(kit.Seed(), 2))
 	whole := []byte(nil)

@@ -1,5 +1,7 @@
 package record
 
+import "encoding/binary"
+
 // Record is a record of a batch. A nil Key or Value means null, an empty one does not. The slices refer to the batch
 // or to a buffer, and are valid only until the next step of the iteration.
 type Record struct {
@@ -88,15 +90,15 @@ func appendRecord(dst []byte, attributes int8, timestampDelta int64, offsetDelta
 	for _, h := range headers {
 		size += sizeVarlong(int64(len(h.Key))) + len(h.Key) + sizeBytes(h.Value)
 	}
-	dst = appendVarlong(dst, int64(size))
+	dst = binary.AppendVarint(dst, int64(size))
 	dst = append(dst, byte(attributes))
-	dst = appendVarlong(dst, timestampDelta)
-	dst = appendVarlong(dst, int64(offsetDelta))
+	dst = binary.AppendVarint(dst, timestampDelta)
+	dst = binary.AppendVarint(dst, int64(offsetDelta))
 	dst = appendBytes(dst, key)
 	dst = appendBytes(dst, value)
-	dst = appendVarlong(dst, int64(len(headers)))
+	dst = binary.AppendVarint(dst, int64(len(headers)))
 	for _, h := range headers {
-		dst = appendVarlong(dst, int64(len(h.Key)))
+		dst = binary.AppendVarint(dst, int64(len(h.Key)))
 		dst = append(dst, h.Key...)
 		dst = appendBytes(dst, h.Value)
 	}
@@ -114,5 +116,5 @@ func appendBytes(dst, b []byte) []byte {
 	if b == nil {
 		return append(dst, 1) // -1 in zigzag coding
 	}
-	return append(appendVarlong(dst, int64(len(b))), b...)
+	return append(binary.AppendVarint(dst, int64(len(b))), b...)
 }

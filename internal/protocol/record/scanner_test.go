@@ -173,8 +173,8 @@ func (r repeated) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// TestScannerMemory reads 240 MB of large batches, and looks for a batch in one that has none.
-func TestScannerMemory(t *testing.T) {
+// TestTheScannerUsesBoundedMemory reads 240 MB of large batches, and looks for a batch in one that has none.
+func TestTheScannerUsesBoundedMemory(t *testing.T) {
 	skipUnderRace(t)
 	b := NewBuilder(BuilderOptions{})
 	b.Append(1, nil, make([]byte, 30<<20))
@@ -201,8 +201,8 @@ func TestScannerMemory(t *testing.T) {
 	}
 }
 
-// TestScannerReadError: an error of the disk is neither the end of the file nor a bad batch.
-func TestScannerReadError(t *testing.T) {
+// TestAReadErrorIsNotABadBatch: an error of the disk is neither the end of the file nor a bad batch.
+func TestAReadErrorIsNotABadBatch(t *testing.T) {
 	s := NewScanner(brokenDisk{}, 4096)
 	defer s.Close()
 	if _, _, err := s.Check(0, 1000); !errors.Is(err, errBrokenDisk) || IsBadBatch(err) {

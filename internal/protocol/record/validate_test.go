@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"math"
 	"runtime"
@@ -32,9 +33,9 @@ func forge(payload []byte, c Codec, change func(b Batch)) Batch {
 	return b
 }
 
-func TestValidateRefuses(t *testing.T) {
+func TestInvalidBatchesAreRefused(t *testing.T) {
 	r := func(delta int32) []byte { return appendRecord(nil, 0, 0, delta, []byte("k"), []byte("v"), nil) }
-	raw := func(body ...byte) []byte { return append(appendVarlong(nil, int64(len(body))), body...) }
+	raw := func(body ...byte) []byte { return append(binary.AppendVarint(nil, int64(len(body))), body...) }
 	two := append(r(0), r(1)...)
 	count := func(n, last int32) func(Batch) {
 		return func(b Batch) { b.put32(numRecordsAt, n); b.put32(lastOffsetDeltaAt, last) }
@@ -121,7 +122,7 @@ func torn(b Batch) Batch {
 	return n
 }
 
-func TestRecordErrors(t *testing.T) {
+func TestErrorsNameTheInvalidRecords(t *testing.T) {
 	for _, c := range codecs {
 		b := NewBuilder(BuilderOptions{Codec: c})
 		b.Append(1000, []byte("k"), nil)
@@ -156,7 +157,7 @@ func TestRecordErrors(t *testing.T) {
 }
 
 // Kafka accepts an uncompressed batch whose records do not count from 0, and numbers them itself.
-func TestRenumber(t *testing.T) {
+func TestMisnumberedRecordsAreRenumbered(t *testing.T) {
 	o := BuilderOptions{Producer: &Producer{ID: 5, Epoch: 1, BaseSequence: 9}, Transactional: true}
 	b := NewBuilder(o)
 	b.AppendRecord(Record{Offset: 3, Timestamp: 1000, Key: []byte("k"), Headers: []Header{{Key: "h"}}})
@@ -179,7 +180,7 @@ func TestRenumber(t *testing.T) {
 	}
 }
 
-func TestTimestampLimits(t *testing.T) {
+func TestTimestampLimitsDoNotOverflow(t *testing.T) {
 	r := Rules{NowMs: 1000, BeforeMaxMs: math.MaxInt64, AfterMaxMs: math.MaxInt64}
 	for _, ts := range []int64{-1, 0, math.MinInt64 + 2000, math.MaxInt64} {
 		if !r.timestampFits(ts) {
@@ -208,11 +209,11 @@ func TestValidateCorrectsMaxTimestamp(t *testing.T) {
 }
 
 // A bomb of each codec: a few kilobytes that open to more than the limit, or to one huge record.
-func TestBombs(t *testing.T) {
+func TestDecompressionBombsAreBounded(t *testing.T) {
 	skipUnderRace(t)
 	const size = 16 << 20
 	zeros := make([]byte, size)
-	body := append(appendVarlong(nil, size), zeros...) // one record that claims all of it
+	body := append(binary.AppendVarint(nil, size), zeros...) // one record that claims all of it
 	for _, c := range codecs[1:] {
 		payload, err := compress(nil, c, 0, body)
 		if err != nil {
@@ -236,7 +237,7 @@ func TestBombs(t *testing.T) {
 // A record whose length lies gets no memory for what never comes.
 func TestLyingLengthAllocatesLittle(t *testing.T) {
 	skipUnderRace(t)
-	body := append(appendVarlong(nil, maxRecordBytes), make([]byte, 3*scratchSize)...)
+	body := append(binary.AppendVarint(nil, maxRecordBytes), make([]byte, 3*scratchSize)...)
 	for _, c := range codecs[1:] {
 		payload, err := compress(nil, c, 0, body)
 		if err != nil {
@@ -256,7 +257,7 @@ func TestLyingLengthAllocatesLittle(t *testing.T) {
 }
 
 // Both kinds of zstd frame with a large window: one that needs it and one that only claims it.
-func TestZstdLargeWindow(t *testing.T) {
+func TestZstdFramesWithLargeWindowsAreHandled(t *testing.T) {
 	skipUnderRace(t)
 	plain := sample(None).Payload()
 	// A frame with window 128 MiB (exponent 17), no content size, one raw block.

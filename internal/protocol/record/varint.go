@@ -29,15 +29,6 @@ func readVarlong(p []byte, limit int) (v int64, size int) {
 	return 0, 0
 }
 
-func appendVarlong(p []byte, v int64) []byte {
-	u := uint64(v)<<1 ^ uint64(v>>63)
-	for u >= 0x80 {
-		p = append(p, byte(u)|0x80)
-		u >>= 7
-	}
-	return append(p, byte(u))
-}
-
 func sizeVarlong(v int64) int {
 	u := uint64(v)<<1 ^ uint64(v>>63)
 	return (bits.Len64(u|1) + 6) / 7

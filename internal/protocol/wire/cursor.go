@@ -90,11 +90,9 @@ func (c *cursor) length(compact, wide bool) int {
 	return v
 }
 
-// present reports whether a value follows the length n. If n means null and sh is not nullable, it
+// present reports whether a value follows the length n. If n means null and nullable is false, it
 // records an error.
-func (c *cursor) present(sh *shape, n int) bool { return c.presentOr(sh.nullable, n) }
-
-func (c *cursor) presentOr(nullable bool, n int) bool {
+func (c *cursor) present(nullable bool, n int) bool {
 	switch {
 	case c.err != nil:
 		return false
@@ -114,7 +112,7 @@ func (c *cursor) walk(sh *shape) {
 	case shapeFixed:
 		c.skip(sh.size)
 	case shapeString:
-		if n := c.length(sh.compact, false); c.present(sh, n) {
+		if n := c.length(sh.compact, false); c.present(sh.nullable, n) {
 			if n > MaxStringBytes {
 				c.fail(fmt.Errorf("string of %d bytes", n))
 				return
@@ -123,7 +121,7 @@ func (c *cursor) walk(sh *shape) {
 			c.memory += n + sliceGrain
 		}
 	case shapeBytes, shapeRecords: // These decode to slices of the body, and need no memory.
-		if n := c.length(sh.compact, true); c.present(sh, n) {
+		if n := c.length(sh.compact, true); c.present(sh.nullable, n) {
 			c.skip(n)
 		}
 	case shapeArray:
@@ -159,7 +157,7 @@ func (c *cursor) structure(sh *shape) {
 
 func (c *cursor) array(sh *shape) {
 	n := c.length(sh.compact, true)
-	if !c.present(sh, n) {
+	if !c.present(sh.nullable, n) {
 		return
 	}
 	// The remaining bytes must be enough for n elements of the minimum size.

@@ -65,7 +65,7 @@ func TestFrameLengthIsChecked(t *testing.T) {
 	}
 }
 
-func TestTruncatedFrame(t *testing.T) {
+func TestATruncatedFrameIsAnError(t *testing.T) {
 	whole := frame(3 * firstChunk)
 	for _, n := range []int{1, 3, 4, 5, firstChunk, firstChunk + 4, firstChunk + 5, len(whole) - 1} {
 		var budget countingBudget
@@ -92,7 +92,7 @@ func TestMemoryGrowsWithWhatArrives(t *testing.T) {
 	}
 }
 
-func TestPoolClasses(t *testing.T) {
+func TestPooledBuffersFitTheRequestedSize(t *testing.T) {
 	var p Pool
 	for _, n := range []int{0, 1, 511, 512, 513, 640, 641, 1024, 1025, 131_200, 1 << 22, 1<<22 + 1} {
 		b := p.Get(n)
@@ -117,7 +117,7 @@ func TestPoolClasses(t *testing.T) {
 }
 
 // Small frames that come together are read at once, lie in the reader's memory until the next, and may be kept.
-func TestBorrowedFrames(t *testing.T) {
+func TestSmallFramesAreBorrowedFromTheReader(t *testing.T) {
 	var pool Pool
 	reads := 0
 	in := append(append(frame(10), frame(20)...), frame(5)[:6]...)

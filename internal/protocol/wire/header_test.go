@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestRequestHeader(t *testing.T) {
+func TestRequestHeadersAreDecoded(t *testing.T) {
 	req := kmsg.NewPtrMetadataRequest()
 	for _, v := range []int16{1, 12} {
 		req.Version = v
@@ -43,7 +43,7 @@ func TestRequestHeader(t *testing.T) {
 	}
 }
 
-func TestBadRequestHeader(t *testing.T) {
+func TestInvalidRequestHeadersAreRefused(t *testing.T) {
 	for _, b := range [][]byte{nil, make([]byte, 9), {0, 3, 0, 1, 0, 0, 0, 1, 0, 5, 'a'}, {0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xfe}, {0, 3, 0, 1, 0, 0, 0, 1, 0x7f, 0xff}} {
 		if _, _, err := ReadRequestHeader(b); !errors.Is(err, ErrHeader) {
 			t.Errorf("%x: %v, want ErrHeader", b, err)
@@ -57,7 +57,7 @@ func TestBadRequestHeader(t *testing.T) {
 }
 
 // The header of an ApiVersions response never has tags (KIP-511).
-func TestResponseHeader(t *testing.T) {
+func TestTheApiVersionsResponseHeaderHasNoTags(t *testing.T) {
 	for _, c := range []struct {
 		resp kmsg.Response
 		v    int16

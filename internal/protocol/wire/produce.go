@@ -50,7 +50,7 @@ func (d *produceDecoder) request(req *kmsg.ProduceRequest) {
 			p := &t.Partitions[j]
 			p.Partition = d.int32()
 			p.Records = nil
-			if n := d.length(d.flexible, true); d.presentOr(true, n) {
+			if n := d.length(d.flexible, true); d.present(true, n) {
 				p.Records = d.take(n)
 			}
 			d.skipTags()
@@ -67,7 +67,7 @@ func (d *produceDecoder) request(req *kmsg.ProduceRequest) {
 // least is the minimum size of an encoded element in the versions that are not flexible.
 func (d *produceDecoder) count(memory, least int) int {
 	n := d.length(d.flexible, true)
-	if !d.presentOr(false, n) {
+	if !d.present(false, n) {
 		return 0
 	}
 	if d.flexible {
@@ -88,7 +88,7 @@ func (d *produceDecoder) count(memory, least int) int {
 // str decodes a string. ok is false for null.
 func (d *produceDecoder) str(nullable bool) (s string, ok bool) {
 	n := d.length(d.flexible, false)
-	if !d.presentOr(nullable, n) {
+	if !d.present(nullable, n) {
 		return "", false
 	}
 	if n > MaxStringBytes {

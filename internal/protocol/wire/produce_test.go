@@ -57,7 +57,7 @@ func sameProduce(a, b *kmsg.ProduceRequest) bool {
 }
 
 // One request's memory serves the next: larger ones, smaller ones, all versions.
-func TestDecodeProduce(t *testing.T) {
+func TestDecodeProduceCanReuseARequest(t *testing.T) {
 	var got kmsg.ProduceRequest
 	for version := int16(3); version <= 13; version++ {
 		for _, size := range [][2]int{{1, 1}, {3, 4}, {0, 0}, {2, 3}, {300, 1}} {
@@ -109,7 +109,7 @@ func FuzzDecodeProduce(f *testing.F) {
 }
 
 // The response is what kmsg makes of it, with any of its fields set and unset.
-func TestAppendProduceResponse(t *testing.T) {
+func TestProduceResponsesAreEncodedAsByKmsg(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	maybe := func() *string {
 		if rng.IntN(2) == 0 {

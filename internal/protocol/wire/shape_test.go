@@ -102,7 +102,7 @@ func TestShapesAgreeWithTheCodec(t *testing.T) {
 }
 
 // Counts that lie are found before memory is taken for them.
-func TestLyingCounts(t *testing.T) {
+func TestFalseCountsAreRefusedBeforeAllocation(t *testing.T) {
 	shapes := NewShapes()
 	huge := make([]byte, 1<<20)
 	for i := range huge {

@@ -88,7 +88,7 @@ func TestAlertsHaveDifferentNames(t *testing.T) {
 func TestProblemsAreInTheManual(t *testing.T) {
 	table := "|---|---|---|---|---|\n"
 	for _, d := range health.Kinds() {
-		after := brief(d.Patience)
+		after := brief(d.GracePeriod)
 		if d.AlertAfter > 0 {
 			after = strings.TrimPrefix(after+"; alert: "+brief(d.AlertAfter), "; ")
 		}

@@ -16,7 +16,7 @@ func Want(t testing.TB, look func(health.Report), want ...string) {
 	t.Helper()
 	patience := map[health.Kind]time.Duration{}
 	for _, d := range health.Kinds() {
-		patience[d.Kind] = d.Patience
+		patience[d.Kind] = d.GracePeriod
 	}
 	var board health.Board
 	board.Watch(look)

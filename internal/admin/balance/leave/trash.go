@@ -9,6 +9,7 @@ import (
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -89,7 +90,7 @@ func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir
 	}
 	for _, t := range topics {
 		for partition := range t.Keepers {
-			if !logs[trash.Log{Topic: t.ID, Partition: int32(partition)}] {
+			if !logs[ident.TopicIDPartition{TopicID: t.ID, Partition: int32(partition)}] {
 				t.Keepers[partition] = nil
 			}
 		}
