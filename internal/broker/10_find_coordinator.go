@@ -9,11 +9,10 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator"
-	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,10 +45,10 @@ func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 
 // coordinatorTopics are the internal topics in which coordinators store their state, by kind of coordinator.
 var coordinatorTopics = map[int8]struct{ name, settings string }{
-	protocol.GroupCoordinator: {group.Topic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes"},
-	protocol.TxnCoordinator: {txn.Topic, "transaction.state.log.replication.factor, transaction.state.log.min.isr, " +
+	protocol.GroupCoordinator: {ident.OffsetsTopic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes"},
+	protocol.TxnCoordinator: {ident.TransactionsTopic, "transaction.state.log.replication.factor, transaction.state.log.min.isr, " +
 		"transaction.state.log.num.partitions, transaction.state.log.segment.bytes"},
-	protocol.ShareCoordinator: {sharestate.Topic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
+	protocol.ShareCoordinator: {ident.ShareStateTopic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
 }
 
 // coordinators answers with the current metadata.

@@ -7,10 +7,10 @@ import (
 
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator"
-	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 
@@ -89,7 +89,7 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 	if err == nil {
 		err = part.CheckMarker(marker)
 	}
-	if err == nil && t.Topic == group.Topic {
+	if err == nil && t.Topic == ident.OffsetsTopic {
 		w.writeToGroups(m, part, answer)
 		return
 	}

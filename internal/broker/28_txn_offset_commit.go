@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"gregor/internal/coordinator/group"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log/producer"
 	"gregor/internal/storage/replica"
 
@@ -87,7 +87,7 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 		})
 	}
 	offsets := b.offsetsPartition(req.Group)
-	part, err := b.replicas.Partition(group.Topic, offsets.Partition)
+	part, err := b.replicas.Partition(ident.OffsetsTopic, offsets.Partition)
 	if err != nil {
 		fail(kerr.NotCoordinator.Code)
 		return

@@ -80,7 +80,7 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 		},
 	}
 	options.OnLeader = func(topic string, p, epoch int32, part *replica.Partition) {
-		if topic == txn.Topic {
+		if topic == ident.TransactionsTopic {
 			tb.txns.Elected(p, epoch, CoordinatorLog(part))
 		}
 	}

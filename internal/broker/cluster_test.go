@@ -12,6 +12,7 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/replica"
 	"gregor/internal/storage/replica/fetcher"
@@ -46,12 +47,12 @@ func startCluster(t testing.TB, n int, lag time.Duration) *testCluster {
 		groups.SetPartitions(1)
 		tb := startNode(t, int32(i+1), nil, func(o *replica.Options) {
 			o.OnLeader = func(topic string, p, epoch int32, part *replica.Partition) {
-				if topic == group.Topic {
+				if topic == ident.OffsetsTopic {
 					groups.Elected(p, epoch, CoordinatorLog(part))
 				}
 			}
 			o.OnResign = func(topic string, p, epoch int32) {
-				if topic == group.Topic {
+				if topic == ident.OffsetsTopic {
 					groups.Resigned(p, epoch)
 				}
 			}
@@ -438,7 +439,7 @@ func TestFollowerFlushesManyPartitions(t *testing.T) {
 func TestCoordinatorMoves(t *testing.T) {
 	c := startCluster(t, 3, 30*time.Second)
 	c.createTopic("t", 1, 1, 2, 3)
-	c.createTopic(group.Topic, 1, 1, 2, 3)
+	c.createTopic(ident.OffsetsTopic, 1, 1, 2, 3)
 	clients := []*client{c.brokers[0].dial(), c.brokers[1].dial(), c.brokers[2].dial()}
 	commit := func(c *client, offset int64) int16 {
 		req := kmsg.NewPtrOffsetCommitRequest()
@@ -468,7 +469,7 @@ func TestCoordinatorMoves(t *testing.T) {
 	}
 	for round, leader := range []int32{1, 2, 3, 1, 2} {
 		if round > 0 {
-			c.lead(group.Topic, leader)
+			c.lead(ident.OffsetsTopic, leader)
 		}
 		for i, client := range clients {
 			req := kmsg.NewPtrFindCoordinatorRequest()

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/coordinator/txn"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/test/kit"
 
@@ -21,7 +21,7 @@ var fuzzed = []kmsg.Key{kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.Metadat
 func FuzzHandlers(f *testing.F) {
 	tb := startBroker(f, nil)
 	tb.createTopic("t", 2)
-	tb.createTopic(txn.Topic, 1)
+	tb.createTopic(ident.TransactionsTopic, 1)
 	for _, k := range fuzzed {
 		h := tb.b.table.Find(int16(k))
 		for v := h.Min; v <= h.Max; v++ {

@@ -76,11 +76,11 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 
 // coordinatorEpoch returns the epoch in which this broker leads a group's partition of __consumer_offsets.
 func (b *Broker) coordinatorEpoch(groupID string) (epoch int32, leads bool) {
-	topic := b.image().Topic(group.Topic)
+	topic := b.image().Topic(ident.OffsetsTopic)
 	if topic == nil {
 		return 0, false
 	}
-	p, err := b.replicas.Partition(group.Topic, coordinator.PartitionOf(groupID, int32(len(topic.Partitions))))
+	p, err := b.replicas.Partition(ident.OffsetsTopic, coordinator.PartitionOf(groupID, int32(len(topic.Partitions))))
 	if err != nil {
 		return 0, false
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 	"gregor/test/kit/problems"
 )
@@ -17,12 +17,12 @@ func TestMissingTopicOfACoordinatorIsNoProblemOnceItExists(t *testing.T) {
 		image := metadata.NewImage("c")
 		b := &Broker{node: node{image: func() *metadata.Image { return image }}}
 		for range 2 {
-			b.failures.Note(health.InternalTopicMissing, group.Topic, "too few brokers")
+			b.failures.Note(health.InternalTopicMissing, ident.OffsetsTopic, "too few brokers")
 			time.Sleep(20 * time.Second)
 		}
-		problems.Want(t, b.ReportProblems, "internal_topic_missing "+group.Topic)
+		problems.Want(t, b.ReportProblems, "internal_topic_missing "+ident.OffsetsTopic)
 		delta := metadata.NewDelta(image)
-		if err := delta.Apply(&metadata.TopicRecord{Name: group.Topic, TopicID: topicID(group.Topic)}); err != nil {
+		if err := delta.Apply(&metadata.TopicRecord{Name: ident.OffsetsTopic, TopicID: topicID(ident.OffsetsTopic)}); err != nil {
 			t.Fatal(err)
 		}
 		image = delta.Image(1, 1)

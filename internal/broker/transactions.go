@@ -3,7 +3,6 @@ package broker
 import (
 	"sync/atomic"
 
-	"gregor/internal/coordinator/group"
 	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,7 +22,7 @@ func txnErrorCode(err *kerr.Error, older bool) int16 {
 
 // offsetsPartition returns the partition of __consumer_offsets that stores a group's offsets.
 func (b *Broker) offsetsPartition(groupID string) ident.TopicPartition {
-	return ident.TopicPartition{Topic: group.Topic, Partition: b.groups.PartitionFor(groupID)}
+	return ident.TopicPartition{Topic: ident.OffsetsTopic, Partition: b.groups.PartitionFor(groupID)}
 }
 
 // countdown calls done when end was called once more than begin. The extra call is for the function that starts the

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/coordinator/txn"
 	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
@@ -29,7 +28,7 @@ func transactional(t *testing.T, partitions int) (*testBroker, *client, *kmsg.In
 	t.Helper()
 	tb := startBroker(t, nil)
 	tb.txns.SetPartitions(1)
-	tb.createTopic(txn.Topic, 1)
+	tb.createTopic(ident.TransactionsTopic, 1)
 	tb.createTopic("t", partitions)
 	c := tb.dial()
 	req := kmsg.NewPtrInitProducerIDRequest()

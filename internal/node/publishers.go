@@ -8,9 +8,9 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/broker"
 	"gregor/internal/broker/telemetry"
-	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/node/settings"
+	"gregor/internal/protocol/ident"
 )
 
 // settingsPublishers returns the publishers that apply changed settings. They come first, so all parts see the settings of an image.
@@ -94,15 +94,15 @@ func (p *groupPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	var deleted []string
 	trashed := map[string]metadata.UUID{}
 	for td := range delta.Topics() {
-		if td.Old != nil && td.Old.Name == group.Topic || td.New != nil && td.New.Name == group.Topic {
+		if td.Old != nil && td.Old.Name == ident.OffsetsTopic || td.New != nil && td.New.Name == ident.OffsetsTopic {
 			n := 0
-			if t := image.Topic(group.Topic); t != nil {
+			if t := image.Topic(ident.OffsetsTopic); t != nil {
 				n = len(t.Partitions)
 			}
 			p.groups.SetPartitions(int32(n))
 		}
 		// A topic with the same name may exist again. It is a different topic, without committed offsets.
-		if td.Deleted() && td.Old.Name != group.Topic {
+		if td.Deleted() && td.Old.Name != ident.OffsetsTopic {
 			deleted = append(deleted, td.Old.Name)
 			if image.Trashed(td.Old.ID) != nil {
 				trashed[td.Old.Name] = td.Old.ID

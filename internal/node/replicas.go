@@ -7,10 +7,8 @@ import (
 	"gregor/internal/broker"
 	"gregor/internal/controller"
 	"gregor/internal/controller/forward"
-	"gregor/internal/coordinator/group"
-	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/coordinator/txn"
 	"gregor/internal/node/settings"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/replica"
 	"gregor/internal/storage/replica/fetcher"
@@ -31,26 +29,26 @@ func (n *Node) newReplicas() {
 		SeveralDisks:  len(n.live.Load().LogDirs()) > 1,
 		OnLeader: func(topic string, partition, epoch int32, p *replica.Partition) {
 			switch topic {
-			case group.Topic:
+			case ident.OffsetsTopic:
 				n.broker.groups.Elected(partition, epoch, broker.CoordinatorLog(p))
-			case sharestate.Topic:
+			case ident.ShareStateTopic:
 				n.broker.shares.elected(partition, epoch, p)
-			case txn.Topic:
+			case ident.TransactionsTopic:
 				n.broker.transactions.Elected(partition, epoch, broker.CoordinatorLog(p))
 			}
 		},
 		OnResign: func(topic string, partition, epoch int32) {
 			switch topic {
-			case group.Topic:
+			case ident.OffsetsTopic:
 				n.broker.groups.Resigned(partition, epoch)
-			case sharestate.Topic:
+			case ident.ShareStateTopic:
 				n.broker.shares.coordinator.Resigned(partition, epoch)
-			case txn.Topic:
+			case ident.TransactionsTopic:
 				n.broker.transactions.Resigned(partition, epoch)
 			}
 		},
 		// The transaction coordinator loads again in each epoch, as in Kafka: its markers carry the epoch, and an old one may be fenced.
-		SpansEpochs: func(topic string) bool { return topic == group.Topic || topic == sharestate.Topic },
+		SpansEpochs: func(topic string) bool { return topic == ident.OffsetsTopic || topic == ident.ShareStateTopic },
 		Alter:       n.alterPartition,
 		AssignDirs:  n.assignReplicasToDirs,
 		ReportLogs:  n.reportLogs,

@@ -5,10 +5,11 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/base/pattern"
 	"gregor/internal/coordinator/records"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // A regular expression becomes a subscription in three steps:
@@ -101,7 +102,7 @@ func (m *Machine) storeRegex(g *epochGroup, e *expression, topics []string) bool
 	r := &records.ConsumerRegex{Group: g.id, Regex: e.regex, Topics: topics, Version: e.version, TimestampMs: m.wallMs}
 	if !m.fits(r) {
 		m.logger.Error("the topics of a regular expression do not fit into a record, so the group gets no new ones; raise the limit",
-			"group", g.id, "regex", e.regex, "topics", len(topics), "setting", "max.message.bytes of "+Topic)
+			"group", g.id, "regex", e.regex, "topics", len(topics), "setting", "max.message.bytes of "+ident.OffsetsTopic)
 		m.noteOversized(oversizedKey{g.id, "regex " + e.regex}, "the topics of a regular expression do not fit into a record, so it gets no new ones",
 			func() bool { return m.hasMembers(g) && g.soft.expressions[e.regex] != nil })
 		r.Topics = commonNames(before, topics)

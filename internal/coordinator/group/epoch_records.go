@@ -1,10 +1,11 @@
 package group
 
 import (
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/records"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Each kind of group has its own record types for the same five things. These functions choose among them.
@@ -157,7 +158,7 @@ func (m *Machine) fits(r records.Record) bool {
 
 // tooLarge refuses what does not fit.
 func tooLarge(what string) *failure {
-	return fail(kerr.InvalidRequest, "The %s is larger than max.message.bytes of %s. Make it smaller, or raise the limit.", what, Topic)
+	return fail(kerr.InvalidRequest, "The %s is larger than max.message.bytes of %s. Make it smaller, or raise the limit.", what, ident.OffsetsTopic)
 }
 
 // divideIfLarge lets the records of a decision go into several batches if they do not fit into one: the assignment of a very large group.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/protocol/ident"
 )
 
 // targetSoft is the part of groupSoft that belongs to the group epoch and the target assignment.
@@ -169,7 +170,7 @@ func (m *Machine) storable(g *epochGroup, mb *epochMember, ts assign.Tasks) assi
 		}
 		if room < 0 {
 			m.logger.Error("the assignment of a member does not fit into a record, so nobody reads some partitions; add members or raise the limit",
-				"group", g.id, "member", mb.id, "unassigned", len(ts)-i, "setting", "max.message.bytes of "+Topic)
+				"group", g.id, "member", mb.id, "unassigned", len(ts)-i, "setting", "max.message.bytes of "+ident.OffsetsTopic)
 			m.noteOversized(oversizedKey{g.id, "member " + mb.id}, "the assignment of a member does not fit into a record, so nobody reads some partitions",
 				func() bool { return m.hasMembers(g) && g.members[mb.id] != nil })
 			return ts[:i]

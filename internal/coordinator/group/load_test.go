@@ -9,13 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"pgregory.net/rapid"
-
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/records"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"pgregory.net/rapid"
 )
 
 // logOfKafka returns the records that Apache Kafka 4.4.0 wrote to __consumer_offsets for TestTakeover of test/protocol/groups.
@@ -25,7 +26,7 @@ func logOfKafka(t *testing.T) (log []coordinator.Record) {
 		t.Fatal(err)
 	}
 	defer archive.Close()
-	segment, err := fs.ReadFile(archive, Topic+"-0/00000000000000000000.log")
+	segment, err := fs.ReadFile(archive, ident.OffsetsTopic+"-0/00000000000000000000.log")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,10 +4,11 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Machine is the group coordinator of one partition of __consumer_offsets. It implements [coordinator.Machine].
@@ -82,7 +83,7 @@ func (m *Machine) Apply(position int64, r coordinator.Record) {
 	}
 	e, err := decode(r.Key, r.Value)
 	if err != nil {
-		m.logger.Error("skipping an unreadable record of "+Topic+"; its group or offset is lost", "error", err)
+		m.logger.Error("skipping an unreadable record of "+ident.OffsetsTopic+"; its group or offset is lost", "error", err)
 		return
 	}
 	switch e.keyType {

@@ -2,6 +2,7 @@ package group
 
 import (
 	"gregor/internal/base/health"
+	"gregor/internal/protocol/ident"
 )
 
 // maxOversized limits the problems of a shard, because clients choose the names of groups.
@@ -55,4 +56,6 @@ func (m *Machine) Problems() (found []health.Problem) {
 }
 
 // ReportProblems reports the partitions that cannot be loaded or written, and the groups that do not fit into their records.
-func (s *Service) ReportProblems(report health.Report) { s.runtime.ReportProblems(Topic, report) }
+func (s *Service) ReportProblems(report health.Report) {
+	s.runtime.ReportProblems(ident.OffsetsTopic, report)
+}

@@ -8,13 +8,9 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
-	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// Topic is the internal topic that stores groups and offsets.
-const Topic = ident.OffsetsTopic
 
 // Caller is the sender of a request.
 type Caller struct {

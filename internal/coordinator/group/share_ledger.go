@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/coordinator/records"
+	"gregor/internal/protocol/ident"
 )
 
 // stateLedger says which partitions of a share group have state at the share coordinators. A change takes three steps: the group stores
@@ -122,7 +123,7 @@ func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 	}
 	if !m.fits(r) {
 		m.logger.Error("the partitions of a share group do not fit into a record, so it gets no more; raise the limit",
-			"group", g.id, "setting", "max.message.bytes of "+Topic)
+			"group", g.id, "setting", "max.message.bytes of "+ident.OffsetsTopic)
 		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
 		// While the partitions are wanted, a heartbeat tries again after retryMs.
 		untilMs := g.soft.retryMs + m.cluster.InitializeRetryMs

@@ -3,10 +3,11 @@ package group
 import (
 	"bytes"
 
+	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/coordinator"
 )
 
 func (m *Machine) refuseSync(t coordinator.Token, err *kerr.Error) {
@@ -94,7 +95,7 @@ func (m *Machine) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssig
 	record := groupRecord(g.id, l)
 	if len(record.Key)+len(record.Value) > m.maxRecordBytes() {
 		m.logger.Error("the metadata of a group does not fit into a record, so the group rebalances without an assignment; raise the limit or use fewer members", "group", g.id, "bytes", len(record.Value),
-			"limit", m.maxRecordBytes(), "setting", "max.message.bytes of "+Topic)
+			"limit", m.maxRecordBytes(), "setting", "max.message.bytes of "+ident.OffsetsTopic)
 		m.noteOversized(oversizedKey{g.id, "metadata"}, "the metadata of its members does not fit into a record, so it rebalances without an assignment",
 			func() bool { return m.groups[g.id] == g && g.live == l && len(l.members) > 0 })
 		m.cancelAssignment(g, kerr.UnknownServerError)

@@ -69,7 +69,7 @@ func newFixture(t *testing.T) *fixture {
 	f.settings.Store(&Settings{Earliest: true, Rules: flight.Rules{LockMs: lockTime.Milliseconds(), MaxLocks: 100, MaxDeliveries: 5, Renew: true}})
 	f.openReplicas()
 	f.createTopic("t", here, here)
-	f.createTopic(sharestate.Topic, elsewhere)
+	f.createTopic(ident.ShareStateTopic, elsewhere)
 
 	f.coordinator = newFakeCoordinator(t, logger)
 	f.send = f.coordinator.answer

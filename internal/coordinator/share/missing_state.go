@@ -44,7 +44,7 @@ func (m *Manager) MissingState(ctx context.Context, group string, partitions []i
 
 // summaries asks once for each partition, and leaves out those that fail. Each broker gets one request at a time.
 func (m *Manager) summaries(ctx context.Context, group string, partitions []ident.TopicIDPartition) map[ident.TopicIDPartition]sharestate.Result {
-	topic := m.o.Image().Topic(sharestate.Topic)
+	topic := m.o.Image().Topic(ident.ShareStateTopic)
 	if topic == nil {
 		return nil
 	}

@@ -80,10 +80,10 @@ func Exists(image *metadata.Image, topicID [16]byte, partition int32) bool {
 }
 
 func (m *Manager) stateOnce(ctx context.Context, e *sharestate.Event) (sharestate.Result, error) {
-	topic := m.o.Image().Topic(sharestate.Topic)
+	topic := m.o.Image().Topic(ident.ShareStateTopic)
 	if topic == nil {
 		return sharestate.Result{}, fmt.Errorf("%s does not exist, check share.coordinator.state.topic.replication.factor: %w",
-			sharestate.Topic, cmp.Or(m.o.Create(ctx, sharestate.Topic, nil), replica.ErrUnknownPartition))
+			ident.ShareStateTopic, cmp.Or(m.o.Create(ctx, ident.ShareStateTopic, nil), replica.ErrUnknownPartition))
 	}
 	partition := coordinator.PartitionOf(e.Key.String(), int32(len(topic.Partitions)))
 	if leader := topic.Partitions[partition].Leader; leader != m.o.NodeID {
@@ -101,7 +101,7 @@ func (m *Manager) stateOnce(ctx context.Context, e *sharestate.Event) (sharestat
 // Coordinate answers a request of another broker to this broker's share coordinator, or takes its notice. It blocks.
 func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 	partitions := int32(1) // without the topic nobody is the coordinator
-	if topic := m.o.Image().Topic(sharestate.Topic); topic != nil {
+	if topic := m.o.Image().Topic(ident.ShareStateTopic); topic != nil {
 		partitions = int32(len(topic.Partitions))
 	}
 	// The first pass submits all events, so that they share their writes. The second collects the results.

@@ -34,8 +34,8 @@ func (stateLog) AppendMarker(int32, coordinator.Marker) (int64, error) {
 
 // coordinateHere makes this broker the share coordinator, with a real log. It has no state yet.
 func (f *fixture) coordinateHere() {
-	f.elect(sharestate.Topic, here)
-	p := f.replica(ident.TopicIDPartition{TopicID: topicID(sharestate.Topic), Partition: 0})
+	f.elect(ident.ShareStateTopic, here)
+	p := f.replica(ident.TopicIDPartition{TopicID: topicID(ident.ShareStateTopic), Partition: 0})
 	_, epoch := p.Leader()
 	f.local.Elected(0, epoch, stateLog{p.CoordinatorLog()}, func(int64) {})
 	synctest.Wait()
@@ -55,11 +55,11 @@ func TestAcknowledgementWaitsForTheCommit(t *testing.T) {
 		f.produce(t0, 4)
 		a := f.join("a")
 		a.wantFetch("0-3#1")
-		f.setISR(sharestate.Topic, here, elsewhere)
+		f.setISR(ident.ShareStateTopic, here, elsewhere)
 		answer := a.acknowledge(flight.Accept, 0, 2)
 		time.Sleep(time.Second)
 		answer.wantWaiting("before the commit")
-		f.setISR(sharestate.Topic, here)
+		f.setISR(ident.ShareStateTopic, here)
 		f.wantError("the acknowledgement", answer.now("after the commit"), nil)
 		wantEqual(f, "the stored state", showState(f.state(sharestate.Summarize, sharestate.State{}).State), "start 3")
 	})
@@ -104,11 +104,11 @@ func TestStateRepeatsLostRequests(t *testing.T) {
 // TestStateWithoutACoordinator checks that a missing state topic is created, and that the attempts end with the context.
 func TestStateWithoutACoordinator(t *testing.T) {
 	withBroker(t, func(f *fixture) {
-		f.electWithISR(sharestate.Topic, metadata.NoLeader, elsewhere)
+		f.electWithISR(ident.ShareStateTopic, metadata.NoLeader, elsewhere)
 		wantEqual(f, "the error without a leader", f.state(sharestate.Read, sharestate.State{}).Err, kerr.CoordinatorNotAvailable)
-		f.publish(&metadata.RemoveTopicRecord{TopicID: topicID(sharestate.Topic)})
+		f.publish(&metadata.RemoveTopicRecord{TopicID: topicID(ident.ShareStateTopic)})
 		f.state(sharestate.Read, sharestate.State{})
-		wantEqual(f, "whether the state topic exists", f.image.Load().Topic(sharestate.Topic) != nil, true)
+		wantEqual(f, "whether the state topic exists", f.image.Load().Topic(ident.ShareStateTopic) != nil, true)
 	})
 }
 

@@ -8,11 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/records"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Op is what an event asks for.
@@ -102,7 +103,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 	decoded, err := records.Decode(stored.Key, stored.Value)
 	if err != nil {
-		m.logger.Error("skipping an unreadable record of "+Topic+"; its share group may get records again", "error", err)
+		m.logger.Error("skipping an unreadable record of "+ident.ShareStateTopic+"; its share group may get records again", "error", err)
 	}
 	switch r := decoded.(type) {
 	case *records.ShareSnapshot:
@@ -216,7 +217,7 @@ func (m *Machine) check(ev *Event, e *entry) Result {
 	return Result{}
 }
 
-const tooLargeText = "Not even the smallest state fits into a record. Raise max.message.bytes of " + Topic + "."
+const tooLargeText = "Not even the smallest state fits into a record. Raise max.message.bytes of " + ident.ShareStateTopic + "."
 
 // snapshotsPerStep is how many share partitions get a snapshot in one decision. That takes about a millisecond.
 const snapshotsPerStep = 500

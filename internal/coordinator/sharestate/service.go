@@ -13,9 +13,6 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Topic is the internal topic that stores the state.
-const Topic = ident.ShareStateTopic
-
 // Service coordinates the share partitions in the partitions of Topic that this broker leads. All methods can be called from any
 // goroutine. Only Close blocks.
 type Service struct {
@@ -138,4 +135,6 @@ func (s *Service) snapshotAll(partition int32) (written int, ok bool) {
 }
 
 // ReportProblems reports the partitions that cannot be loaded or written.
-func (s *Service) ReportProblems(report health.Report) { s.runtime.ReportProblems(Topic, report) }
+func (s *Service) ReportProblems(report health.Report) {
+	s.runtime.ReportProblems(ident.ShareStateTopic, report)
+}

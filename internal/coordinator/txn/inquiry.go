@@ -15,8 +15,8 @@ import (
 // inquiryTag is a tagged field of ours in the brokers' versions of AddPartitionsToTxn. It has an Inquiry or its Answer as JSON.
 const inquiryTag = 26520
 
-// InquiryPatience is how long an Answer waits for a shard whose writes are slow. Then it has the rulings of the other shards.
-const InquiryPatience = 4 * time.Second
+// InquiryTimeout is how long an Answer waits for a shard whose writes are slow. Then it has the rulings of the other shards.
+const InquiryTimeout = 4 * time.Second
 
 // Inquiry brings doubts to all coordinators on a broker, because a log does not know the transactional ids of its producers.
 type Inquiry struct {
@@ -68,7 +68,7 @@ func (s *Service) Inquire(req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.A
 		mu.Unlock()
 		done(resp)
 	})
-	cancel := s.sender.clock.AfterFunc(InquiryPatience, respond)
+	cancel := s.sender.clock.AfterFunc(InquiryTimeout, respond)
 	s.askShards(q.Shards, &askRulings{q.Doubts}, func(r Reply, err error) {
 		mu.Lock()
 		defer mu.Unlock()

@@ -61,7 +61,7 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 		if errors.Is(err, errUnknownKey) {
 			level = slog.LevelWarn
 		}
-		m.logger.Log(context.Background(), level, "skipping an unreadable record of "+Topic, "error", err)
+		m.logger.Log(context.Background(), level, "skipping an unreadable record of "+ident.TransactionsTopic, "error", err)
 		return
 	}
 	if s == nil {

@@ -11,7 +11,7 @@ import (
 // ReportProblems reports the partitions of the coordinator that cannot be loaded or written, and those of other topics that wait
 // for a marker.
 func (s *Service) ReportProblems(report health.Report) {
-	s.runtime.ReportProblems(Topic, report)
+	s.runtime.ReportProblems(ident.TransactionsTopic, report)
 	s.sender.reportProblems(report)
 }
 

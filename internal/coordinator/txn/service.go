@@ -9,9 +9,6 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Topic is the internal topic that stores transactions.
-const Topic = ident.TransactionsTopic
-
 // Config has the settings that the coordinator uses. Comments give their names.
 type Config struct {
 	MaxTimeoutMs       int32 // transaction.max.timeout.ms

@@ -7,10 +7,11 @@ import (
 
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // hearingPatience is how long a silent coordinator can delay the rulings of the others.
-const hearingPatience = txn.InquiryPatience + time.Second
+const hearingPatience = txn.InquiryTimeout + time.Second
 
 // hearing is what the coordinators have said in one round.
 type hearing struct {
@@ -62,7 +63,7 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 
 // coordinatorsIn returns the partitions of __transaction_state by their leaders. It leaves out those on Apache Kafka or an older release.
 func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder bool) {
-	topic := image.Topic(txn.Topic)
+	topic := image.Topic(ident.TransactionsTopic)
 	if topic == nil {
 		return nil, false
 	}

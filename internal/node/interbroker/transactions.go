@@ -81,7 +81,7 @@ func (t *Transactions) Publish(delta *metadata.Delta, image *metadata.Image) {
 	t.trash.publish(delta, image) // first: a topic that Leader lacks must be found in the trash
 	t.image.Store(image)
 	n := 0
-	if topic := image.Topic(txn.Topic); topic != nil {
+	if topic := image.Topic(ident.TransactionsTopic); topic != nil {
 		n = len(topic.Partitions)
 	}
 	t.SetPartitions(int32(n))

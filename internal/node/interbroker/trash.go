@@ -102,7 +102,7 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 		if !p.Comeback.NeedsEnd(m.Producer.ID) {
 			continue
 		}
-		if own := t.image.Partition(txn.Topic, shard); own == nil || own.Leader != t.nodeID {
+		if own := t.image.Partition(ident.TransactionsTopic, shard); own == nil || own.Leader != t.nodeID {
 			return present, true // the next coordinator may have completed this transaction, and the open one is a later one
 		}
 		end := logreport.TxnEnd{

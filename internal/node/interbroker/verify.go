@@ -81,7 +81,7 @@ func (t *Transactions) ask(v replica.Verification, lanes int) []error {
 
 func (t *Transactions) coordinatorOf(transactionalID string) (broker int32, known bool) {
 	image := t.image.Load()
-	topic := image.Topic(txn.Topic)
+	topic := image.Topic(ident.TransactionsTopic)
 	if topic == nil || len(topic.Partitions) == 0 {
 		return 0, false
 	}

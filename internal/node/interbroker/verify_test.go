@@ -57,7 +57,7 @@ func verifyAt(t *testing.T, answer answerer) func(id string) <-chan error {
 	delta := metadata.NewDelta(metadata.NewImage("cluster"))
 	for _, r := range []metadata.Record{
 		&metadata.RegisterBrokerRecord{BrokerID: 2},
-		&metadata.TopicRecord{Name: txn.Topic, TopicID: metadata.UUID{1}},
+		&metadata.TopicRecord{Name: ident.TransactionsTopic, TopicID: metadata.UUID{1}},
 		&metadata.PartitionRecord{TopicID: metadata.UUID{1}, Replicas: []int32{2}, ISR: []int32{2}, Leader: 2},
 	} {
 		if err := delta.Apply(r); err != nil {

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // GroupCoordinator returns the current settings of the group coordinator.
@@ -55,7 +56,7 @@ func TransactionCoordinator(live *config.Live, image func() *metadata.Image) fun
 	return func() txn.Config {
 		c := current()
 		c.TransactionVersion = image().Features()[metadata.TransactionVersion]
-		c.MaxBatchBytes = cmp.Or(ownBatchBytes(image(), txn.Topic), c.MaxBatchBytes)
+		c.MaxBatchBytes = cmp.Or(ownBatchBytes(image(), ident.TransactionsTopic), c.MaxBatchBytes)
 		return c
 	}
 }
@@ -74,7 +75,7 @@ func ShareCoordinator(live *config.Live, image func() *metadata.Image) func() sh
 	})
 	return func() sharestate.Config {
 		c := current()
-		c.MaxBatchBytes = cmp.Or(ownBatchBytes(image(), sharestate.Topic), c.MaxBatchBytes)
+		c.MaxBatchBytes = cmp.Or(ownBatchBytes(image(), ident.ShareStateTopic), c.MaxBatchBytes)
 		return c
 	}
 }
@@ -91,7 +92,7 @@ func ownBatchBytes(image *metadata.Image, topic string) int {
 
 // coordinatorEpoch returns the leader epoch of a group's partition of __consumer_offsets, or -1.
 func coordinatorEpoch(image *metadata.Image, groupID string) int32 {
-	topic := image.Topic(group.Topic)
+	topic := image.Topic(ident.OffsetsTopic)
 	if topic == nil {
 		return -1
 	}

@@ -3,10 +3,8 @@ package settings
 import (
 	"testing"
 
-	"gregor/internal/coordinator/group"
-	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 func TestCoordinatorsFollowTheBatchSizeOfTheirTopics(t *testing.T) {
@@ -16,9 +14,9 @@ func TestCoordinatorsFollowTheBatchSizeOfTheirTopics(t *testing.T) {
 	shares := ShareCoordinator(f.live, f.Image)
 	ofBroker := f.live.Load().Int("message.max.bytes")
 	for topic, limit := range map[string]func() int{
-		group.Topic:      func() int { return groups().OffsetsTopicMaxBatchSize },
-		txn.Topic:        func() int { return transactions().MaxBatchBytes },
-		sharestate.Topic: func() int { return shares().MaxBatchBytes },
+		ident.OffsetsTopic:      func() int { return groups().OffsetsTopicMaxBatchSize },
+		ident.TransactionsTopic: func() int { return transactions().MaxBatchBytes },
+		ident.ShareStateTopic:   func() int { return shares().MaxBatchBytes },
 	} {
 		for _, c := range []struct {
 			value *string

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/share"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
@@ -87,7 +88,7 @@ func (c *Groups) store(view *groupView) {
 		}
 		return &metadata.Topic{Name: t.Name, ID: id, Partitions: t.Partitions}
 	}
-	view.offsetsBatchBytes = ownBatchBytes(view.image, group.Topic)
+	view.offsetsBatchBytes = ownBatchBytes(view.image, ident.OffsetsTopic)
 	view.ByGroup = func(id string) *group.Settings { return view.of(id).coordinator }
 	c.now.Store(view)
 }

@@ -12,7 +12,6 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/broker/sequencer"
-	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
@@ -59,7 +58,7 @@ func inCluster(t *testing.T, test func(*testing.T, *cluster)) {
 	kit.Bubble(t, func(t *testing.T) {
 		c := &cluster{t: t, image: metadata.NewImage("c"), frozen: map[int32]*metadata.Image{}, policy: "compact"}
 		c.sequencer = sequencer.New(testTopic, func(metadata.UUID) (sequencer.Partition, error) { return c, nil })
-		c.addTopic(group.Topic)
+		c.addTopic(ident.OffsetsTopic)
 		test(t, c)
 	})
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
@@ -57,7 +57,7 @@ func (s *Store) isOtherRegistry(g kmsg.ListGroupsResponseGroup) bool {
 
 // coordinators returns the brokers that coordinate groups.
 func coordinators(image *metadata.Image) (brokers []int32) {
-	offsets := image.Topic(group.Topic)
+	offsets := image.Topic(ident.OffsetsTopic)
 	if offsets == nil {
 		return nil
 	}

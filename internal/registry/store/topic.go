@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"gregor/internal/coordinator"
-	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
 
@@ -121,7 +121,7 @@ func (s *Store) checkAlone(ctx context.Context) error {
 }
 
 func (s *Store) groupMembers(ctx context.Context) ([]kmsg.DescribeGroupsResponseGroupMember, error) {
-	offsets := s.o.Image().Topic(group.Topic)
+	offsets := s.o.Image().Topic(ident.OffsetsTopic)
 	if offsets == nil || len(offsets.Partitions) == 0 {
 		return nil, nil
 	}

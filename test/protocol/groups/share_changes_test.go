@@ -7,12 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/protocol/ident"
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/coordinator/group"
-	"gregor/internal/coordinator/sharestate"
-	"gregor/test/kit"
 )
 
 // confirm acknowledges, and fails the test unless that is confirmed. Each range gets an entry of its own for the partition.
@@ -58,11 +57,11 @@ func TestSharePartitionInACluster(t *testing.T) {
 	})})
 	leader := cluster.Node(2)
 	perform(t, cluster.Node(1).Addr, scene{"cluster", func(s *script) {
-		s.reassign(s.addr, group.Topic, 1)
+		s.reassign(s.addr, ident.OffsetsTopic, 1)
 		s.configure("share.auto.offset.reset=earliest")
 		s.ownTopic(1)
 		s.joinShare("a")
-		s.reassign(s.addr, sharestate.Topic, 1)
+		s.reassign(s.addr, ident.ShareStateTopic, 1)
 		s.reassign(leader.Addr, s.topic, 2)
 		s.reassign(leader.Addr, s.topic, 2, 1)
 		s.fill(dial(t, leader.Addr, quick), 10)
@@ -111,13 +110,13 @@ func TestLargeBatchWithMixedAcknowledgements(t *testing.T) {
 	const records = 4000
 	playOurs(t, []string{"share.coordinator.state.topic.prune.interval.ms=50"}, func(s *script, broker *kit.Server) {
 		a, b := s.queue(nil, records)
-		kit.MustTool(t, "configs", "--bootstrap-server", s.addr, "--alter", "--topic", sharestate.Topic, "--add-config", "max.message.bytes=2000")
+		kit.MustTool(t, "configs", "--bootstrap-server", s.addr, "--alter", "--topic", ident.ShareStateTopic, "--add-config", "max.message.bytes=2000")
 		a.expect(fmt.Sprintf("0-%d/1", records-1))
 		a.confirm(acks(0, records-1, slices.Repeat([]int8{release, accept}, records/2)...))
 		admin := kadm.NewClient(kit.Client(t, s.addr))
 		s.until("the acknowledgement is pruned", func() bool {
-			start, _ := admin.ListStartOffsets(kit.Context(t), sharestate.Topic)
-			return start[sharestate.Topic][0].Offset > records*20/2000 // its records take at least so many offsets
+			start, _ := admin.ListStartOffsets(kit.Context(t), ident.ShareStateTopic)
+			return start[ident.ShareStateTopic][0].Offset > records*20/2000 // its records take at least so many offsets
 		})
 		s.crash(broker)
 		var released []string

@@ -3,10 +3,11 @@ package groups
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A reset and a deletion of its group both wait for the share coordinator. A later group of that name must not find the reset's position.
@@ -20,7 +21,7 @@ func TestDeletionDoesNotOvertakeAReset(t *testing.T) {
 			s.settle()
 		}
 		deletion := s.as("deletion").send(2, s.deleteGroups(s.group))
-		kit.CreateTopic(t, s.addr, sharestate.Topic, 1)
+		kit.CreateTopic(t, s.addr, ident.ShareStateTopic, 1)
 		reset.reply()
 		if code := deletion.reply().(*kmsg.DeleteGroupsResponse).Groups[0].ErrorCode; code != 0 {
 			s.deleteGroup() // on a slow machine the first attempt may time out

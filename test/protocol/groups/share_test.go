@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"gregor/internal/coordinator/sharestate"
-	"gregor/test/kit"
 )
 
 // These tests of share groups have no counterpart in Apache Kafka, or restart the broker.
@@ -46,9 +47,9 @@ func TestShareStateOutlastsPruningAndAKill(t *testing.T) {
 		a.acknowledge("some", acks(0, 3, accept, release, accept, reject))
 		admin := kadm.NewClient(kit.Client(t, s.addr))
 		s.until("only a snapshot is left", func() bool {
-			start, _ := admin.ListStartOffsets(kit.Context(t), sharestate.Topic)
-			end, _ := admin.ListEndOffsets(kit.Context(t), sharestate.Topic)
-			return start[sharestate.Topic][0].Offset+1 == end[sharestate.Topic][0].Offset
+			start, _ := admin.ListStartOffsets(kit.Context(t), ident.ShareStateTopic)
+			end, _ := admin.ListEndOffsets(kit.Context(t), ident.ShareStateTopic)
+			return start[ident.ShareStateTopic][0].Offset+1 == end[ident.ShareStateTopic][0].Offset
 		})
 		s.crash(broker)
 		b.expect("1-1/2 4-4/1")

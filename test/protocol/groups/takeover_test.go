@@ -12,13 +12,14 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/coordinator/sharestate"
-	"gregor/test/kit"
 )
 
 // takeoverArchive is the directory of Apache Kafka 4.4.0 after the first part of each takeover.
@@ -217,7 +218,7 @@ func takeoverScript(t *testing.T, broker *kit.Server, name string) *script {
 }
 
 func limitShareState(t *testing.T, broker *kit.Server, maxBytes string) {
-	kit.MustTool(t, "configs", "--bootstrap-server", broker.Addr, "--alter", "--topic", sharestate.Topic, "--add-config", "max.message.bytes="+maxBytes)
+	kit.MustTool(t, "configs", "--bootstrap-server", broker.Addr, "--alter", "--topic", ident.ShareStateTopic, "--add-config", "max.message.bytes="+maxBytes)
 	s := takeoverScript(t, broker, "failed-reset")
 	s.group = maxBytes
 	s.settle()

@@ -69,7 +69,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 	if len(tieredTopics) > 0 {
 		s.Shards, s.Lacks = b.shards(ctx, image, tieredTopics, s.At)
 	}
-	if topic := image.Topic(sharestate.Topic); topic != nil && len(tieredTopics) > 0 {
+	if topic := image.Topic(ident.ShareStateTopic); topic != nil && len(tieredTopics) > 0 {
 		s.ShareStateTopic = backup.ID(topic.ID)
 		s.Logs = b.appendLogs(s.Logs, topic, s.At)
 	}
