@@ -129,8 +129,7 @@ func (s *source) chart() ([]byte, error) {
 	for i, f := range t {
 		t[i].path = strings.TrimPrefix(f.path, "packaging/helm/")
 		if t[i].path == "gregor/Chart.yaml" {
-			fill := strings.NewReplacer(`version: "0.0.0`, `version: "`+s.chartVersion(), "0.0.0", s.version)
-			t[i].data = []byte(fill.Replace(string(f.data)))
+			t[i].data = bytes.ReplaceAll(f.data, []byte("0.0.0"), []byte(s.version))
 		}
 	}
 	return t.tarGz(s.time)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 )
 
@@ -15,9 +14,6 @@ type versions struct {
 	// long is like version, but includes the number of commits even at a tag: 1.2.0+2500.g1a2b3c4.
 	long string
 }
-
-// longVersion captures "major.minor", the pre-release if there is one, and the number of commits.
-var longVersion = regexp.MustCompile(`^(\d+\.\d+)\.\d+(-[0-9A-Za-z.]+)?\+(\d+)\..*$`)
 
 // readVersions describes the clone in the working directory.
 func readVersions() (v versions, _ error) {
@@ -41,10 +37,6 @@ func readVersions() (v versions, _ error) {
 // 1.2.0 would sort below the builds 1.2.0+N that precede the tag. The tilde makes both systems sort
 // 1.2.0-rc.1 below 1.2.0.
 func (v versions) linuxVersion() string { return strings.ReplaceAll(v.long, "-", "~") }
-
-// chartVersion returns the version of the Helm chart, such as 1.2.2500. Helm ignores the part after
-// a plus when it compares versions, so the number of commits replaces the patch level.
-func (v versions) chartVersion() string { return longVersion.ReplaceAllString(v.long, "$1.$3$2") }
 
 // imageName returns the name of the image with the version as its tag, which may not contain a plus.
 func (v versions) imageName() string { return "gregor:" + strings.ReplaceAll(v.version, "+", "_") }

@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/Masterminds/semver/v3"
 )
 
 const versionFile = "internal/base/buildinfo/VERSION"
@@ -46,7 +44,7 @@ func commitNumber(number string) string {
 
 func TestEachBuildSortsAboveThePreviousOne(t *testing.T) {
 	enterRepository(t)
-	linux, chart := "0.0.0+1739.g988d746", "0.0.0+1739.g988d746" // the packages of release 0.3.0
+	linux := "0.0.0+1739.g988d746" // the packages of release 0.3.0
 	for _, step := range []struct{ script, wantImage string }{
 		{"true", `0.4.0_1.g\w{7}`},
 		{commitNumber("0.4.0"), `0.4.0_2.g\w{7}`},
@@ -65,10 +63,6 @@ func TestEachBuildSortsAboveThePreviousOne(t *testing.T) {
 		if !regexp.MustCompile("^gregor:" + step.wantImage + "$").MatchString(v.imageName()) {
 			t.Errorf("got the image %s, want the tag %s", v.imageName(), step.wantImage)
 		}
-		// Helm compares versions with this library.
-		if !semver.MustParse(chart).LessThan(semver.MustParse(v.chartVersion())) {
-			t.Errorf("got the chart version %s, want one above %s", v.chartVersion(), chart)
-		}
 		t.Setenv("OLD", linux)
 		t.Setenv("NEW", v.linuxVersion())
 		for program, isUpgrade := range map[string]string{
@@ -82,7 +76,7 @@ func TestEachBuildSortsAboveThePreviousOne(t *testing.T) {
 				sh(t, isUpgrade)
 			})
 		}
-		linux, chart = v.linuxVersion(), v.chartVersion()
+		linux = v.linuxVersion()
 	}
 }
 
