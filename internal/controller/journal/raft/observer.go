@@ -65,10 +65,8 @@ type Observer struct {
 	status journal.Status
 	voters []journal.Voter
 	// learned stores the controller addresses that fetch responses have revealed.
-	learned map[int32]journal.Endpoint
-	closed  bool // closed is true once no more tasks are accepted.
-	failed  error
-
+	learned      map[int32]journal.Endpoint
+	closed       bool      // closed is true once no more tasks are accepted.
 	finished     bool      // finished is true once Close was called.
 	stalledSince time.Time // stalledSince is zero unless the event loop is blocked on the disk.
 
@@ -176,9 +174,6 @@ func (e *Observer) run() {
 	}
 	e.stop()
 	e.mu.Lock()
-	if err != nil {
-		e.failed = fmt.Errorf("%w: %w", journal.ErrClosed, err)
-	}
 	e.closed = true
 	for _, it := range e.queue {
 		if it.drop != nil {
@@ -359,7 +354,7 @@ func (e *Observer) enqueue(f func() error) bool { return e.addTask(task{do: f}) 
 func (e *Observer) addTask(it task) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.closed || e.failed != nil {
+	if e.closed {
 		return false
 	}
 	e.queue = append(e.queue, it)

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -286,7 +287,7 @@ func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 // startOver sets a withheld log aside, and continues with an empty log. This is safe only because
 // the handler has received nothing from the old log.
 func (e *Observer) startOver(to target, how string) error {
-	name := metalog.AsideName(e.dir) + "-stray"
+	name := metalog.AsideName(e.dir) + logfile.StrayDirSuffix
 	if err := e.o.FS.Rename(e.dir, name); err != nil {
 		e.abandon("cannot set the metadata log aside; this node keeps it unchanged, and tries again", to, err)
 		return nil

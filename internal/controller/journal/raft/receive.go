@@ -151,7 +151,8 @@ func (e *Engine) decode(from int32, data []byte) (*pb.Message, error) {
 		return nil, fmt.Errorf("%w: %v", errBadMessage, err)
 	}
 	if m.GetFrom() != raftID(from) || m.GetTo() != raftID(e.o.NodeID) {
-		return nil, fmt.Errorf("%w: from %d to %d", errBadMessage, nodeID(m.GetFrom()), nodeID(m.GetTo()))
+		return nil, fmt.Errorf("%w: message is from node %d to node %d, want from %d to %d",
+			errBadMessage, nodeID(m.GetFrom()), nodeID(m.GetTo()), from, e.o.NodeID)
 	}
 	if m.GetTerm() == 0 || m.GetTerm() > metalog.MaxEpoch {
 		return nil, fmt.Errorf("%w: epoch %d", errBadMessage, m.GetTerm())

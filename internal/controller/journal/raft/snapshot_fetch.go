@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -138,10 +139,7 @@ func (e *eventLoop) endFetch(f *download, err error) error {
 		return nil
 	}
 	e.fetch = nil
-	closeErr := f.file.Close()
-	if err == nil {
-		err = closeErr
-	}
+	err = cmp.Or(err, f.file.Close())
 	if err == nil {
 		_, err = metalog.VerifyCheckpoint(e.o.FS, f.path)
 	}

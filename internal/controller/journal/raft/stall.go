@@ -8,6 +8,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
+	"gregor/internal/storage/log/logfile"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -184,7 +185,7 @@ func (e *eventLoop) probeDisk() error {
 		defer close(done)
 		// The probe rewrites the file's first byte, which is safe because the content never
 		// changes. Disk errors are ignored here; the log's next write reports them.
-		vfs.Probe(metalog.WithoutRetries(e.o.FS), filepath.Join(e.dir, "partition.metadata"))
+		vfs.Probe(metalog.WithoutRetries(e.o.FS), filepath.Join(e.dir, logfile.PartitionMetadataFile))
 	}()
 	return nil
 }

@@ -29,7 +29,7 @@ func raftIDs(s metalog.VoterSet) []uint64 {
 
 // confChanges returns the single-voter steps that take the Raft library from the voter set s to the
 // set to. Additions come first, so that the set is never empty.
-func confChanges(s metalog.VoterSet, to metalog.VoterSet) (steps []*pb.ConfChangeSingle) {
+func confChanges(s, to metalog.VoterSet) (steps []*pb.ConfChangeSingle) {
 	for _, v := range to.Voters {
 		if s.Find(v.ID) == nil {
 			steps = append(steps, &pb.ConfChangeSingle{Type: new(pb.ConfChangeAddNode), NodeId: new(raftID(v.ID))})
@@ -81,7 +81,7 @@ func applyChange(s metalog.VoterSet, change journal.VoterChange) (metalog.VoterS
 	return next, nil
 }
 
-func sameVoters(s metalog.VoterSet, t metalog.VoterSet) bool {
+func sameVoters(s, t metalog.VoterSet) bool {
 	return s.Version == t.Version && slices.EqualFunc(s.Voters, t.Voters, func(a, b journal.Voter) bool {
 		return a.ID == b.ID && a.DirectoryID == b.DirectoryID && sameEndpoints(a.Endpoints, b.Endpoints)
 	})

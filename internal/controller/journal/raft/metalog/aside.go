@@ -37,7 +37,7 @@ func AsideName(dir string) string {
 func CopyAside(fsys vfs.FS, dir string) (string, error) {
 	removeIncompleteCopies(fsys, filepath.Dir(dir))
 	name := AsideName(dir)
-	part, complete := name+"-delete", name+"-stray"
+	part, complete := name+logfile.DeleteDirSuffix, name+logfile.StrayDirSuffix
 	err := copyDir(fsys, dir, part)
 	if err == nil {
 		err = fsys.Rename(part, complete)
@@ -57,7 +57,7 @@ func CopyAside(fsys vfs.FS, dir string) (string, error) {
 func removeIncompleteCopies(fsys vfs.FS, parent string) {
 	entries, _ := fsys.ReadDir(parent)
 	for _, entry := range entries {
-		if name := entry.Name(); strings.HasPrefix(name, TopicDir+".") && strings.HasSuffix(name, "-delete") {
+		if name := entry.Name(); strings.HasPrefix(name, TopicDir+".") && strings.HasSuffix(name, logfile.DeleteDirSuffix) {
 			_ = fsys.RemoveAll(filepath.Join(parent, name))
 		}
 	}

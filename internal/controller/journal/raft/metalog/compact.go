@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/storage/log/logfile"
 )
 
 // CheckpointFor returns the checkpoint under which s is to be stored, and the voters at its end.
@@ -113,15 +114,15 @@ func (l *Log) nextBase() int64 {
 }
 
 func (l *Log) diskBytes(kept []Checkpoint) (total int64, err error) {
-	names := make([]string, 0, len(kept)+len(l.old))
+	var paths []string
 	for _, c := range kept {
-		names = append(names, c.Name())
+		paths = append(paths, filepath.Join(l.dir, c.Name()))
 	}
 	for _, base := range l.old {
-		names = append(names, segmentName(base, ".log"))
+		paths = append(paths, logfile.SegmentPath(l.dir, base, logfile.LogSuffix))
 	}
-	for _, name := range names {
-		info, err := l.fs.Stat(filepath.Join(l.dir, name))
+	for _, path := range paths {
+		info, err := l.fs.Stat(path)
 		if err != nil {
 			return 0, err
 		}

@@ -3,11 +3,12 @@ package metalog
 import (
 	"encoding/binary"
 	"math"
-	"path/filepath"
+	"slices"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // RecoveryEpochGap is the minimum distance between the epoch of a log built by gregor recover and
@@ -175,32 +176,27 @@ func (l *Log) OlderBatch(offset int64) record.Batch {
 	if base < 0 {
 		return nil
 	}
-	s, err := openBatchFile(l.fs, filepath.Join(l.dir, segmentName(base, ".log")))
+	s, err := openBatchFile(l.fs, logfile.SegmentPath(l.dir, base, logfile.LogSuffix))
 	if err != nil {
 		return nil
 	}
 	defer s.close()
-	for pos := l.indexedPosition(base, offset); pos < s.size; {
-		b, batchSize, err := s.Header(pos, s.size)
-		if err != nil || b.BaseOffset() > offset {
-			return nil
-		}
-		if b.NextOffset() > offset {
-			b, err = s.Batch(pos, s.size)
-			if err != nil || b.CheckCRC() != nil {
-				return nil
-			}
-			return append(record.Batch(nil), b...) // Copy the batch, because the scanner reuses its buffer.
-		}
-		pos += batchSize
+	isBefore := func(b record.Batch) bool { return b.NextOffset() <= offset }
+	pos, err := logfile.EachHeader(s.file, logfile.ScanChunk, l.indexedPosition(base, offset), s.size, isBefore)
+	if err != nil || pos >= s.size {
+		return nil
 	}
-	return nil
+	b, err := s.readValid(pos)
+	if err != nil || b.BaseOffset() > offset {
+		return nil
+	}
+	return slices.Clone(b) // The scanner's buffer is reused.
 }
 
 // indexedPosition uses a segment's offset index to find a file position at or before the batch that
 // contains offset. Without an index it returns 0.
 func (l *Log) indexedPosition(base, offset int64) (pos int64) {
-	index, _ := vfs.ReadFile(l.fs, filepath.Join(l.dir, segmentName(base, ".index")), math.MaxInt64)
+	index, _ := vfs.ReadFile(l.fs, logfile.SegmentPath(l.dir, base, logfile.IndexSuffix), math.MaxInt64)
 	for ; len(index) >= 8 && base+int64(binary.BigEndian.Uint32(index)) <= offset; index = index[8:] {
 		pos = max(pos, int64(binary.BigEndian.Uint32(index[4:])))
 	}

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Summary describes the metadata log in a directory.
@@ -114,7 +115,7 @@ func (i *inspection) readSnapshot(c Checkpoint) error {
 // readSegment reads a segment up to its first invalid batch. It leaves it to Open to distinguish a
 // torn write from damage.
 func (i *inspection) readSegment(base int64) error {
-	s, err := openBatchFile(i.fs, filepath.Join(i.dir, segmentName(base, ".log")))
+	s, err := openBatchFile(i.fs, logfile.SegmentPath(i.dir, base, logfile.LogSuffix))
 	if err != nil {
 		return err
 	}

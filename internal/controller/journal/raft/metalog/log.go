@@ -5,17 +5,16 @@ import (
 	"path/filepath"
 	"slices"
 	"sort"
-	"strings"
 	"sync"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
-	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // TopicDir is the name of the metadata log's directory.
-const TopicDir = ident.MetadataTopic + "-0"
+const TopicDir = logfile.MetadataTopicDir
 
 // Entry describes one batch of the log, which is also one Raft entry.
 type Entry struct {
@@ -58,17 +57,11 @@ type Log struct {
 	entries []Entry
 	// snapshot is the newest snapshot. Its zero value stands for the empty state before offset 0.
 	snapshot Checkpoint
-	epochs   []epochStart
+	epochs   []logfile.EpochStart
 	base     VoterSet   // base is the voter set before entries[0].
 	changes  []votersAt // changes lists the entries that change the voter set.
 
 	lastRead sharedRead
-}
-
-// epochStart is a line of leader-epoch-checkpoint.
-type epochStart struct {
-	epoch  int32
-	offset int64
 }
 
 // EndOffset returns the offset of the next record to be appended.
@@ -259,7 +252,7 @@ func (l *Log) Truncate(offset int64) error {
 		}
 		l.segments = l.segments[:len(l.segments)-1]
 	}
-	l.epochs = slices.DeleteFunc(l.epochs, func(e epochStart) bool { return e.offset >= offset })
+	l.epochs = slices.DeleteFunc(l.epochs, func(e logfile.EpochStart) bool { return e.Start >= offset })
 	return cut.seg.cut(cut.pos)
 }
 
@@ -297,10 +290,10 @@ func (l *Log) roll() error {
 // noteEpoch records offset as the start of epoch if the epoch is new, and reports whether it was
 // new.
 func (l *Log) noteEpoch(epoch int32, offset int64) bool {
-	if n := len(l.epochs); n > 0 && l.epochs[n-1].epoch >= epoch {
+	if n := len(l.epochs); n > 0 && l.epochs[n-1].Epoch >= epoch {
 		return false
 	}
-	l.epochs = append(l.epochs, epochStart{epoch, offset})
+	l.epochs = append(l.epochs, logfile.EpochStart{Epoch: epoch, Start: offset})
 	return true
 }
 
@@ -308,16 +301,12 @@ func (l *Log) noteEpoch(epoch int32, offset int64) bool {
 // epochs after the snapshot from which it was opened. If older segments exist, writeEpochs writes
 // an empty list, and Apache Kafka rebuilds the file.
 func (l *Log) writeEpochs() error {
-	var b strings.Builder
 	epochs := l.epochs
-	if len(epochs) > 0 && epochs[0].offset > l.StartOffset() {
+	if len(epochs) > 0 && epochs[0].Start > l.StartOffset() {
 		epochs = nil
 	}
-	fmt.Fprintf(&b, "0\n%d\n", len(epochs))
-	for _, e := range epochs {
-		fmt.Fprintf(&b, "%d %d\n", e.epoch, e.offset)
-	}
-	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "leader-epoch-checkpoint"), []byte(b.String()), vfs.Unsynced)
+	path := filepath.Join(l.dir, logfile.EpochCheckpointFile)
+	return vfs.ReplaceFile(l.fs, path, logfile.EncodeEpochCheckpoint(epochs), vfs.Unsynced)
 }
 
 // Close closes the files. It needs no sync, because every append was synced.

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Read returns the batch of an entry.
@@ -189,7 +190,7 @@ func openBatchFile(fsys vfs.FS, path string) (*batchFile, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &batchFile{record.NewScanner(file, scanBytes), file, size}, nil
+	return &batchFile{record.NewScanner(file, logfile.ScanChunk), file, size}, nil
 }
 
 func (f *batchFile) close() {

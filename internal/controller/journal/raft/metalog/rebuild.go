@@ -80,7 +80,7 @@ func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, erro
 		return "", nil
 	}
 	dir := filepath.Dir(path)
-	aside := AsideName(filepath.Join(dir, TopicDir)) + "-stray"
+	aside := AsideName(filepath.Join(dir, TopicDir)) + logfile.StrayDirSuffix
 	if err := fsys.MkdirAll(aside); err != nil {
 		return "", err
 	}
@@ -110,7 +110,7 @@ func removeAllBefore(fsys vfs.FS, logDir string, keep Checkpoint) error {
 		switch {
 		case isSegment:
 			err = removeSegment(fsys, logDir, base)
-		case isSnapshot && name != keep.Name(), name == "leader-epoch-checkpoint":
+		case isSnapshot && name != keep.Name(), name == logfile.EpochCheckpointFile:
 			err = fsys.Remove(filepath.Join(logDir, name))
 		default:
 			continue

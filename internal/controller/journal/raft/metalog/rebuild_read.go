@@ -3,12 +3,12 @@ package metalog
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Stored summarizes the files of a metadata log that ReadStored has read.
@@ -99,7 +99,7 @@ func (r *storedReader) readSnapshot(c Checkpoint, load func(journal.Snapshot) er
 
 // readSegment reads a segment up to its first invalid batch. A torn write at the end of the last segment is no error.
 func (r *storedReader) readSegment(base int64, last bool) error {
-	s, err := openBatchFile(r.fs, filepath.Join(r.dir, segmentName(base, ".log")))
+	s, err := openBatchFile(r.fs, logfile.SegmentPath(r.dir, base, logfile.LogSuffix))
 	if err != nil {
 		return err
 	}

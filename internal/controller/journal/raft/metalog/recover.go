@@ -13,6 +13,7 @@ import (
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Open opens the log in dir, or creates an empty log. It removes temporary files and torn writes
@@ -88,13 +89,13 @@ func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
 	// lost. Continuing would silently drop committed changes from the metadata.
 	if len(bases) > 0 && bases[0] > l.snapshot.End {
 		return fmt.Errorf("%w: %s: the records from offset %d to %d are missing before it", journal.ErrCorrupt,
-			filepath.Join(l.dir, segmentName(bases[0], ".log")), l.snapshot.End, bases[0])
+			logfile.SegmentPath(l.dir, bases[0], logfile.LogSuffix), l.snapshot.End, bases[0])
 	}
 	end := int64(-1)
 	for i, base := range bases {
 		if end >= 0 && base != end {
 			return fmt.Errorf("%w: %s: the segment before it ends at offset %d", journal.ErrCorrupt,
-				filepath.Join(l.dir, segmentName(base, ".log")), end)
+				logfile.SegmentPath(l.dir, base, logfile.LogSuffix), end)
 		}
 		seg, err := openSegment(l.fs, l.dir, base)
 		if err != nil {
@@ -181,14 +182,15 @@ func (l *Log) resetToSnapshot() error {
 		return err
 	}
 	l.segments = []*segment{seg}
+	content := logfile.EncodePartitionMetadata(metadata.MetadataTopicID)
 	// The directory sync in this write also makes the new segment durable.
-	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "partition.metadata"), []byte("version: 0\ntopic_id: "+metadata.MetadataTopicID.String()), vfs.Synced)
+	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile), content, vfs.Synced)
 }
 
 // scan reads a segment, adds the batches after the newest snapshot to the table, and returns where the segment ends.
 func (l *Log) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err error) {
 	end = seg.base
-	s := record.NewScanner(seg.log, scanBytes)
+	s := record.NewScanner(seg.log, logfile.ScanChunk)
 	defer s.Close()
 	for pos := int64(0); pos < seg.size; {
 		b, size, err := validBatch(s, pos, seg.size)
@@ -250,9 +252,6 @@ func (l *Log) otherHistory(b record.Batch) bool {
 
 // ErrBadBatch reports bytes that are not a valid batch, for example after a torn write or damage.
 var ErrBadBatch = errors.New("no valid batch")
-
-// scanBytes is how much of a file is read at once.
-const scanBytes = 64 << 10
 
 // validBatch verifies the batch at position pos of a file of limit bytes, and returns the batch's
 // header and size. The error wraps ErrBadBatch if the bytes are not a valid batch.

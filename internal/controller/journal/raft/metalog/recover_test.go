@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // TestRecoveryMemory opens a large log, whose last batch is torn, within a few megabytes of memory.
@@ -36,7 +37,7 @@ func TestRecoveryMemory(t *testing.T) {
 	}
 	size := l.active().size
 	l.Close()
-	if err := os.Truncate(filepath.Join(dir, segmentName(0, ".log")), size-100); err != nil {
+	if err := os.Truncate(logfile.SegmentPath(dir, 0, ".log"), size-100); err != nil {
 		t.Fatal(err)
 	}
 

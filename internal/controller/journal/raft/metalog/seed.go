@@ -32,7 +32,7 @@ func Seed(fsys vfs.FS, dir string, s journal.Snapshot, epoch int32, voters []int
 		return err
 	}
 	logDir := filepath.Join(dir, TopicDir)
-	part := AsideName(logDir) + "-delete"
+	part := AsideName(logDir) + logfile.DeleteDirSuffix
 	if err := fsys.MkdirAll(part); err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func SetAside(fsys vfs.FS, dir, reason string) error {
 	if err := logfile.WriteSetAsideReason(fsys, logDir, reason); err != nil {
 		return err
 	}
-	if err := fsys.Rename(logDir, AsideName(logDir)+"-stray"); err != nil {
+	if err := fsys.Rename(logDir, AsideName(logDir)+logfile.StrayDirSuffix); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)

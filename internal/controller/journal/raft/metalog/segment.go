@@ -1,12 +1,8 @@
 package metalog
 
 import (
-	"fmt"
 	"io/fs"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log/logfile"
@@ -20,16 +16,10 @@ type segment struct {
 	index *logfile.IndexWriter
 }
 
-func segmentName(base int64, suffix string) string { return fmt.Sprintf("%020d%s", base, suffix) }
-
 // parseSegmentName returns the base offset in the name of a log file.
 func parseSegmentName(name string) (base int64, ok bool) {
-	digits, ok := strings.CutSuffix(name, ".log")
-	if !ok || len(digits) != 20 {
-		return 0, false
-	}
-	base, err := strconv.ParseInt(digits, 10, 64)
-	return base, err == nil
+	base, suffix, ok := logfile.ParseSegmentName(name)
+	return base, ok && suffix == logfile.LogSuffix
 }
 
 // segmentsIn returns the base offsets of the segments among files, in ascending order.
@@ -54,7 +44,7 @@ func openSegment(fsys vfs.FS, dir string, base int64) (*segment, error) {
 }
 
 func (s *segment) open(fsys vfs.FS, dir string) (err error) {
-	if s.log, err = fsys.OpenWrite(filepath.Join(dir, segmentName(s.base, ".log"))); err != nil {
+	if s.log, err = fsys.OpenWrite(logfile.SegmentPath(dir, s.base, logfile.LogSuffix)); err != nil {
 		return err
 	}
 	if s.size, err = s.log.Size(); err != nil {
@@ -107,8 +97,8 @@ func (s *segment) close() {
 }
 
 func removeSegment(fsys vfs.FS, dir string, base int64) error {
-	for _, suffix := range []string{".log", ".index", ".timeindex"} {
-		path := filepath.Join(dir, segmentName(base, suffix))
+	for _, suffix := range []string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix} {
+		path := logfile.SegmentPath(dir, base, suffix)
 		if !vfs.Exists(fsys, path) {
 			continue
 		}

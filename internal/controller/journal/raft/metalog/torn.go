@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // sectorBytes is the smallest unit that a disk writes completely or not at all. Pages consist of sectors.
@@ -83,7 +84,7 @@ func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
 // findBatch searches a segment from pos on for a valid batch whose base offset could plausibly
 // follow offset, and returns its position.
 func findBatch(seg *segment, pos, offset int64) (int64, bool, error) {
-	s := record.NewScanner(seg.log, scanBytes)
+	s := record.NewScanner(seg.log, logfile.ScanChunk)
 	defer s.Close()
 	return s.Find(pos, seg.size, func(b record.Batch) bool { return b.BaseOffset() > offset && b.BaseOffset()-offset <= seg.size })
 }
