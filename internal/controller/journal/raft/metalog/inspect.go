@@ -143,7 +143,7 @@ func (i *inspection) readSegment(base int64) error {
 
 func (i *inspection) add(b record.Batch) {
 	if !i.mark.IsZero() && b.BaseOffset() <= i.mark.Offset && i.mark.Offset <= b.LastOffset() {
-		i.Contradicts = i.mark != journal.Mark{Offset: b.LastOffset(), Epoch: b.LeaderEpoch(), TimestampMs: b.BaseTimestamp()}
+		i.Contradicts = i.mark != journal.Mark{Offset: b.LastOffset(), Epoch: b.LeaderEpoch(), TimestampMs: b.MaxTimestamp()}
 	}
 	if b.BaseOffset() < i.EndOffset {
 		return // The snapshot covers this batch.

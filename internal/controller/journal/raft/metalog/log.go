@@ -1,6 +1,7 @@
 package metalog
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -277,7 +278,9 @@ func (l *Log) roll() error {
 	}
 	seg, err := openSegment(l.fs, l.dir, l.EndOffset())
 	if err != nil {
-		return err
+		// Appends may continue in the old segment. A leftover new segment would then overlap it,
+		// and the next Open would refuse the log as corrupt.
+		return errors.Join(err, removeSegment(l.fs, l.dir, l.EndOffset()), l.fs.SyncDir(l.dir))
 	}
 	l.mu.Lock()
 	l.segments = append(l.segments, seg)

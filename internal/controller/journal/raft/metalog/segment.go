@@ -1,6 +1,7 @@
 package metalog
 
 import (
+	"errors"
 	"io/fs"
 	"slices"
 
@@ -99,10 +100,7 @@ func (s *segment) close() {
 func removeSegment(fsys vfs.FS, dir string, base int64) error {
 	for _, suffix := range []string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix} {
 		path := logfile.SegmentPath(dir, base, suffix)
-		if !vfs.Exists(fsys, path) {
-			continue
-		}
-		if err := fsys.Remove(path); err != nil {
+		if err := fsys.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
