@@ -2,7 +2,6 @@ package raft
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -31,12 +30,18 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 	var epoch int32
 	var refused error
 	err := e.do(ctx, func(loop *eventLoop) error {
+		if err := loop.drain(); err != nil {
+			return err
+		}
 		index, refused = loop.proposeChange(change)
 		epoch = loop.quorum.LeaderEpoch
 		return nil
 	})
-	if err = errors.Join(err, refused); err != nil || index == 0 || e.isStepped() {
+	if err != nil {
 		return err
+	}
+	if refused != nil || index == 0 || e.isStepped() {
+		return refused
 	}
 	if change.AckWhenWritten {
 		return e.do(ctx, (*eventLoop).drain)
@@ -134,9 +139,6 @@ func (e *Engine) countAwaited(observer journal.VoterKey, n int) {
 // proposeChange proposes a change of the voter set, and returns the entry's Raft index, or 0 if the
 // change has no effect. The caller must call drain first.
 func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
-	if err := e.drain(); err != nil {
-		return 0, err
-	}
 	if !e.isLeader {
 		return 0, fmt.Errorf("%w: %d leads", journal.ErrNotLeader, e.leader)
 	}

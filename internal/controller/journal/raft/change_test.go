@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/test/kit"
@@ -110,5 +111,28 @@ func TestOnlyARequestMakesAnObserverAVoter(t *testing.T) {
 		if got, want := observer != nil, kind == pb.MsgPreVoteResp; got != want {
 			t.Fatalf("after %s the node is an observer: got %v, want %v", kind, got, want)
 		}
+	}
+}
+
+func TestFailedSyncBeforeAVoterChangeStopsTheEngine(t *testing.T) {
+	var failure error
+	o := aloneOptions()
+	o.FS = &vfs.Fault{FS: o.FS, Hook: func(op vfs.Op, _ string) error {
+		if op == vfs.OpSync {
+			return failure
+		}
+		return nil
+	}}
+	e, err := OpenStepped(o)
+	kit.Must(t, err)
+	k := leadAlone(t, e.Engine)
+
+	failure = errors.New("the disk has failed")
+	kit.Must(t, e.Append(k.epoch, k.next, 1, [][]byte{{1}})) // It shares a turn with the change.
+	if err := e.ChangeVoters(t.Context(), journal.VoterChange{Upgrade: true}); err == nil {
+		t.Error("the change succeeds on a failed disk")
+	}
+	if !errors.Is(k.failed, failure) {
+		t.Errorf("the handler got the failure %v, want %v", k.failed, failure)
 	}
 }

@@ -388,11 +388,11 @@ func (e *Engine) Save(ctx context.Context, s journal.Snapshot) error {
 		c, voters, err = loop.log.CheckpointFor(s, loop.applied)
 		return nil
 	})
-	if doErr != nil || err != nil {
-		return errors.Join(doErr, err)
+	if doErr != nil {
+		return doErr
 	}
-	if c.Index == 0 {
-		return nil // An existing snapshot is at least as new.
+	if err != nil || c.Index == 0 {
+		return err
 	}
 	// Write the file outside the event loop, so that a large snapshot does not delay heartbeats. It
 	// contains only committed records, so no truncation can invalidate it meanwhile. The file is

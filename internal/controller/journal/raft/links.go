@@ -404,7 +404,7 @@ func (l *link) fetch(ctx context.Context, f *download) error {
 	}
 	defer conn.Close()
 	for {
-		resp, err := conn.Do(ctx, partRequest(l.s.e.o.NodeID, int32(f.offer.GetTerm()), f.c.ID(), f.pos))
+		resp, err := conn.Do(ctx, partRequest(l.s.e.o.NodeID, int32(f.offer.Load().GetTerm()), f.c.ID(), f.pos))
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
@@ -25,10 +26,12 @@ import (
 type download struct {
 	leader int32
 	c      metalog.Checkpoint
-	offer  *pb.Message
-	path   string
-	file   vfs.File
-	pos    int64
+	// offer is the leader's latest MsgSnap for this snapshot. The event loop replaces it while the
+	// downloading goroutine reads its term.
+	offer atomic.Pointer[pb.Message]
+	path  string
+	file  vfs.File
+	pos   int64
 }
 
 // fetchName returns the temporary file name for a snapshot download. metalog.Open removes leftover
@@ -68,7 +71,7 @@ func (e *eventLoop) handleOffer(m *pb.Message) error {
 	}
 	if e.fetch != nil && e.fetch.leader == nodeID(m.GetFrom()) && e.fetch.c.End <= c.End {
 		if e.fetch.c.ID() == c.ID() {
-			e.fetch.offer = m
+			e.fetch.offer.Store(m)
 		}
 		return nil // Let the running download finish, even if its snapshot is older.
 	}
@@ -77,7 +80,7 @@ func (e *eventLoop) handleOffer(m *pb.Message) error {
 	if err != nil {
 		return err
 	}
-	f.offer = m
+	f.offer.Store(m)
 	e.fetch = f
 	if e.links != nil {
 		e.links.fetch(f)
@@ -154,10 +157,10 @@ func (e *eventLoop) endFetch(f *download, err error) error {
 		}
 	}
 	e.fetched = &f.c
-	if f.offer.GetTerm() != e.node.BasicStatus().GetTerm() {
+	if f.offer.Load().GetTerm() != e.node.BasicStatus().GetTerm() {
 		return nil // The term has changed, so wait for the new leader's offer.
 	}
-	return e.stepOffer(f.offer)
+	return e.stepOffer(f.offer.Load())
 }
 
 // dropFetch cancels the running snapshot download, and removes its file.
