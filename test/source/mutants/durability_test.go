@@ -117,7 +117,7 @@ var durability = []mutation{
 		"internal/storage/log", "TestPowerFailureDuringADeletionLeavesNoHole"},
 	{"do not sync a vote", "controller/journal/raft/metalog/quorumstate.go",
 		"QuorumStateFile), text, vfs.Synced)", "quorumStateFile), text, vfs.Unsynced)",
-		"internal/controller/journal/raft", "TestCrash"},
+		"internal/controller/journal/raft", "TestCommittedBatchesSurvivePowerFailures"},
 	{"do not sync a snapshot from the leader", "controller/journal/raft/snapshot_fetch.go",
 		"return true, f.file.Sync()", "return true, nil",
 		"internal/controller/journal/raft", "TestSimulationOfMigration"},

@@ -39,7 +39,7 @@ func voteFor(id, epoch int32, end int64, pre bool) *kmsg.VoteRequest {
 	return &kmsg.VoteRequest{Version: 2, VoterID: 1, Topics: []kmsg.VoteRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.VoteRequestTopicPartition{p}}}}
 }
 
-func TestVotesForApache(t *testing.T) {
+func TestVoterGrantsApacheOneDurableVotePerEpoch(t *testing.T) {
 	e := amongApache(t)
 	stranger := voteFor(2, 9, 2, false)
 	stranger.ClusterID = new("other")
@@ -67,7 +67,7 @@ func TestVotesForApache(t *testing.T) {
 	}
 }
 
-func TestLeadsApache(t *testing.T) {
+func TestOnlyAMatchingApacheFetchCommits(t *testing.T) {
 	e := amongApache(t)
 	e.enqueue(func(loop *eventLoop) error { return loop.handle(loop.message(pb.MsgTimeoutNow, 0, 2)) })
 	e.Step()

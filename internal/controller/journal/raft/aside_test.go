@@ -21,7 +21,7 @@ import (
 // replacedLog is a former voter's log on a simulated disk, and a leader that has replaced its last record.
 type replacedLog struct {
 	disk   *vfstest.Mem
-	files  map[string]string // of the log, as the voter left them
+	files  map[string]string // files contains the log's files as the voter left them.
 	leader *voterProcess
 }
 

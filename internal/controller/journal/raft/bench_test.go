@@ -6,7 +6,7 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// counter is told of batches and counts them.
+// counter is a handler that counts committed batches.
 type counter struct {
 	lead chan int64
 	done chan int
@@ -18,7 +18,8 @@ func (c counter) Lead(_ int32, next int64)             { c.lead <- next }
 func (counter) Follow(int32, int32)                    {}
 func (counter) Fail(err error)                         { panic(err) }
 
-// Batches of 100 bytes, as many in flight as a busy controller has: they share writes and syncs.
+// The benchmark appends batches of 100 bytes, with as many in flight as a busy controller has, so
+// that they share writes and syncs.
 func BenchmarkAppend(b *testing.B) {
 	e, err := Open(Options{Dir: b.TempDir(), NodeID: 1})
 	if err != nil {

@@ -20,9 +20,10 @@ import (
 	"gregor/test/kit"
 )
 
-// Power fails at a random operation, again and again. What was handed over is there after each restart, in order and
-// once; at most what was being written when the power failed may be there beside it.
-func TestCrash(t *testing.T) {
+// Power fails repeatedly at a random operation. After each restart, the log replays every committed
+// value once and in order. The only other values allowed are those that were being written when the
+// power failed.
+func TestCommittedBatchesSurvivePowerFailures(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(15, 60)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
@@ -30,7 +31,7 @@ func TestCrash(t *testing.T) {
 			if err := errors.Join(disk.MkdirAll("/data"), disk.SyncDir("/")); err != nil {
 				t.Fatal(err)
 			}
-			var durable []string // handed over
+			var durable []string // durable contains the values that were committed.
 			sent := 0
 			for life := range 8 {
 				left := 10 + rnd.IntN(120)
@@ -100,7 +101,7 @@ func live(t *testing.T, rnd *rand.Rand, disk vfs.FS, sent *int) []string {
 			break
 		}
 		next += int64(len(values))
-		if rnd.IntN(4) > 0 { // else the next batch goes into the same write, perhaps
+		if rnd.IntN(4) > 0 { // Otherwise the next batch may share this batch's write.
 			if !f.await(next-1) || rnd.IntN(10) == 0 && e.Save(t.Context(), f.snapshot()) != nil {
 				break
 			}
@@ -208,8 +209,8 @@ func lastBatch(t *testing.T, log []byte) int {
 	return 0
 }
 
-// A disk that fails ends the journal and tells so; it does not end the process.
-func TestReadErrorAtReplay(t *testing.T) {
+// A read error stops the journal and is reported to the handler. It must not crash the process.
+func TestReadErrorAtReplayStopsTheJournal(t *testing.T) {
 	disk := vfstest.NewMem(nil)
 	e, f, next := start(t, Options{Dir: "/data", NodeID: 1, FS: disk})
 	put(t, e, f, next, "a")

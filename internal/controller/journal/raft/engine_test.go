@@ -16,7 +16,7 @@ import (
 
 const firstSegmentName = "00000000000000000000.log"
 
-// follower collects what a journal tells.
+// follower is a handler that records the events of a journal.
 type follower struct {
 	lead    chan int64
 	batches []journal.Batch
@@ -97,7 +97,7 @@ func put(t *testing.T, e *Engine, f *follower, offset int64, values ...string) i
 	return 0
 }
 
-func TestReopen(t *testing.T) {
+func TestReopenedLogReplaysItsBatchesInANewEpoch(t *testing.T) {
 	o := Options{Dir: t.TempDir(), NodeID: 0}
 	e, f, next := start(t, o)
 	if next != 1 {
@@ -125,7 +125,7 @@ func TestReopen(t *testing.T) {
 	}
 }
 
-func TestSnapshotAndRetention(t *testing.T) {
+func TestSnapshotReplacesTheSegmentsThatRetentionDeletes(t *testing.T) {
 	o := Options{Dir: t.TempDir(), NodeID: 1, RetentionBytes: 1}
 	e, f, next := start(t, o)
 	for i := range 50 {

@@ -280,7 +280,7 @@ func TestVoterKeepsItsHistory(t *testing.T) {
 	} {
 		for _, older := range versions {
 			if older != "" && (m.snapshot || m.restarts == 0) {
-				continue // only the reports tell batches of one epoch apart that are not sent
+				continue // Without reports, a voter cannot distinguish unsent batches of one epoch.
 			}
 			t.Run(name+"/without "+older, func(t *testing.T) {
 				s, a, b, c := newScene(t, older)
@@ -461,7 +461,7 @@ func writeRecovered(t *testing.T, disk vfs.FS, dir string, voters metalog.VoterS
 }
 
 // If two of three voters have lost their logs, all three soon say that no leader can be elected, and what to do.
-func TestMostVotersAreJoining(t *testing.T) {
+func TestVotersWarnWhenMostHaveLostTheirLogs(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
 	s.write("first")
@@ -607,7 +607,7 @@ func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
 }
 
 // A follower reports the leader's own high watermark or none, never one that is limited to what the follower has.
-func TestLeaderCommitted(t *testing.T) {
+func TestFollowerReportsTheLeadersHighWatermark(t *testing.T) {
 	for _, older := range versions {
 		t.Run("without "+older, func(t *testing.T) {
 			s, _, _, c := newScene(t, older)

@@ -12,7 +12,7 @@ import (
 )
 
 // Inspect tells a formatted directory from a used one, and finds the end of the log and the batch of a mark.
-func TestInspect(t *testing.T) {
+func TestInspectDistinguishesFormattedUsedAndDamagedLogs(t *testing.T) {
 	disk := vfstest.NewMem(time.Now)
 	inspect := func(mark journal.Mark) metalog.Summary {
 		t.Helper()

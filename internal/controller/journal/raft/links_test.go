@@ -35,7 +35,7 @@ type server struct {
 	conns  map[net.Conn]bool
 	closed bool
 
-	spoil func(*kmsg.FetchRequest, *kmsg.FetchResponse) // what a test does to answers; nil: nothing
+	spoil func(*kmsg.FetchRequest, *kmsg.FetchResponse) // spoil, if not nil, modifies each Fetch response.
 }
 
 // process is an Engine or a Member.
@@ -78,7 +78,7 @@ func listen(t *testing.T, addr string) *server {
 	return s
 }
 
-// close is what the end of a process looks like.
+// close simulates the end of the server's process.
 func (s *server) close() {
 	s.l.Close()
 	s.mu.Lock()
@@ -208,10 +208,10 @@ func fetchSnapshot(e process, req *kmsg.FetchSnapshotRequest) kmsg.Response {
 	return resp
 }
 
-// keeper is a handler that keeps what it was told.
+// keeper is a handler that records events, and is safe for concurrent use.
 type keeper struct {
 	mu     sync.Mutex
-	epoch  int32 // in which it may append; 0: it may not
+	epoch  int32 // epoch is the epoch in which the node may append, or 0.
 	next   int64
 	end    int64
 	state  []string
@@ -260,7 +260,7 @@ type voterProcess struct {
 	*keeper
 }
 
-// until waits for a condition on what one of several was told.
+// until waits until a condition holds for the handler of one of the nodes.
 func until(t *testing.T, what string, nodes []*voterProcess, holds func(p *voterProcess) bool) *voterProcess {
 	t.Helper()
 	var found *voterProcess
@@ -289,7 +289,7 @@ func leaderOf(t *testing.T, nodes []*voterProcess) *voterProcess {
 	return until(t, "leader", nodes, func(p *voterProcess) bool { return p.epoch > 0 })
 }
 
-// write has a value committed by whoever leads, and returns where it lies and who that was.
+// write commits a value through the current leader, and returns the value's offset and that leader.
 func write(t *testing.T, nodes []*voterProcess, value string) (int64, *voterProcess) {
 	t.Helper()
 	for {
@@ -398,7 +398,7 @@ func without(nodes []*voterProcess, gone *voterProcess) []*voterProcess {
 	return slices.DeleteFunc(slices.Clone(nodes), func(p *voterProcess) bool { return p == gone })
 }
 
-func TestThreeVoters(t *testing.T) {
+func TestThreeVotersSurviveTheLossOfTheirLeader(t *testing.T) {
 	nodes := cluster(t, 3)
 	for _, p := range nodes {
 		p.start(t)
@@ -426,7 +426,7 @@ func TestThreeVoters(t *testing.T) {
 		t.Fatalf("%+v", q)
 	}
 
-	// What the old leader misses is gone from the others' logs.
+	// The other voters compact away the records that the old leader has missed.
 	second.save(t)
 	without(rest, second)[0].save(t)
 	for i := range 5 {
@@ -454,7 +454,7 @@ func TestThreeVoters(t *testing.T) {
 	write(t, nodes, "the end")
 }
 
-func TestOtherCluster(t *testing.T) {
+func TestMessagesOfAnotherClusterAreRefused(t *testing.T) {
 	e, err := Open(Options{Dir: t.TempDir(), NodeID: 1, ClusterID: "ours", Voters: []journal.Voter{{ID: 0}, {ID: 1}}, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)

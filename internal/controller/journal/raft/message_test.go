@@ -31,7 +31,7 @@ func encoded(t testing.TB, from, to int32, messages ...*pb.Message) *MessageRequ
 	return r
 }
 
-// stepped is a voter of three that nobody else runs beside.
+// stepped returns one voter of a quorum of three. The other two voters do not run.
 func stepped(t testing.TB) *Stepped {
 	t.Helper()
 	e, err := OpenStepped(Options{Dir: "/data", NodeID: 1, FS: vfstest.NewMem(nil), ClusterID: "c", Voters: []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}})
@@ -108,8 +108,8 @@ func FuzzMessageResponse(f *testing.F) {
 	})
 }
 
-// What Raft's library takes for granted is refused at the door.
-func TestBadMessages(t *testing.T) {
+// Messages that violate the assumptions of the Raft library are refused before they reach it.
+func TestInvalidMessagesDoNotReachRaft(t *testing.T) {
 	e := stepped(t)
 	defer e.Close()
 	torn := entryOf(1, 0, 1)
@@ -139,8 +139,8 @@ func TestBadMessages(t *testing.T) {
 	}
 }
 
-// A voter that is not alone is told where its log comes from again.
-func TestDamageWithOthers(t *testing.T) {
+// The error for a damaged log explains how to fetch the log from the other voters.
+func TestDamageErrorAdvisesFetchingFromOtherVoters(t *testing.T) {
 	dir := t.TempDir()
 	path := logOf(t, dir)
 	whole, err := os.ReadFile(path)
@@ -157,8 +157,8 @@ func TestDamageWithOthers(t *testing.T) {
 	}
 }
 
-// Power fails when the leader's snapshot is in its place and the log that it replaces is not gone yet.
-func TestSnapshotOverOtherHistory(t *testing.T) {
+// Power fails after the leader's snapshot was renamed, but before the replaced log was deleted.
+func TestOpenDiscardsALogThatConflictsWithItsSnapshot(t *testing.T) {
 	for _, c := range []metalog.Checkpoint{
 		{End: 6, Epoch: 5, Index: 6}, // a batch ends there, of epoch 1
 		{End: 8, Epoch: 1, Index: 8}, // it is the same one

@@ -154,7 +154,7 @@ func TestEmptyObserverNeedsWhatWasSeen(t *testing.T) {
 
 // An observer whose log lacks what the node has seen hands nothing over until a leader has that. It keeps the log if that is only
 // short, and sets it aside if it is of another history.
-func TestObserverWhoseLogLacksWhatWasSeen(t *testing.T) {
+func TestObserverWithholdsALogThatLacksWhatWasSeen(t *testing.T) {
 	for name, c := range map[string]struct {
 		other  []string // nil: the log is a prefix of the right one
 		copies int

@@ -198,7 +198,7 @@ func TestFormerVoterSetsReplacedRecordsAside(t *testing.T) {
 }
 
 // A former voter follows a true leader although they have no record in common: its first records were never committed.
-func TestFormerVoterWithoutCommittedRecords(t *testing.T) {
+func TestFormerVoterWithoutCommittedRecordsFollowsTheLeader(t *testing.T) {
 	log, common := uncommittedEnd(t, nil, "replaced")
 	w := observeFrom(t, log, soleVoter(t, common, "a"))
 	w.until(t, []string{"a"})

@@ -84,7 +84,7 @@ func (s *server) read(e process, req *kmsg.FetchRequest, p *kmsg.FetchResponseTo
 	}
 }
 
-// watcher is an observer and what it was told.
+// watcher is an observer with the events that its handler has received.
 type watcher struct {
 	o    ObserverOptions
 	e    *Observer
@@ -140,7 +140,7 @@ func (w *watcher) await(t *testing.T, what string, holds func() bool) {
 	})
 }
 
-func TestObserverFollows(t *testing.T) {
+func TestObserverFollowsAcrossElectionsAndRestarts(t *testing.T) {
 	nodes := cluster(t, 3)
 	for _, p := range nodes {
 		p.start(t)
@@ -216,7 +216,7 @@ func TestObserverTakesSnapshots(t *testing.T) {
 	if v := w.e.Voters(); len(v) != 1 || v[0].Addr("") != addr {
 		t.Errorf("the observer knows the controllers %v", v)
 	}
-	// Its own snapshot, and a restart from that.
+	// The observer saves its own snapshot, and restarts from it.
 	put(5)
 	w.until(t, all)
 	w.mu.Lock()
@@ -235,7 +235,8 @@ func TestObserverTakesSnapshots(t *testing.T) {
 	if w.loads != 1 {
 		t.Errorf("%d snapshots were loaded, want its own", w.loads)
 	}
-	// It falls behind the begin of the leader's log, and gives up what it has.
+	// The observer falls behind the start of the leader's log, and replaces its log with the
+	// leader's snapshot.
 	_ = w.e.Close()
 	put(3)
 	nodes[0].save(t)
@@ -342,7 +343,7 @@ func TestObserverSurvivesBadAnswers(t *testing.T) {
 	}
 }
 
-// What an answer says of the controllers outlives its buffer, which the next answers are read into.
+// Controller addresses from a response stay valid after later responses have reused its buffer.
 func TestObserverKeepsWhereControllersAre(t *testing.T) {
 	nodes := cluster(t, 1)
 	nodes[0].s.mu.Lock()
@@ -372,7 +373,7 @@ func TestObserverKeepsWhereControllersAre(t *testing.T) {
 
 // A leader that stands still takes connections and answers nothing. The observer goes to the one that the others elect,
 // although they name the old one for a while, and does not wait for the old one again and again.
-func TestObserverOfLeaderThatHangs(t *testing.T) {
+func TestObserverLeavesAHungLeader(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)
 	for _, p := range nodes {

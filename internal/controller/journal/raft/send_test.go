@@ -84,7 +84,8 @@ func TestElectedAndDeposedInOneTurn(t *testing.T) {
 	v.campaignUntil(1, 2, pb.MsgVoteResp, 1)
 	v.campaignUntil(3, 2, pb.MsgApp, 1)
 
-	// Before it handles a message with offsets, a voter acts on those before. So this needs a sender that gives none.
+	// A voter stores pending work before it handles a message with offsets, so this case needs a
+	// sender that omits offsets.
 	for _, r := range v.waiting {
 		r.Offsets = nil
 	}

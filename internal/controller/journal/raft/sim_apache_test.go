@@ -56,7 +56,8 @@ func (n *simNode) chooseProgram() {
 	n.w.note("node %d stands for Apache Kafka: %v", n.id, n.apache)
 }
 
-// meet is what the connections tell after a start.
+// meet tells a started node and its peers which program the other side runs, as new connections
+// would.
 func (n *simNode) meet() {
 	for _, other := range n.w.nodes {
 		if n.w.migration != nil && other != n && other.e != nil {
@@ -102,7 +103,8 @@ func (n *simNode) postCalls() {
 	}
 }
 
-// TestSimulation and TestSimulationOfVoters, while voters change between gregor and Apache Kafka.
+// This test is like TestSimulation and TestSimulationOfVoters, but the voters switch between gregor
+// and Apache Kafka.
 func TestSimulationOfMigration(t *testing.T) {
 	seen, list := map[string]int{}, seeds(80)
 	if !kit.Race {

@@ -39,10 +39,10 @@ type world struct {
 	committed map[int64]string // by offset of the batch: what every node must have there
 	bytes     map[int64][]byte // the same batch on disk
 	highest   int64            // end of what was committed anywhere
-	leaders   map[int32]int32  // by epoch
+	leaders   map[int32]int32  // leaders maps each epoch to its leader.
 	proposals int
 	wipes     int
-	changes   bool // of the voters
+	changes   bool // changes enables changes of the voter set.
 	kills     bool // a process that ends was killed: no power fails beside the test's own
 	trace     []string
 
@@ -67,14 +67,14 @@ type simNode struct {
 	apache  bool // it uses Apache Kafka's requests and snapshots
 	format1 bool // it sends no offsets, and ignores those of others
 
-	left   int  // changes of its disk until it fails; negative: it does not
+	left   int  // left counts the disk changes until a failure; negative means never.
 	lose   bool // it fails with a sync that loses what was written
 	tear   bool // power fails before the next sync of the log ends
 	failed error
 
-	epoch int32 // in which it may append, 0: it may not
+	epoch int32 // epoch is the epoch in which the node may append, or 0.
 	next  int64
-	end   int64 // of what was handed over
+	end   int64 // end is the offset after the handler's last batch.
 	state []string
 	last  journal.Batch
 }
@@ -112,7 +112,7 @@ func (w *world) add(id int32, set []journal.Voter) *simNode {
 	return n
 }
 
-// newDisk is one with a formatted directory.
+// newDisk gives the node a new, formatted disk.
 func (w *world) newDisk() *vfstest.Mem {
 	disk := vfstest.NewMem(w.time)
 	if err := errors.Join(disk.MkdirAll("/data"), disk.SyncDir("/")); err != nil {
@@ -196,7 +196,7 @@ func (n *simNode) startAndEnd() {
 	}
 }
 
-// run does something with the engine and then all that follows.
+// run calls a function on the engine, and then processes all resulting work.
 func (n *simNode) run(do func()) {
 	if n.e == nil {
 		return
@@ -242,7 +242,7 @@ func (n *simNode) stop(power bool) {
 		return
 	}
 	if n.w.rnd.IntN(2) == 0 {
-		n.post() // what went out before
+		n.post() // Deliver the messages that were sent before the stop.
 	}
 	e := n.e
 	n.e, n.epoch = nil, 0
@@ -372,7 +372,7 @@ func (n *simNode) save() {
 		}}
 	n.run(func() {
 		if err := n.e.Save(n.w.t.Context(), s); err != nil {
-			n.failed = err // of the disk, or it ended
+			n.failed = err
 			if errors.Is(err, journal.ErrClosed) {
 				n.failed = vfs.ErrFault
 			}
@@ -447,7 +447,7 @@ func (w *world) node(id int32) *simNode {
 
 func (w *world) any() *simNode { return w.nodes[w.rnd.IntN(len(w.nodes))] }
 
-// work is what clients do meanwhile.
+// work generates the load of clients.
 func (w *world) work() {
 	for _, n := range w.nodes {
 		if n.e != nil && n.epoch != 0 && w.rnd.IntN(4) == 0 {
@@ -467,7 +467,7 @@ func (w *world) work() {
 	}
 }
 
-// fault is one thing that goes wrong, or right again.
+// fault injects or heals one random fault.
 func (w *world) fault() {
 	n := w.any()
 	switch w.rnd.IntN(12) {
@@ -547,7 +547,7 @@ func (w *world) wipe(n *simNode) {
 	n.start()
 }
 
-// leader is the newest one.
+// leader returns the leader of the highest epoch.
 func (w *world) leader() (newest *simNode) {
 	for _, o := range w.nodes {
 		if o.epoch != 0 && (newest == nil || o.epoch > newest.epoch) {
@@ -620,7 +620,7 @@ func (w *world) operate(leader *simNode) {
 	i := slices.IndexFunc(current, func(v journal.Voter) bool { return v.ID == n.id })
 	switch {
 	case i >= 0 && current[i].DirectoryID == n.o.DirectoryID && w.gone(leader) > 0:
-		return // who is there is needed
+		return // The quorum needs all running voters.
 	case i >= 0 && len(current) > 1:
 		key := journal.VoterKey{ID: n.id, DirectoryID: current[i].DirectoryID}
 		if key.DirectoryID == (journal.DirectoryID{}) {
@@ -632,7 +632,7 @@ func (w *world) operate(leader *simNode) {
 	}
 }
 
-// mend takes voters out whose disk is gone.
+// mend removes the voters whose disks were replaced.
 func (w *world) mend(leader *simNode) {
 	for _, v := range leader.e.Voters() {
 		if n := w.node(v.ID); v.DirectoryID != (journal.DirectoryID{}) && v.DirectoryID != n.o.DirectoryID {
@@ -726,8 +726,8 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// The same while the voters change: they come and go one at a time, leaders are removed, disks are replaced, and a node
-// whose disk was replaced is another voter.
+// This test is like TestSimulation, but the voter set changes: voters come and go one at a time,
+// leaders are removed, and disks are replaced. A node with a new disk is a different voter.
 func TestSimulationOfVoters(t *testing.T) {
 	for _, seed := range seeds(60) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

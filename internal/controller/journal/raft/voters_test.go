@@ -10,7 +10,7 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-func TestWarningOfOtherVoters(t *testing.T) {
+func TestChangedVoterConfigurationCausesAWarning(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		before []metalog.StateVoter

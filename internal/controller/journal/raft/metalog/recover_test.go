@@ -13,8 +13,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// TestRecoveryMemory opens a large log, whose last batch is torn, within a few megabytes of memory.
-func TestRecoveryMemory(t *testing.T) {
+// Opening a large log whose last batch is torn takes only a few megabytes of memory.
+func TestRecoveryOfALargeLogNeedsLittleMemory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), TopicDir)
 	open := func() *Log {
 		l, err := Open(vfs.OS{}, dir, 1<<30, VoterSet{}, slog.New(slog.DiscardHandler))

@@ -92,7 +92,7 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 		write []int
 		lost  []int64 // pages, counted from the one in which the write begins
 		end   int64   // a file that ends after so many pages; 0: all of it is there
-		whole int64   // batches that are
+		whole int64   // whole is the number of batches that survive.
 	}{
 		{name: "the page that was there before", write: many, lost: []int64{0}},
 		{name: "a page in the middle", write: many, lost: []int64{2}, whole: 15},
@@ -133,8 +133,9 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 	}
 }
 
-// The write begins some bytes before the end of a page, and only that page is lost. The checksum does not cover the first ones.
-func TestTornHead(t *testing.T) {
+// The write begins a few bytes before the end of a page, and only that page is lost. The checksum
+// does not cover the first bytes of a batch.
+func TestWriteWithALostFirstPageIsCut(t *testing.T) {
 	for lost := int64(1); lost < 70; lost++ {
 		l := newTornLog(t)
 		for l.EndOffset() < 300 {
@@ -158,7 +159,8 @@ func TestTornHead(t *testing.T) {
 	}
 }
 
-// No bit of a batch that another one follows may change, wherever in a sector it begins.
+// A flipped bit in a batch that is not the last batch is reported as damage, wherever in a sector
+// the batch begins.
 func TestFlippedBitIsDamage(t *testing.T) {
 	if kit.Race {
 		t.Skip("this is slow under the race detector, and has one goroutine; the gate runs this package without it too")
@@ -194,7 +196,7 @@ func TestFlippedBitIsDamage(t *testing.T) {
 }
 
 // Zeros that no torn write leaves are damage, and the file stays as it is.
-func TestZerosThatAreDamage(t *testing.T) {
+func TestZerosThatNoTornWriteLeavesAreDamage(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		from, to int64
