@@ -1,9 +1,11 @@
 package zk
 
 import (
+	"errors"
 	"testing"
 	"time"
 
+	"gregor/internal/controller/journal"
 	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -59,4 +61,18 @@ func TestIdleLeaderNoticesAWrongACL(t *testing.T) {
 	kit.Until(t, "the leader has no contact", func() bool { return leader.client.Contact() < 0 })
 	w.setHeadPermissions(gozk.PermAll)
 	kit.Until(t, "the leader has contact", func() bool { return leader.client.Contact() > 0 })
+}
+
+func TestNewLeaderDoesNotTakeAnUnreadableLogForAMissingLog(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	leader := w.settled(w.join(1))
+	s, err := leader.client.live(t.Context())
+	w.succeeds(err)
+	_, err = w.plain.SetACL(w.path(logPath), gozk.WorldACL(gozk.PermAdmin), anyVersion)
+	w.succeeds(err)
+	err = (&Engine{ctx: t.Context(), c: leader.client}).sweepUncommitted(&fence{s: s})
+	if !errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, journal.ErrCorrupt) {
+		t.Errorf("got %v, want a missing permission, which the node retries", err)
+	}
 }

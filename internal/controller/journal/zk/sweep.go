@@ -1,8 +1,8 @@
 package zk
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"path"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -14,7 +14,7 @@ import (
 func (e *Engine) sweepUncommitted(f *fence) error {
 	stat, err := f.s.exists(e.ctx, logPath)
 	if stat == nil {
-		return e.explain(logPath, errors.Join(err, gozk.ErrNoNode))
+		return e.explain(logPath, cmp.Or(err, gozk.ErrNoNode))
 	}
 	if int64(stat.NumChildren) == e.head.Last-e.head.First+1 {
 		return nil
