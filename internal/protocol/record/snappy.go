@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 
+	"github.com/golang/snappy"
 	"github.com/klauspost/compress/s2"
 )
 
@@ -26,10 +27,14 @@ type snappyReader struct {
 	src    []byte
 	block  []byte
 	unread []byte
+
+	// strict refuses the extensions of the S2 format, at which a Java consumer would stop for good.
+	// Only produced batches are read strictly, because logs of older releases may contain S2.
+	strict bool
 }
 
 func (s *snappyReader) open(payload []byte) error {
-	s.framed, s.src, s.unread = false, payload, nil
+	*s = snappyReader{src: payload, block: s.block}
 	if len(payload) >= xerialHeaderSize && bytes.HasPrefix(payload, xerialMagic) {
 		// The magic is followed by the version and the oldest compatible version. Like the xerial
 		// library, refuse only versions below 1.
@@ -84,7 +89,11 @@ func (s *snappyReader) nextBlock() error {
 	if cap(s.block) < size {
 		s.block = make([]byte, size)
 	}
-	s.unread, err = s2.Decode(s.block[:cap(s.block)], block)
+	decode := s2.Decode
+	if s.strict {
+		decode = snappy.Decode
+	}
+	s.unread, err = decode(s.block[:cap(s.block)], block)
 	return err
 }
 

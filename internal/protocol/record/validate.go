@@ -152,6 +152,9 @@ func (b Batch) validateRecords(rules *Rules, s *source) (int64, error) {
 	if err := s.open(b.Codec(), b.Payload(), MaxDecompressedBytes); err != nil {
 		return 0, b.at(err)
 	}
+	if reader, ok := s.dec.(*snappyReader); ok {
+		reader.strict = true
+	}
 	var (
 		bad          *RecordErrors
 		n            = b.NumRecords()
