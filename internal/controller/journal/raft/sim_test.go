@@ -112,7 +112,7 @@ func (w *world) add(id int32, set []journal.Voter) *simNode {
 	return n
 }
 
-// newDisk gives the node a new, formatted disk.
+// newDisk returns a disk with an empty data directory.
 func (w *world) newDisk() *vfstest.Mem {
 	disk := vfstest.NewMem(w.time)
 	if err := errors.Join(disk.MkdirAll("/data"), disk.SyncDir("/")); err != nil {
