@@ -69,12 +69,14 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 }
 
 // outcome reports whether the entry that this node proposed at the given index and epoch is
-// committed (done), or was replaced by a later leader (lost).
+// committed (done), or may have been replaced by a later leader (lost).
 func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 	if index < e.log.FirstIndex() {
-		// A snapshot covers the index, so the entry's epoch is unknown. Assume success, although a
-		// later leader may have committed another entry at this index.
-		return true, false
+		// A snapshot covers the index, so some entry is committed there. It is certainly this node's
+		// entry only if no other leader was elected since. Otherwise the caller must ask again: an
+		// operator who trusts a false success might switch off a voter that is still needed.
+		sameEpoch := e.quorum.LeaderEpoch == epoch
+		return sameEpoch, !sameEpoch
 	}
 	if index > e.log.LastIndex() || e.log.At(index).Epoch != epoch {
 		return false, e.quorum.LeaderEpoch != epoch || !e.isLeader

@@ -136,3 +136,17 @@ func TestFailedSyncBeforeAVoterChangeStopsTheEngine(t *testing.T) {
 		t.Errorf("the handler got the failure %v, want %v", k.failed, failure)
 	}
 }
+
+func TestSnapshotConfirmsAVoterChangeOnlyWithinItsEpoch(t *testing.T) {
+	e, err := OpenStepped(aloneOptions())
+	kit.Must(t, err)
+	current := leadAlone(t, e.Engine).epoch
+	kit.Must(t, e.do(t.Context(), func(loop *eventLoop) error {
+		for epoch, want := range map[int32]bool{current: true, current - 1: false} {
+			if done, lost := loop.outcome(loop.log.FirstIndex()-1, epoch); done != want || lost == want {
+				t.Errorf("epoch %d of %d: got done=%v and lost=%v, want done=%v", epoch, current, done, lost, want)
+			}
+		}
+		return nil
+	}))
+}
