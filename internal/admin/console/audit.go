@@ -14,15 +14,14 @@ import (
 	"gregor/internal/registry/client"
 )
 
-// The brokers see only the console's address, so the console records that of the browser itself.
-
-// visitor says who has sent a request. user is "" before a login, and in a console without one.
+// visitor identifies the sender of a request for the audit log. The console records the browser's
+// address because the brokers see only the console's. user is empty if nobody is logged in.
 func visitor(r *http.Request, user string) audit.Client {
 	client := audit.Client{ClientID: "gregor-console"}
 	if user != "" {
 		client.Principal = "User:" + user
 	}
-	host, port, _ := net.SplitHostPort(r.RemoteAddr) // the HTTP server has made it
+	host, port, _ := net.SplitHostPort(r.RemoteAddr) // net/http always sets a valid address.
 	client.Address = host
 	client.Port, _ = strconv.Atoi(port)
 	return client
@@ -39,8 +38,8 @@ func (c *Console) auditLogin(r *http.Request, user string, err error) {
 	c.o.Audit.Login(e)
 }
 
-// auditAction records a form, without its fields, which may have passwords. The events of the brokers have the values and the exact
-// result.
+// auditAction records a submitted form in the audit log. It omits the form's fields, which may
+// contain passwords. The brokers' own audit events contain the values and the exact result.
 func (c *Console) auditAction(r *http.Request, user string, err error) {
 	if c.o.Audit == nil || errors.Is(err, errBusy) {
 		return

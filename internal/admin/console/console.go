@@ -18,18 +18,22 @@ import (
 
 // Options says how the console reaches the cluster.
 type Options struct {
-	Addr string         // a listener of this broker
-	Dial cluster.Dialer // must not show a certificate or log in
-	// Mechanisms are tried in order for a login; see PasswordMechanisms. Without any, the console is open to all who reach it.
+	Addr string         // Addr is the address of a listener of this broker.
+	Dial cluster.Dialer // Dial must not present a client certificate or log in.
+	// Mechanisms lists the SASL mechanisms to try for a login, in order; see PasswordMechanisms. If
+	// it is empty, the console requires no login.
 	Mechanisms []string
-	// InsecureHost, if not nil, opens a console without login to other machines. It reports whether a request has an allowed host name.
+	// InsecureHost, if not nil, makes a console without login accessible from other machines. It
+	// reports whether a request's host name is allowed.
 	InsecureHost func(*http.Request) bool
-	Trust        func() (*tls.Client, error) // for the doctor at HTTP listeners; it must not show a certificate
-	Registry     *Registry                   // nil: none
-	HTTPS        bool
-	Node         pages.Node
-	Audit        *audit.Log // nil: off
-	Logger       *slog.Logger
+	// Trust returns the TLS settings with which the doctor connects to HTTPS listeners. They must
+	// not include a client certificate.
+	Trust    func() (*tls.Client, error)
+	Registry *Registry // Registry is nil if there is no schema registry.
+	HTTPS    bool
+	Node     pages.Node
+	Audit    *audit.Log // Audit is nil if auditing is off.
+	Logger   *slog.Logger
 }
 
 // Console serves the pages.
@@ -42,14 +46,14 @@ type Console struct {
 	runs        *background.Runner
 	doctor      *background.Doctor
 	schemaCache *serde.Cache
-	open        *session // the one session of a console without login
+	open        *session // open is the shared session if no login is required, else nil.
 
 	admitted, streams   slots
 	work, scans, logins slots
 
-	ctx     context.Context // ends with Close
+	ctx     context.Context // ctx is cancelled by Close.
 	cancel  context.CancelFunc
-	serving sync.RWMutex // each request holds it for reading
+	serving sync.RWMutex // Each request read-locks serving, so that Close can wait.
 }
 
 // New returns a console. It makes no connection before the first request.
@@ -90,7 +94,7 @@ func New(o Options) (*Console, error) {
 	return c, nil
 }
 
-// Close ends all requests, sessions and the run, and waits for them.
+// Close stops all requests, sessions and background work, and waits for them to end.
 func (c *Console) Close() {
 	c.cancel()
 	c.serving.Lock()

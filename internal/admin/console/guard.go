@@ -27,7 +27,9 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case c.ctx.Err() != nil:
 		http.Error(w, "The broker is stopping.", http.StatusServiceUnavailable)
-	// With DNS rebinding another site's name leads here, and to the browser its requests are of the same origin.
+	// Check the host name to prevent DNS rebinding. If another site's name resolves to this
+	// console, the browser treats that site's requests as same-origin, and the origin check below
+	// passes.
 	case c.o.InsecureHost != nil && !c.o.InsecureHost(r):
 		http.Error(w, "The console does not answer under this name. Use localhost or its address, or add the name to web.allowed.hosts.", http.StatusForbidden)
 	case c.open != nil && c.o.InsecureHost == nil && !config.IsLoopback((&url.URL{Host: r.Host}).Hostname()):
@@ -44,13 +46,15 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// embedded reports whether another site loads something of ours into its page. It could not read it, but would cause the work.
+// embedded reports whether another site is loading this URL as a frame, image or other subresource.
+// That site could not read the response, but could put load on the broker.
 func embedded(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return (site == "cross-site" || site == "same-site") && r.Header.Get("Sec-Fetch-Dest") != "document"
 }
 
-// admit reads the form before any work begins, so that a slow browser holds up nobody else.
+// admit sets deadlines, reads the form, and routes the request. It reads the form before a work
+// slot is taken, so that a slow browser cannot block other users.
 func (c *Console) admit(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()

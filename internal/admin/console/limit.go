@@ -7,18 +7,21 @@ import (
 )
 
 const (
-	maxRequests   = 64 // that run or wait, with the streams; fewer than the listener has connections
+	// maxRequests limits running and waiting requests, including streams. It is below the HTTP
+	// listener's connection limit.
+	maxRequests   = 64
 	maxStreams    = 32
 	maxWork       = 3 // pages, updates and actions that run at one time
-	maxScans      = 1 // the same for those that read records or make a plan
+	maxScans      = 1 // concurrent requests that read records or make a plan
 	maxLogins     = 2
 	maxQueryBytes = 4 << 10
 	maxFormBytes  = 256 << 10
 
-	patience = 10 * time.Second // for a slot, for the cluster, and for the browser
+	// patience limits each wait for a free slot, for the cluster, or for the browser.
+	patience = 10 * time.Second
 )
 
-// slots bounds how many do something at one time.
+// slots is a counting semaphore.
 type slots chan struct{}
 
 func (s slots) try() bool {
@@ -32,8 +35,9 @@ func (s slots) try() bool {
 
 func (s slots) free() { <-s }
 
-// run calls f when a slot is free, and reports whether it did. Then the slot rests as long as f took, from minRest to a second.
-// So a flood of requests leaves processor time to the broker, and a single one is not delayed.
+// run calls f once a slot is free. It returns false if ctx ends or the wait times out. Afterwards
+// the slot stays occupied for as long as f took, at least minRest and at most a second. So a flood
+// of requests leaves CPU time for the broker, while a single request is not delayed.
 func (s slots) run(ctx context.Context, minRest time.Duration, f func()) bool {
 	select {
 	case s <- struct{}{}:

@@ -19,7 +19,7 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// loginRest slows down the guessing of passwords.
+// loginRest is the minimum pause after each login attempt, which slows down password guessing.
 const loginRest = 500 * time.Millisecond
 
 // PasswordMechanisms returns those of a listener's SASL mechanisms that the console can use, the strongest first.
@@ -43,7 +43,7 @@ func loginPage(user, problem string) *view.Page {
 	return &view.Page{Title: "Log in", Problem: problem, Sections: []view.Section{form}}
 }
 
-// connect returns a client that the broker has let in.
+// connect logs in to the broker with each mechanism in turn, and returns the authenticated client.
 func (c *Console) connect(ctx context.Context, user, password string) (*cluster.Client, error) {
 	if user == "" || password == "" {
 		return nil, kerr.SaslAuthenticationFailed
@@ -104,7 +104,8 @@ func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/login", http.StatusSeeOther)
 }
 
-// cookie has another name for each broker, because the ports of one host share their cookies.
+// cookie returns the session cookie. Its name differs per broker, because browsers share cookies
+// among all ports of a host.
 func (c *Console) cookie(token string) *http.Cookie {
 	name := fmt.Sprintf("gregor-%08x", crc32.ChecksumIEEE([]byte(c.o.Addr)))
 	if c.o.HTTPS {
@@ -120,7 +121,7 @@ func (c *Console) token(r *http.Request) string {
 	return ""
 }
 
-// sessionOf returns nil if the user must log in.
+// sessionOf returns the request's session, or nil if the user must log in.
 func (c *Console) sessionOf(r *http.Request) *session {
 	if c.open != nil {
 		return c.open

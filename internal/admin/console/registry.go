@@ -9,20 +9,23 @@ import (
 	"gregor/internal/registry/serde"
 )
 
-// decodingTimeout is how long a registry that does not answer holds up a page of records.
+// decodingTimeout limits each schema registry request made while decoding records.
 const decodingTimeout = 1500 * time.Millisecond
 
 // schemaCacheBytes is the memory for the parsed schemas of all sessions.
 const schemaCacheBytes = 64 << 20
 
-// Registry says how the console reaches a schema registry. All of it comes from the broker's settings, and nothing from a browser.
+// Registry configures the console's access to a schema registry. Its values come only from the
+// broker's settings, never from a browser.
 type Registry struct {
 	client.Options
-	// Own says that it is the registry of this broker. Only that gets the names and passwords of the sessions.
+	// Own is set if the registry runs in this broker. Users' names and passwords are sent only to
+	// such a registry.
 	Own bool
 }
 
-// forUser returns the clients of one session; nil if r is. Sessions share only the room in the cache, and connections, which carry no login.
+// forUser returns the registry clients for one session, or nil if r is nil. Sessions share the
+// cache's memory budget and the HTTP connections, but neither cached schemas nor credentials.
 func (r *Registry) forUser(user, password string, cache *serde.Cache) (*pages.Schemas, error) {
 	if r == nil {
 		return nil, nil

@@ -75,8 +75,8 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	}
 }
 
-// within runs f within the limits. f goes on if the browser leaves: a cancelled request would close a connection to a broker that
-// other pages of the session are using.
+// within runs f in a work slot, with a timeout. f is not cancelled if the browser disconnects,
+// because cancelling a Kafka request would close a connection that the session's other pages share.
 func (c *Console) within(r *http.Request, costly bool, f func(context.Context) error) error {
 	limit := c.work
 	if costly {

@@ -34,8 +34,8 @@ type sessions struct {
 	closing sync.WaitGroup
 }
 
-// add returns the token of a new session, or false if there are too many. A user with many loses the oldest, so that nobody
-// takes all of them.
+// add creates a session and returns its token, or false if the session limit is reached. A user who
+// already has maxUserSessions loses the oldest session, so that one user cannot occupy them all.
 func (all *sessions) add(user string, kafka *cluster.Client, schemas *pages.Schemas) (string, bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -62,7 +62,7 @@ func (all *sessions) add(user string, kafka *cluster.Client, schemas *pages.Sche
 	return token, true
 }
 
-// use returns a session and keeps it alive, or returns nil.
+// use returns the session for token and resets its idle timer. It returns nil for an unknown token.
 func (all *sessions) use(token string) *session {
 	all.mu.Lock()
 	defer all.mu.Unlock()

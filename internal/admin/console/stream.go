@@ -13,14 +13,16 @@ import (
 
 const updateInterval = time.Second
 
-// update is one event. As JSON it is one line, whatever it contains.
+// update is one server-sent event. Its JSON encoding never contains a newline, so content cannot
+// break the event framing.
 type update struct {
-	Sections map[string]string `json:"sections,omitempty"` // the HTML of those that have changed, by id
+	Sections map[string]string `json:"sections,omitempty"` // Sections maps the ids of changed sections to HTML.
 	Problem  string            `json:"problem,omitempty"`
-	Login    bool              `json:"login,omitempty"` // the session has ended
+	Login    bool              `json:"login,omitempty"` // Login is set if the session has ended.
 }
 
-// stream makes a page again and again, and sends what has changed.
+// stream rebuilds a page every updateInterval, and sends the changed sections as server-sent
+// events.
 func (c *Console) stream(w http.ResponseWriter, r *http.Request, route pages.Route, req *pages.Request) {
 	if !c.streams.try() {
 		busy(w)
@@ -65,10 +67,12 @@ func send(w http.ResponseWriter, u update) error {
 		return err
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("X-Accel-Buffering", "no") // for nginx as a proxy
+	w.Header().Set("X-Accel-Buffering", "no") // Keep an nginx proxy from buffering events.
 	control := http.NewResponseController(w)
 	_ = control.SetWriteDeadline(time.Now().Add(patience))
-	defer control.SetWriteDeadline(time.Time{}) // HTTP/2 ends a stream at its deadline, also between two writes
+	// Clear the deadline afterwards, because HTTP/2 ends a stream at its deadline even while no
+	// write is in progress.
+	defer control.SetWriteDeadline(time.Time{})
 	if _, err := fmt.Fprintf(w, "data: %s\n\n", data); err != nil {
 		return err
 	}

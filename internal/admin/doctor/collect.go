@@ -30,7 +30,7 @@ type visit struct {
 	conn   *connection
 }
 
-// missed records a gap in these checks if err is not nil, and reports whether it did.
+// missed reports whether err is not nil, and if so marks the given checks as incomplete.
 func (c *collector) missed(subject string, err error, checks ...string) bool {
 	if err == nil {
 		return false
@@ -43,7 +43,7 @@ func (c *collector) missed(subject string, err error, checks ...string) bool {
 	return true
 }
 
-// failed is missed for the visited broker.
+// failed is like missed, with the visited broker as the subject.
 func (v *visit) failed(err error, checks ...string) bool {
 	return v.missed(v.broker.String(), err, checks...)
 }
@@ -56,7 +56,7 @@ func inParallel[T any](items []T, do func(T)) {
 	running.Wait()
 }
 
-// collect fails only if no bootstrap address answers, or ctx ends.
+// collect gathers all facts. It fails only if no bootstrap address responds, or if ctx ends.
 func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error) {
 	c.facts.Time, c.facts.interval = time.Now(), c.Interval
 	first, metadata, err := c.bootstrap(ctx, seeds)
@@ -84,7 +84,8 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 		v.failed(v.tieredLogs(ctx), checkTiered)
 		v.sample(ctx, &v.broker.Samples[0])
 	})
-	// A transaction that is open in both samples was open now, so its coordinator must list it.
+	// Query the coordinators between the two samples. A transaction that is open in both samples is
+	// also open at this point, so it is hanging if no coordinator lists it.
 	inParallel(visits, func(v *visit) { v.failed(v.transactions(ctx), checkTransactions) })
 
 	if c.Early != nil {
@@ -112,7 +113,8 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 	return &c.facts, nil
 }
 
-// bootstrap asks all addresses for the metadata, and keeps the first of the list that answers.
+// bootstrap requests the metadata from all seeds concurrently. Among the seeds that respond, it
+// returns the connection and metadata of the first in the list.
 func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *connection, metadata *kmsg.MetadataResponse, err error) {
 	type attempt struct {
 		conn *connection

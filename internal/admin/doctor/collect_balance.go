@@ -12,17 +12,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// balance is what gregor balance would do, and what is being moved.
+// balance contains the plan that gregor balance would make, and the moves in progress.
 type balance struct {
 	plan    *plan.Plan
-	running [2][]run.Move // at the beginning and the end of the interval
+	running [2][]run.Move // running is sampled at the start and the end of the interval.
 }
 
-// lookTimeouts is how many times --timeout-ms a look at the cluster may take. It tries again where the other checks give up.
+// lookTimeouts is the time limit for run.Look, in multiples of --timeout-ms. Unlike the other
+// checks, run.Look retries failed requests.
 const lookTimeouts = 2
 
-// balance looks at the cluster as gregor balance does, so the doctor never advises a command that would do nothing. It has connections of
-// its own, because it runs beside the other checks.
+// balance computes the same plan as gregor balance, so that the doctor never recommends a command
+// that would do nothing. It opens its own connections, because it runs concurrently with the other
+// checks.
 func (c *collector) balance(ctx context.Context, visits []*visit) error {
 	if len(c.facts.Topics) == 0 {
 		return nil

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/base/health"
 )
 
-// certificates looks at the certificates as a client sees them: those that the brokers show, and those of --command-config. That needs
-// no permission, and works with Apache Kafka too. It leaves out what a broker has reported itself.
+// certificates checks the certificates that the brokers present, and the client's certificates from
+// --command-config. This needs no permission, and also works with Apache Kafka. Problems that a
+// broker has already reported are skipped.
 func (c *collector) certificates(ctx context.Context, visits []*visit) {
 	if !c.CheckCertificates {
 		return
@@ -44,7 +45,8 @@ func (v *visit) shownCertificates(ctx context.Context, own *tls.Client) ([]tls.C
 	return tls.ChainOf(secured.ConnectionState().PeerCertificates), nil
 }
 
-// expiring returns the problems of the certificates that are not among the known ones.
+// expiring returns the problems of the certificates, omitting certificates that known already
+// mentions.
 func expiring(certificates []tls.Certificate, use string, known []health.Tally) []health.Tally {
 	now := time.Now()
 	var problems []health.Problem

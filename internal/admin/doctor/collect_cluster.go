@@ -74,7 +74,7 @@ func (c *collector) describeCluster(ctx context.Context, conn *connection) {
 	for _, b := range resp.Brokers {
 		c.addBroker(b.NodeID, b.Host, b.Port, b.Rack).Fenced = b.IsFenced
 	}
-	// Lists leave out what the user may not see, without an error.
+	// Metadata and ListGroups silently omit the topics and groups that the user may not see.
 	if resp.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) == 0 {
 		c.missed("", errors.New("topics and groups may be hidden from this user. Allow it Describe on the cluster"), checksOfTopics()...)
 	}
@@ -88,7 +88,8 @@ func (c *collector) describeQuorum(ctx context.Context, conn *connection) error 
 		return conn.failed
 	}
 	p, err := request.DescribeQuorum(ctx, conn, request.CodeOnly)
-	// The broker holds the request while it looks for an active controller.
+	// A timeout also means that there is no active controller, because the broker holds the request
+	// while it looks for one.
 	if errors.Is(err, errSilent) || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
 		c.facts.Quorum = &quorum{Leader: -1}
 		c.missed("", errors.New("without an active controller the metadata may be stale"), checkFenced, checkOffline, checkReplicas, checkMinISR)

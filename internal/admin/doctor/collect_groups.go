@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// endOffsets reads last stable offsets: a group that waits for an open transaction is not stuck.
+// endOffsets reads the last stable offsets of the partitions that the broker leads. With high
+// watermarks, a group that waits for an open transaction would appear stuck.
 func (v *visit) endOffsets(ctx context.Context) error {
 	ends, err := v.listOffsets(ctx, v.facts.ledBy(v.broker), request.Latest, readCommitted, checkGroups)
 	v.broker.ends = ends
@@ -45,7 +46,8 @@ func (v *visit) groups(ctx context.Context, s *sample) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// answered returns the group that a part of a response is about, or nil if that part has an error.
+// answered returns the named group from the sample. If code is an error, it marks the groups check
+// as incomplete and returns nil.
 func (v *visit) answered(s *sample, name string, code int16) *group {
 	if code != 0 {
 		v.missed(named("group", name), kerr.ErrorForCode(code), checkGroups)
@@ -65,7 +67,7 @@ func (v *visit) committedOffsets(ctx context.Context, s *sample, names []string)
 	if err != nil || len(resp.Groups) < len(names) {
 		return cmp.Or(err, request.ErrIncomplete)
 	}
-	byID := map[[16]byte]string{} // version 10 has ids instead of names
+	byID := map[[16]byte]string{} // OffsetFetch v10 identifies topics by id.
 	for _, t := range v.facts.Topics {
 		byID[t.id] = t.Name
 	}

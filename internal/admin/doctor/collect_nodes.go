@@ -12,10 +12,11 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// lastTry limits the question to an address that has failed before.
+// lastTry is the timeout for querying an address that has already failed.
 const lastTry = 2 * time.Second
 
-// askNodes asks a node for its own problems, and for those of the controllers and of the nodes that wait for them.
+// askNodes asks a node for its own problems, the controllers' problems, and the problems of nodes
+// that are waiting for the controllers.
 func askNodes(ctx context.Context, conn *connection) ([]health.Node, error) {
 	answer, err := request.Problems(ctx, conn, health.AskForNodes)
 	if err != nil || answer == nil {
@@ -24,8 +25,9 @@ func askNodes(ctx context.Context, conn *connection) ([]health.Node, error) {
 	return answer.Nodes, nil
 }
 
-// askAddresses asks the addresses that do not answer as brokers. One may be a controller, or a broker that waits at its start. The
-// first node of each answer is the one at the address.
+// askAddresses requests the problems from addresses that did not respond as brokers. Such an
+// address may belong to a controller, or to a broker that is still starting. The first node in each
+// result is the node at that address.
 func (c *collector) askAddresses(ctx context.Context, addresses []string) map[string][]health.Node {
 	var mu sync.Mutex
 	answers := map[string][]health.Node{}
@@ -34,7 +36,7 @@ func (c *collector) askAddresses(ctx context.Context, addresses []string) map[st
 		defer conn.close()
 		limit, cancel := context.WithTimeout(ctx, lastTry)
 		defer cancel()
-		nodes, _ := askNodes(limit, conn) // it has been reported that the address fails
+		nodes, _ := askNodes(limit, conn) // The failure of this address is already recorded.
 		mu.Lock()
 		defer mu.Unlock()
 		if len(nodes) > 0 {
@@ -44,7 +46,7 @@ func (c *collector) askAddresses(ctx context.Context, addresses []string) map[st
 	return answers
 }
 
-// askSilent asks the brokers that could not be reached, and the bootstrap addresses that have failed.
+// askSilent requests the problems from unreachable brokers and failed bootstrap addresses.
 func (c *collector) askSilent(ctx context.Context) (nodes []health.Node) {
 	addresses := slices.Clone(c.failedSeeds)
 	for _, b := range c.facts.Brokers {
@@ -64,18 +66,19 @@ func (c *collector) askSilent(ctx context.Context) (nodes []health.Node) {
 	return nodes
 }
 
-// askThroughBroker has one broker ask the nodes that clients cannot reach.
+// askThroughBroker asks one broker to collect the problems of the nodes that clients cannot reach.
 func (c *collector) askThroughBroker(ctx context.Context, visits []*visit) []health.Node {
 	i := slices.IndexFunc(visits, func(v *visit) bool { return v.broker.toldProblems && v.conn.failed == nil })
 	if i < 0 {
-		return nil // the gaps of the brokers say why
+		return nil // The brokers' failures are already recorded.
 	}
 	nodes, err := askNodes(ctx, visits[i].conn)
 	c.missed("the controllers", err, checkProblems)
 	return nodes
 }
 
-// addNodes keeps the best that is known of each node which has not told its problems itself.
+// addNodes stores one report for each node that has not reported its problems as a broker. It
+// prefers first-hand reports to second-hand reports.
 func (c *collector) addNodes(nodes []health.Node) {
 	rank := func(n health.Node) int {
 		switch {
@@ -104,7 +107,7 @@ func (c *collector) addNodes(nodes []health.Node) {
 	}
 }
 
-// whyNoBroker says what the node at a bootstrap address does in place of serving clients.
+// whyNoBroker explains why the node at a bootstrap address does not serve clients.
 func whyNoBroker(self health.Node) []string {
 	lines := []string{self.String() + " runs there, but does not serve clients"}
 	for _, t := range self.Problems {

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// problems asks the broker what it knows to be wrong with itself.
+// problems reads the health problems that the broker reports about itself.
 func (v *visit) problems(ctx context.Context) error {
 	answer, err := request.Problems(ctx, v.conn, health.Ask)
 	switch {

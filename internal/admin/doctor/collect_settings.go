@@ -46,7 +46,8 @@ func (c *collector) topicSettings(ctx context.Context, conn *connection) error {
 	return nil
 }
 
-// readSettings drops secrets as they arrive, so that no output can have them.
+// readSettings converts described configs to settings. It redacts secrets immediately, so that they
+// cannot reach any output.
 func readSettings(configs []request.Config) settings {
 	s := settings{}
 	for _, c := range configs {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// tieredLog is what the leader of a tiered partition says about its log.
+// tieredLog contains the offsets that the leader of a tiered partition reports.
 type tieredLog struct {
 	ident.TopicPartition
 	LocalStart int64 `json:"localStartOffset"`
@@ -21,8 +21,8 @@ type tieredLog struct {
 
 func (t *topic) tiered() bool { return t.settings["remote.storage.enable"] == "true" }
 
-// tieredLogs asks about the tiered partitions that the broker leads. The offsets are read from the lowest to the highest, so that
-// they are in order although the log moves on.
+// tieredLogs reads the offsets of the tiered partitions that the broker leads. It reads the lowest
+// offset first and the highest last, so that the offsets stay ordered even while the log advances.
 func (v *visit) tieredLogs(ctx context.Context) error {
 	led := slices.DeleteFunc(v.facts.ledBy(v.broker), func(p ident.TopicPartition) bool { return !v.facts.topic(p.Topic).tiered() })
 	starts, err := v.listOffsets(ctx, led, request.EarliestLocal, readUncommitted, checkTiered)
@@ -58,7 +58,8 @@ const (
 	readCommitted   = 1
 )
 
-// listOffsets returns the offsets of partitions that the broker leads. One with an error is left out, and is a gap in the check.
+// listOffsets returns the offsets of partitions that the broker leads. A partition with an error is
+// omitted, and makes check incomplete.
 func (v *visit) listOffsets(ctx context.Context, led []ident.TopicPartition, timestamp int64, isolation int8, check string) (map[ident.TopicPartition]int64, error) {
 	if len(led) == 0 {
 		return nil, nil

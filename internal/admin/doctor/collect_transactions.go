@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// openTransactions asks the partitions that the broker leads (KIP-664).
+// openTransactions reads the open transactions in the partitions that the broker leads (KIP-664).
 func (v *visit) openTransactions(ctx context.Context, s *sample) error {
 	req := request.NewDescribeProducers(v.facts.ledBy(v.broker)...)
 	if len(req.Topics) == 0 {
@@ -33,7 +33,8 @@ func (v *visit) openTransactions(ctx context.Context, s *sample) error {
 	return nil
 }
 
-// transactions reads the unfinished transactions that the broker coordinates: all of them, or none.
+// transactions reads the unfinished transactions that the broker coordinates. After any error it
+// stores none, because a partial list would make the missing transactions appear to hang.
 func (v *visit) transactions(ctx context.Context) error {
 	list := kmsg.NewPtrListTransactionsRequest()
 	list.StateFilters = []string{"Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"}

@@ -23,8 +23,8 @@ const (
 	maxRefusalBytes = 500
 )
 
-// webAddress takes only the scheme and the port of web.listener. Its host is where the broker binds, which means nothing on
-// this machine.
+// webAddress returns the base URL of a broker's HTTP listener. It combines the advertised host with
+// the scheme and port of web.listener, whose own host is only a bind address.
 func webAddress(b *broker) (string, error) {
 	setting := b.settings["web.listener"]
 	if setting == "" {
@@ -37,14 +37,14 @@ func webAddress(b *broker) (string, error) {
 	return (&url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(b.Host, u.Port())}).String(), nil
 }
 
-// web reads what Kafka's protocol lacks from the broker's HTTP listener.
+// web reads health, metrics and, for a bundle, logs and profiles from the broker's HTTP listener.
 func (v *visit) web(ctx context.Context) {
 	b := v.broker
 	base, err := webAddress(b)
 	if v.failed(err, checkHealth, checkClocks, checkFiles, inBundle) {
 		return
 	}
-	// A transport without a client follows no redirects, and this one uses no proxy.
+	// Use a bare http.Transport, so that requests follow no redirects and use no proxy.
 	s := &site{base: base, timeout: v.Timeout, transport: &http.Transport{DialTLSContext: v.dialTLS}}
 	defer s.transport.CloseIdleConnections()
 	b.refusals, b.pages = map[string]string{}, map[string][]byte{}
@@ -64,7 +64,7 @@ func (v *visit) web(ctx context.Context) {
 	if !v.ForBundle {
 		return
 	}
-	// Not /debug/pprof/cmdline: a command line may have passwords.
+	// Do not collect /debug/pprof/cmdline, because a command line may contain passwords.
 	for name, path := range map[string]string{"log.txt": "/debug/logs", "goroutines.txt": "/debug/pprof/goroutine?debug=1", "heap.pprof": "/debug/pprof/heap"} {
 		body, code, err := s.get(ctx, path)
 		if code == http.StatusNotFound {
@@ -112,7 +112,7 @@ func (v *visit) dialTLS(ctx context.Context, _, address string) (net.Conn, error
 }
 
 func (v *visit) connectTLS(ctx context.Context, config *tls.Client, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, v.Timeout) // a dial outlives its request
+	ctx, cancel := context.WithTimeout(ctx, v.Timeout) // net/http does not cancel a dial with its request.
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -130,10 +130,10 @@ type site struct {
 	base      string
 	timeout   time.Duration
 	transport *http.Transport
-	failed    error // of all further requests
+	failed    error // failed, once set, is returned for all further requests.
 }
 
-// get returns an error for every status but 200, together with the body.
+// get fetches a path. For any status other than 200 it returns both the body and an error.
 func (s *site) get(ctx context.Context, path string) (body []byte, code int, err error) {
 	if s.failed != nil {
 		return nil, 0, s.failed

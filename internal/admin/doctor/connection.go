@@ -15,17 +15,21 @@ var (
 	errSilent = errors.New("no answer within --timeout-ms")
 )
 
-// connection sends requests to one address, one at a time. It never retries or asks another broker, which would hide what
-// the doctor looks for.
+// connection sends requests to one address, one at a time. It never retries or fails over, because
+// that would hide the failures that the doctor looks for.
 type connection struct {
 	client  *kgo.Client
 	timeout time.Duration
-	failed  error // of all further requests: a silent broker costs one timeout, not one for each request
+	// failed, once set, is returned for all further requests, so that an unresponsive broker costs
+	// only one timeout.
+	failed error
 }
 
-// connect connects with the first request, which also reports invalid client settings.
+// connect returns a lazy connection to address. Its first request dials, and also reports invalid
+// client settings.
 func (c *collector) connect(address string) *connection {
-	overhead := min(c.Timeout+time.Second, 15*time.Minute) // later than our deadline, up to the limit of kgo
+	// Make kgo's timeout longer than ours. kgo accepts at most 15 minutes.
+	overhead := min(c.Timeout+time.Second, 15*time.Minute)
 	cl, err := c.Connect(address, kgo.RequestTimeoutOverhead(overhead), kgo.SoftwareNameAndVersion(health.DoctorSoftware, "1"))
 	return &connection{client: cl, timeout: c.Timeout, failed: err}
 }

@@ -10,62 +10,68 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// facts are all that the checks know. The exported fields are metadata.json in a bundle.
+// facts is the input of all checks. Its exported fields are written to metadata.json in a support
+// bundle.
 type facts struct {
 	ClusterID string    `json:"clusterId"`
 	Time      time.Time `json:"time"`
 	Brokers   []*broker `json:"brokers"`
 	Topics    []*topic  `json:"topics"`
-	Quorum    *quorum   `json:"quorum"` // nil: not known
-	// Nodes have not told their problems as brokers: they are controllers, or wait at their start.
+	Quorum    *quorum   `json:"quorum"` // Quorum is nil if unknown.
+	// Nodes contains the problems of controllers, and of brokers that are still starting.
 	Nodes []health.Node `json:"otherNodes,omitempty"`
-	// OwnProblems are those of the certificates in --command-config.
+	// OwnProblems contains the problems of the client's certificates in --command-config.
 	OwnProblems []health.Tally `json:"clientProblems,omitempty"`
 
-	interval time.Duration // between the samples
-	balance  *balance      // nil: not known
+	interval time.Duration // interval is the time between the two samples.
+	balance  *balance      // balance is nil if no plan could be made.
 	gaps     []gap
 }
 
-// gap is something that could not be collected.
+// gap records that a check is incomplete because a fact could not be collected.
 type gap struct {
 	check   string
-	subject string // "broker 1", `topic "a"`; "": the cluster
+	subject string // subject is, for example, "broker 1". It is empty for the whole cluster.
 	reason  string
 }
 
 type broker struct {
-	ID           int32          `json:"id"`
-	Host         string         `json:"host"`
-	Address      string         `json:"address"`
-	Rack         *string        `json:"rack"`
-	Fenced       bool           `json:"fenced"`
-	Unreachable  string         `json:"unreachable,omitempty"` // why
-	Samples      [2]sample      `json:"samples"`
-	Transactions []transaction  `json:"transactions"` // that it coordinated between the samples; nil: not known
+	ID          int32     `json:"id"`
+	Host        string    `json:"host"`
+	Address     string    `json:"address"`
+	Rack        *string   `json:"rack"`
+	Fenced      bool      `json:"fenced"`
+	Unreachable string    `json:"unreachable,omitempty"` // Unreachable is the reason, if any.
+	Samples     [2]sample `json:"samples"`
+	// Transactions lists the unfinished transactions that the broker coordinated between the two
+	// samples. It is nil if unknown.
+	Transactions []transaction  `json:"transactions"`
 	Problems     []health.Tally `json:"problems,omitempty"`
-	Tiered       []tieredLog    `json:"tieredPartitions,omitempty"` // that it leads
+	// Tiered describes the tiered partitions that the broker leads.
+	Tiered []tieredLog `json:"tieredPartitions,omitempty"`
 
 	toldProblems bool
-	foreign      bool // a broker of another cluster answers at its address
+	foreign      bool // foreign is set if the address leads to another cluster's broker.
 	settings     settings
-	ends         map[ident.TopicPartition]int64 // last stable offsets of the partitions that it leads, before the first sample
-	refusals     map[string]string              // what /health and /ready said with status 503
-	clock        *clock                         // nil: not known
-	files        *fileUse                       // nil: not known
-	pages        map[string][]byte              // by their names in a bundle
+	// ends holds the last stable offsets of the partitions that the broker leads, read before the
+	// first sample.
+	ends     map[ident.TopicPartition]int64
+	refusals map[string]string // refusals holds the 503 responses of /health and /ready.
+	clock    *clock            // The offset of the broker's clock, or nil if unknown.
+	files    *fileUse          // The use of file descriptors, or nil if unknown.
+	pages    map[string][]byte // pages holds HTTP responses by their file name in a bundle.
 }
 
 func (b *broker) String() string { return "broker " + strconv.Itoa(int(b.ID)) }
 
-// sample is what changes on a broker.
+// sample contains the facts of a broker that are read twice, to see how they change.
 type sample struct {
 	Time   time.Time         `json:"time"` // when Dirs was read
 	Dirs   []logDir          `json:"logDirs"`
 	Groups map[string]*group `json:"groups"`
 	Open   []openTransaction `json:"openTransactions"`
 
-	tieredBytes map[ident.TopicPartition]int64 // on the disks, of each replica of a tiered topic
+	tieredBytes map[ident.TopicPartition]int64 // tieredBytes is the local size of each tiered replica.
 }
 
 type topic struct {
@@ -83,7 +89,7 @@ type partition struct {
 	ISR      []int32 `json:"isr"`
 }
 
-// settings has no entry for a null value.
+// settings maps setting names to values. Null values are omitted.
 type settings map[string]string
 
 func (s settings) number(name string) (int64, bool) {
@@ -92,20 +98,20 @@ func (s settings) number(name string) (int64, bool) {
 }
 
 type quorum struct {
-	Leader int32   `json:"leader"` // -1: none answered
+	Leader int32   `json:"leader"` // Leader is -1 if no active controller responded.
 	Voters []voter `json:"voters"`
 }
 
 type voter struct {
 	ID         int32 `json:"id"`
 	EndOffset  int64 `json:"logEndOffset"`
-	CaughtUpMs int64 `json:"lastCaughtUpTimestamp"` // by the leader's clock; -1: never
+	CaughtUpMs int64 `json:"lastCaughtUpTimestamp"` // CaughtUpMs uses the leader's clock. -1 means never.
 }
 
 type logDir struct {
 	Path       string `json:"path"`
 	Offline    bool   `json:"offline"`
-	TotalBytes int64  `json:"totalBytes"` // not positive: not known
+	TotalBytes int64  `json:"totalBytes"` // TotalBytes is zero or negative if unknown.
 	FreeBytes  int64  `json:"usableBytes"`
 	LogBytes   int64  `json:"logBytes"`
 }
@@ -115,7 +121,7 @@ type group struct {
 	State     string     `json:"state"`
 	Positions []position `json:"offsets"`
 
-	assigned map[string]bool // topics that members read; nil: not known
+	assigned map[string]bool // assigned holds the topics that members read, or nil if unknown.
 }
 
 // position is a committed offset, or the start offset of a share group.
@@ -124,7 +130,7 @@ type position struct {
 	Offset int64 `json:"offset"`
 }
 
-// openTransaction is a transaction as a partition knows it.
+// openTransaction is an open transaction as reported by a partition leader.
 type openTransaction struct {
 	ident.TopicPartition
 	ProducerID  int64 `json:"producerId"`
@@ -141,7 +147,8 @@ type transaction struct {
 	Partitions []ident.TopicPartition `json:"partitions"`
 }
 
-// clock is how far a broker's clock is ahead of this machine's. It is a range, because the answer takes time.
+// clock is how far a broker's clock is ahead of the local clock. It is a range, because the broker
+// read its clock at some point during the request.
 type clock struct{ atLeast, atMost time.Duration }
 
 type fileUse struct{ open, limit float64 }

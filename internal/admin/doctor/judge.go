@@ -17,7 +17,7 @@ const (
 	checkReplicas     = "replicas"
 	checkMinISR       = "min-insync-replicas"
 	checkDisks        = "disks"
-	checkTiered       = "tiered-storage" // only in a cluster with tiered topics
+	checkTiered       = "tiered-storage" // This check runs only if there are tiered topics.
 	checkBalance      = "balance"
 	checkGroups       = "groups"
 	checkTransactions = "transactions"
@@ -25,7 +25,7 @@ const (
 	checkClocks       = "clocks"
 	checkFiles        = "file-limits"
 
-	inBundle = "bundle" // not a check: its gaps are what a bundle lacks
+	inBundle = "bundle" // inBundle is a pseudo-check that records what a support bundle lacks.
 )
 
 // Status is the severity of a finding, or the outcome of a check.
@@ -34,13 +34,13 @@ type Status string
 // The statuses.
 const (
 	StatusOK         Status = "ok"
-	StatusNote       Status = "note" // may well be intended
+	StatusNote       Status = "note" // The condition may well be intended.
 	StatusNotChecked Status = "not checked"
 	StatusWarning    Status = "warning" // a risk, or something that needs a look
 	StatusError      Status = "error"   // clients fail now, or are about to
 )
 
-// Rank is higher for what is more urgent.
+// Rank orders statuses by urgency. A higher rank is more urgent.
 func (s Status) Rank() int {
 	return slices.Index([]Status{StatusOK, StatusNote, StatusNotChecked, StatusWarning, StatusError}, s)
 }
@@ -63,7 +63,8 @@ type Result struct {
 	NotChecked []string  `json:"notChecked"`
 }
 
-// Finding is a problem, and what to do. Advice has no names from the cluster, because people paste it into a shell.
+// Finding describes a problem and its remedy. Advice must not contain names from the cluster,
+// because users paste it into a shell.
 type Finding struct {
 	Severity Status   `json:"severity"`
 	Problem  string   `json:"problem"`
@@ -78,19 +79,21 @@ func (all *findings) add(severity Status, problem, advice string) {
 	*all = append(*all, Finding{Severity: severity, Problem: problem, Advice: advice})
 }
 
-// addFor adds one finding for all that is affected, or none if nothing is.
+// addFor adds one finding that lists the affected items in lines. It adds nothing if lines is
+// empty.
 func (all *findings) addFor(lines []string, severity Status, problem, advice string) {
 	all.addAbout(affected{lines: lines}, severity, problem, advice)
 }
 
-// addAbout is addFor with targets.
+// addAbout is like addFor, but also records the finding's Targets.
 func (all *findings) addAbout(a affected, severity Status, problem, advice string) {
 	if len(a.lines) > 0 {
 		*all = append(*all, Finding{severity, problem, a.lines, advice, a.Targets})
 	}
 }
 
-// addNaming adds a finding whose problem names its targets.
+// addNaming adds a finding without a list of affected items, for a problem text that already names
+// its targets.
 func (all *findings) addNaming(targets Targets, severity Status, problem, advice string) {
 	*all = append(*all, Finding{Severity: severity, Problem: problem, Advice: advice, Targets: targets})
 }
@@ -134,7 +137,7 @@ func judge(f *facts) Report {
 	return r
 }
 
-// gapsOf has one line for each reason why a check is incomplete.
+// gapsOf returns one line for each reason why a check is incomplete.
 func gapsOf(f *facts, check string) []string {
 	subjects := map[string][]string{}
 	for _, g := range f.gaps {
@@ -164,7 +167,7 @@ func (r Report) Count(severity Status) (n int) {
 	return n
 }
 
-// Incomplete counts the checks with gaps.
+// Incomplete counts the checks that could not run completely.
 func (r Report) Incomplete() (n int) {
 	for _, c := range r.Checks {
 		if len(c.NotChecked) > 0 {

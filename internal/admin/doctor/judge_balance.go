@@ -12,16 +12,18 @@ import (
 	"gregor/internal/base/words"
 )
 
-// A broker's share is far off if the plan changes it by more than a third, and by at least this much. New topics are placed at
-// random, so a small cluster is seldom quite even.
+// A broker is reported as imbalanced if its load differs from the planned load by more than a
+// third, and by at least these amounts. New topics are placed randomly, so a small cluster is
+// rarely quite even.
 const (
 	minReplicasOff = 10
 	minLeadersOff  = 10
 	minBytesOff    = 1 << 30
-	minIdleOff     = 2 // replicas for a broker that has none
+	minIdleOff     = 2 // minIdleOff replaces minReplicasOff for an empty broker.
 )
 
-// minMoveInterval is the shortest time in which a move can be expected to get closer to its end.
+// minMoveInterval is the shortest sampling interval in which a healthy move is expected to show
+// progress.
 const minMoveInterval = time.Second
 
 func judgeBalance(f *facts) (found findings) {
@@ -49,7 +51,8 @@ func judgeBalance(f *facts) (found findings) {
 	return found
 }
 
-// farOff says how a broker's load is far from its share; "" if it is not.
+// farOff describes how a broker's load deviates from its planned share. It returns "" if the
+// deviation is small.
 func farOff(has, share plan.Load) string {
 	switch {
 	case has.Replicas == 0 && share.Replicas >= minIdleOff, differs(int64(has.Replicas), int64(share.Replicas), minReplicasOff):
@@ -67,7 +70,8 @@ func differs(has, share, least int64) bool {
 	return gap >= least && 3*gap > share
 }
 
-// stalled lists the moves if none of them has ended or has less left to copy. They share their throttles, so a single one may wait.
+// stalled returns all moves if none of them made progress between the samples. A single idle move
+// is not reported, because it may be waiting for its turn at the shared throttle.
 func stalled(samples [2][]run.Move) affected {
 	later := map[string]run.Move{}
 	for _, m := range samples[1] {
@@ -85,7 +89,8 @@ func stalled(samples [2][]run.Move) affected {
 	return moves
 }
 
-// throttledTopics lists the topics that throttle single replicas. A star is an operator's choice for all times.
+// throttledTopics returns the topics that throttle specific replicas. It ignores the wildcard "*",
+// which operators set permanently on purpose.
 func throttledTopics(f *facts) (names []string) {
 	for _, t := range f.Topics {
 		lists := []string{t.settings["leader.replication.throttled.replicas"], t.settings["follower.replication.throttled.replicas"]}

@@ -2,7 +2,7 @@ package doctor
 
 import "fmt"
 
-// maxVoterLagMs is how long a controller may lack the end of the metadata log.
+// maxVoterLagMs is how long a voter may lag behind the metadata log before it is reported.
 const maxVoterLagMs = 5000
 
 func judgeListeners(f *facts) (found findings) {
@@ -45,7 +45,8 @@ func judgeQuorum(f *facts) (found findings) {
 			"Start a majority of the controllers. If they run, ask them with kafka-metadata-quorum.sh --bootstrap-controller HOST:PORT describe --status.")
 		return found
 	}
-	var nowMs int64 // the leader is always caught up
+	// The leader is always caught up, so the latest timestamp is the leader's current time.
+	var nowMs int64
 	for _, v := range q.Voters {
 		nowMs = max(nowMs, v.CaughtUpMs)
 	}

@@ -35,7 +35,7 @@ func judgeGroups(f *facts) (found findings) {
 			if len(stuck.lines) > 0 {
 				idle = append(idle, name)
 			}
-		case before.State == "Empty": // it has just started
+		case before.State == "Empty": // The group has just started.
 		case before.State == "NotReady" && g.State == "NotReady":
 			found.addNaming(Targets{Groups: []string{name}}, StatusWarning, title+" is not ready, so it gets no tasks.",
 				"Check that its source topics exist and have matching numbers of partitions. The application's log has the reason.")
@@ -75,7 +75,8 @@ func (g *group) rebalancing() bool {
 	return slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}, g.State)
 }
 
-// usualPause is how long the offsets of a healthy group stand still with default settings.
+// usualPause returns the default commit interval, during which even a healthy group's offsets do
+// not advance.
 func (g *group) usualPause() time.Duration {
 	if g.Type == "streams" {
 		return 30 * time.Second // commit.interval.ms

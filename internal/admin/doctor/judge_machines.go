@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	diskErrorShare   = 0.02 // free
+	diskErrorShare   = 0.02 // The disk thresholds are fractions of free space.
 	diskWarningShare = 0.10
-	diskWarningTime  = 24 * time.Hour // until it is full
+	diskWarningTime  = 24 * time.Hour // The disk times are forecasts of when the disk is full.
 	diskNoteTime     = 7 * 24 * time.Hour
 
 	maxClockDifference = 2 * time.Second
 
-	filesErrorShare   = 0.95 // open
+	filesErrorShare   = 0.95 // The file thresholds are fractions of the descriptor limit.
 	filesWarningShare = 0.80
 	lowFileLimit      = 4096
 )
@@ -39,7 +39,8 @@ func judgeDisks(f *facts) (found findings) {
 			after = before
 		}
 		for _, d := range after.Dirs {
-			// The growth of the logs, not the loss of free space: temporary files of other programs are no trend.
+			// Measure the growth of the logs rather than the loss of free space, which other
+			// programs' temporary files would distort.
 			var bytesPerSecond float64
 			i := slices.IndexFunc(before.Dirs, func(old logDir) bool { return old.Path == d.Path })
 			if i >= 0 && after.Time.After(before.Time) {
@@ -78,7 +79,8 @@ func judgeDisk(b *broker, d logDir, bytesPerSecond float64) (found findings) {
 	return found
 }
 
-// spaceAdvice says how to free a broker's disks. The usual way would first delete the whole remote part of a tiered topic.
+// spaceAdvice explains how to free disk space on a broker. Tiered topics need different advice,
+// because lowering their total retention deletes all remote records before it frees local space.
 func spaceAdvice(b *broker) string {
 	if len(b.Samples[0].tieredBytes) == 0 && len(b.Samples[1].tieredBytes) == 0 {
 		return "Lower retention.ms or retention.bytes of the largest topics (kafka-log-dirs.sh --describe), move partitions, or add space."
@@ -88,7 +90,7 @@ func spaceAdvice(b *broker) string {
 		"Lower the retention of other large topics (kafka-log-dirs.sh --describe), move partitions, or add space."
 }
 
-// judgeClocks reports only differences that a slow answer cannot explain.
+// judgeClocks reports clock differences that are too large to be explained by request latency.
 func judgeClocks(f *facts) (found findings) {
 	var fast, slow *broker
 	for _, b := range f.Brokers {

@@ -8,13 +8,15 @@ import (
 	"gregor/internal/base/health"
 )
 
-// judgeProblems has one finding for each kind of problem that any node reports.
+// judgeProblems returns one finding for each kind of problem that any node reports.
 func judgeProblems(f *facts) (found findings) {
 	var kinds []health.Tally
 	byKind := map[health.Kind]*affected{}
 	add := func(node string, problems []health.Tally) {
 		for _, t := range problems {
-			if t.Kind == health.Imbalance && f.balance != nil { // a broker only counts replicas; the plan also knows their sizes
+			// Prefer the balance check, which also considers sizes, to a broker's report based on
+			// counts.
+			if t.Kind == health.Imbalance && f.balance != nil {
 				continue
 			}
 			if byKind[t.Kind] == nil {
@@ -42,7 +44,9 @@ func judgeProblems(f *facts) (found findings) {
 	return found
 }
 
-// describeKind prefers what this program knows of a kind. Advice never comes from the cluster, because people paste it into a shell.
+// describeKind returns the built-in description of a problem kind, and falls back to the node's
+// summary for unknown kinds. Advice never comes from the cluster, because users paste it into a
+// shell.
 func describeKind(t health.Tally) health.Description {
 	known := health.Kinds()
 	if i := slices.IndexFunc(known, func(d health.Description) bool { return d.Kind == t.Kind }); i >= 0 {
@@ -61,7 +65,8 @@ func statusOf(severity health.Severity) Status {
 	return StatusWarning
 }
 
-// examplesOf has a line for each example, such as "broker 1, orders-0, for 3 hours: offsets 5 to 9". It has at least one line.
+// examplesOf returns a line for each example of a problem, such as "broker 1, orders-0, for 3
+// hours: offsets 5 to 9". It returns at least one line.
 func examplesOf(node string, t health.Tally) []string {
 	var lines []string
 	for _, e := range t.Examples {

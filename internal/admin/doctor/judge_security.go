@@ -12,7 +12,8 @@ func openListeners(f *facts) (found findings) {
 	for _, b := range f.Brokers {
 		for _, l := range config.OpenListeners(func(key string) string { return b.settings[key] }) {
 			name := fmt.Sprintf("%s (%s)", b, l)
-			if l.Protocol == "SSL" && b.settings[l.ClientAuthKey()] == hidden { // brokers do not show the settings of single listeners
+			// Brokers hide per-listener settings, so this listener may require client certificates.
+			if l.Protocol == "SSL" && b.settings[l.ClientAuthKey()] == hidden {
 				unsure = append(unsure, name)
 			} else {
 				open = append(open, name)

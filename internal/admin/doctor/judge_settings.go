@@ -14,7 +14,8 @@ func judgeSettings(f *facts) findings {
 	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f), cleanupDifferences(f), brokerDifferences(f), topicContradictions(f))
 }
 
-// above reports whether both settings are limits, and the first is larger. A negative value means no limit.
+// above reports whether the setting first exceeds the setting second. A negative value means
+// unlimited, and gives false.
 func (s settings) above(first, second string) bool {
 	a, _ := s.number(first)
 	b, known := s.number(second)
@@ -77,7 +78,8 @@ func tooManyReplicas(f *facts) (found findings) {
 	return found
 }
 
-// cleanupDifferences compares what topics inherit, so log.retention.hours does not count where log.retention.ms hides it.
+// cleanupDifferences reports cleanup defaults that differ between brokers. It compares effective
+// values, so log.retention.hours is ignored where log.retention.ms overrides it.
 func cleanupDifferences(f *facts) (found findings) {
 	values := map[string][]string{}
 	affected := map[string][]string{}
@@ -98,7 +100,8 @@ func cleanupDifferences(f *facts) (found findings) {
 	return found
 }
 
-// brokerDifferences looks at the settings with which a result would depend on the broker that leads or is asked.
+// brokerDifferences reports differing settings that would make behaviour depend on which broker
+// handles a request.
 func brokerDifferences(f *facts) (found findings) {
 	for _, name := range append([]string{
 		"allow.everyone.if.no.acl.found", "authorizer.class.name", "auto.create.topics.enable", "default.replication.factor",

@@ -10,10 +10,12 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// spareSegments is how many segments a log may have beyond what it should: the active one, and one that is being copied or deleted.
+// spareSegments is the number of segments by which a log may exceed its limits: the active segment,
+// and a segment that is being copied or deleted.
 const spareSegments = 2
 
-// copyLag is what the leaders of a tiered topic have not copied. That includes the active segments, which cannot be copied yet.
+// copyLag is the amount of a tiered topic that is not yet in the remote store. It includes the
+// active segments, which cannot be copied yet.
 type copyLag struct {
 	Topic   string `json:"topic"`
 	Offsets int64  `json:"offsets"`
@@ -41,7 +43,8 @@ func copyLags(f *facts) []copyLag {
 	})
 }
 
-// notCopiedBytes takes all local records to be of one size. Kafka's protocol does not tell more.
+// notCopiedBytes estimates the bytes not yet copied to the remote store. It assumes records of
+// equal size, because Kafka's protocol reports the copy position only as an offset.
 func (b *broker) notCopiedBytes(l tieredLog) int64 {
 	if l.End <= l.NotCopied || l.End <= l.LocalStart {
 		return 0
@@ -50,7 +53,8 @@ func (b *broker) notCopiedBytes(l tieredLog) int64 {
 	return int64(share * float64(b.Samples[0].tieredBytes[l.TopicPartition]))
 }
 
-// judgeTiered gives only notes, because a moment does not tell whether a backlog lasts. Brokers know that, and report it as a problem.
+// judgeTiered reports backlogs of tiered storage. They are only notes, because a short observation
+// cannot show whether a backlog persists. Brokers report persistent backlogs themselves.
 func judgeTiered(f *facts) (found findings) {
 	var behind, kept affected
 	for _, b := range f.Brokers {
@@ -81,7 +85,7 @@ func (t *topic) copies() bool { return t.settings["remote.log.copy.disable"] != 
 
 func (t *topic) copiesAreBehind(bytes int64) bool {
 	segment, known := t.settings.number("segment.bytes")
-	// A topic can ask for its copies to be late (KIP-1241).
+	// A topic can be configured to delay its copies (KIP-1241).
 	lagMs, _ := t.settings.number("remote.copy.lag.ms")
 	lagBytes, hasLagBytes := t.settings.number("remote.copy.lag.bytes")
 	delayed := lagMs != 0 && (!hasLagBytes || lagBytes != 0)

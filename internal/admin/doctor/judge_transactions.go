@@ -34,13 +34,13 @@ func judgeTransactions(f *facts) (found findings) {
 func hanging(f *facts) (list affected) {
 	for _, t := range f.Topics {
 		if t.Name == ident.TransactionsTopic && slices.ContainsFunc(t.Partitions, func(p partition) bool { return p.Leader < 0 }) {
-			return affected{} // a coordinator is missing, which is a gap
+			return affected{} // A coordinator is offline, and may know the transaction.
 		}
 	}
 	known := map[int64][]ident.TopicPartition{}
 	for _, b := range f.Brokers {
 		if b.Transactions == nil && !b.Fenced {
-			return affected{} // likewise
+			return affected{} // This broker's transactions could not be listed.
 		}
 		for _, t := range b.Transactions {
 			known[t.ProducerID] = append(known[t.ProducerID], t.Partitions...)
@@ -60,7 +60,8 @@ func hanging(f *facts) (list affected) {
 	return list
 }
 
-// timeOnMs is the start of the run, by the broker's clock if that is known.
+// timeOnMs returns the time at which the checks started, by the broker's clock if its offset is
+// known.
 func (f *facts) timeOnMs(b *broker) int64 {
 	if b.clock != nil {
 		return f.Time.Add(b.clock.atLeast).UnixMilli()

@@ -6,10 +6,10 @@ import (
 	"gregor/internal/base/words"
 )
 
-// maxListed is how many names a line has. JSON has all that a finding affects.
+// maxListed limits the items listed per finding in text output. JSON output lists all items.
 const maxListed = 5
 
-// Lines is the report as text. Names from the cluster are not escaped.
+// Lines formats the report as text. Names from the cluster are not escaped.
 func (r Report) Lines() []string {
 	var out []string
 	line := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
@@ -47,7 +47,8 @@ func (r Report) Lines() []string {
 	return out
 }
 
-// affectedLines puts names on one line. Each problem of a node has a line of its own, because it comes with its cause.
+// affectedLines formats the affected items of a finding on one line. Problems reported by nodes get
+// one line each, because they include their cause.
 func affectedLines(check string, affected []string) []string {
 	switch {
 	case len(affected) == 0:
@@ -58,7 +59,7 @@ func affectedLines(check string, affected []string) []string {
 	return firstLines(affected)
 }
 
-// firstLines gives each of the first items a line.
+// firstLines formats up to maxListed items, one per line.
 func firstLines[T any](items []T) []string {
 	var lines []string
 	for _, item := range items[:min(len(items), maxListed)] {

@@ -12,22 +12,23 @@ import (
 	"gregor/internal/auth/tls"
 )
 
-// Options say how the doctor reaches a cluster, and how long it looks.
+// Options configures how the doctor connects to a cluster, and how long it observes.
 type Options struct {
 	Seeds []string
 	// Connect returns a client of one address, with the user's login. It must not connect before the first request.
 	Connect func(address string, options ...kgo.Opt) (*kgo.Client, error)
-	// TLS is for HTTP listeners with https, and for CheckCertificates.
+	// TLS returns the client settings for HTTPS listeners and for CheckCertificates.
 	TLS func() (*tls.Client, error)
 	// Explain says in one line, without a full stop, why a request failed.
 	Explain func(error) string
 
-	Interval          time.Duration // between the two samples
-	Timeout           time.Duration // of each request
-	CheckCertificates bool          // the listener has TLS; look at the certificates of both sides
-	ForBundle         bool          // also collect logs and profiles
+	Interval          time.Duration // Interval is the time between the two samples.
+	Timeout           time.Duration // Timeout limits each request.
+	CheckCertificates bool          // CheckCertificates checks broker and client certificates. It needs TLS.
+	ForBundle         bool          // ForBundle also collects logs and profiles for Report.Bundle.
 	Progress          io.Writer
-	// Early, if not nil, gets what is found before the interval. Checks that it calls ok may not have run yet.
+	// Early, if not nil, receives a preliminary report after the first sample. A check that is ok
+	// in that report may not have run yet.
 	Early func(Report)
 }
 
@@ -50,10 +51,11 @@ type NoBrokerError struct{ Lines []string }
 
 func (e *NoBrokerError) Error() string { return "no broker answered:\n" + strings.Join(e.Lines, "\n") }
 
-// Bundle is what a run has seen, for somebody who helps.
+// Bundle contains the collected data, to be shared with someone who helps diagnose the cluster.
 type Bundle struct {
 	Time time.Time
-	// Files has the bytes of each file, or a value to write as JSON. Paths are made of constants and numbers only.
+	// Files maps each path to the file's bytes, or to a value to encode as JSON. Paths consist only
+	// of constants and numbers, so they are safe to use in an archive.
 	Files   map[string]any
 	Missing []string // why parts are missing
 }

@@ -9,14 +9,15 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Targets are what a finding means, for a program that leads the user there. A name may occur more than once.
+// Targets lists the resources that a finding affects, so that the console can link to them. A name
+// may occur more than once.
 type Targets struct {
 	Partitions                   []ident.TopicPartition
-	Brokers                      []int32 // with all that they have
+	Brokers                      []int32 // A listed broker implies all its partitions.
 	Topics, Groups, Transactions []string
 }
 
-// affected is what a finding means, in lines for people and as targets.
+// affected lists the resources that a finding affects, both as display lines and as Targets.
 type affected struct {
 	lines []string
 	Targets
@@ -30,7 +31,8 @@ func (a *affected) addPartition(p ident.TopicPartition, detail string) {
 	a.Partitions = append(a.Partitions, p)
 }
 
-// addSubject adds the partition, topic or group that the subject of a node's problem names, if it names one.
+// addSubject parses the subject of a node's problem, and adds the partition, topic or group that it
+// names, if any.
 func (t *Targets) addSubject(f *facts, kind health.Kind, subject string) {
 	var group string
 	_, notGroup := fmt.Sscanf(subject, "group %q", &group)

@@ -10,11 +10,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// abandonedIntervals is for how many intervals the marks of a run must stay the same before it counts as abandoned. By default that is
-// longer than a run waits for a broker. A run that is alive after all defends its claim, as it does against any other run.
+// abandonedIntervals is the number of intervals (balance.auto.interval.ms) for which the marks of a
+// run must stay unchanged before the run counts as abandoned. By default this is longer than a run
+// waits for a broker. A wrong guess is harmless: a live run makes the cleanup fail with
+// run.ErrBusy.
 const abandonedIntervals = 10
 
-// watchMarks makes sure that the throttles of an interrupted command do not stay for ever while the mode is off. mu is held.
+// watchMarks starts awaitAbandoned if image contains marks of a run, so that the throttles of an
+// interrupted command are removed even while automatic balancing is off. The caller holds b.mu.
 func (b *Balancer) watchMarks(image *metadata.Image) {
 	b.marked = nil
 	if b.ctx.Err() != nil || leftovers(image) == nil {
@@ -27,7 +30,8 @@ func (b *Balancer) watchMarks(image *metadata.Image) {
 	}
 }
 
-// markedImage returns the newest image. If it returns nil, there is nothing to watch, and the goroutine must end.
+// markedImage returns the newest image if that image contains marks of a run. Otherwise it returns
+// nil, and awaitAbandoned must exit.
 func (b *Balancer) markedImage() *metadata.Image {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -61,8 +65,9 @@ func (b *Balancer) isLowestBroker(image *metadata.Image) bool {
 	return false
 }
 
-// cleanUpAbandoned removes the throttles and marks of a run whose moves have ended, and reports whether it has. Moves that still run keep the
-// rate that the operator has chosen.
+// cleanUpAbandoned removes the throttles and marks of an abandoned run, and reports whether it
+// succeeded. It does nothing while moves of that run are in progress, so that they keep the rate
+// that the operator chose.
 func (b *Balancer) cleanUpAbandoned() bool {
 	client, disconnect := b.o.Connect()
 	defer disconnect()

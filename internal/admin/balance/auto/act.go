@@ -14,7 +14,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// objection is the error of a run that must start no more moves.
+// objection is an error that explains why a run must not start further moves.
 type objection string
 
 func (o objection) Error() string { return string(o) }
@@ -23,7 +23,7 @@ const turnedOff = objection(EnableKey + " was turned off")
 
 var errNoRoom = errors.New("it has no replica that another disk can take; add disks or brokers, lower the retention, or delete other files")
 
-// act carries a decision out, and tells the policy how that has ended.
+// act executes a decision, logs the outcome, and reports the outcome to the policy.
 func (w *worker) act(d policy.Decision) {
 	result, err := w.execute(d)
 	if w.ctx.Err() != nil {
@@ -71,7 +71,8 @@ func (w *worker) act(d policy.Decision) {
 	w.consult(func(p *policy.Policy, _ *metadata.Image) { p.Finished(w.nowMs(), settings, d, outcome, failure) })
 }
 
-// execute returns an error also if the run has succeeded, but the cause of the decision is still there.
+// execute plans and runs the moves for a decision. It also returns an error if the run succeeded
+// without solving the problem that led to the decision.
 func (w *worker) execute(d policy.Decision) (run.Result, error) {
 	g, err := w.prepare(d)
 	if err != nil {
@@ -87,7 +88,7 @@ func (w *worker) execute(d policy.Decision) (run.Result, error) {
 		if !announced && (len(p.Moves) > 0 || d.Action == policy.CleanUp) {
 			announced = true
 			if len(p.Moves) > 0 {
-				delete(w.lastFailure, d.Action) // the end of what has begun is always logged
+				delete(w.lastFailure, d.Action) // Once moves begin, log their failure even if it repeats.
 			}
 			w.announce(d, p)
 		}
@@ -114,7 +115,8 @@ func hasEmptyBroker(c *plan.Cluster, ids []int32) bool {
 	return slices.ContainsFunc(plan.Loads(c), func(l plan.Load) bool { return l.Replicas == 0 && slices.Contains(ids, l.Broker) })
 }
 
-// allow is asked before moves are started. Both this broker's metadata and the run's look at the cluster must agree.
+// allow implements run.Options.Allow. It permits new moves only if the policy has no objection, and
+// if c, the run's own view of the cluster, shows at most one broker down.
 func (w *worker) allow(d policy.Decision, c *plan.Cluster) error {
 	reason := turnedOff
 	w.consult(func(p *policy.Policy, _ *metadata.Image) { reason = objection(p.Objection(d)) })
@@ -133,7 +135,8 @@ func (w *worker) allow(d policy.Decision, c *plan.Cluster) error {
 	return nil
 }
 
-// announce writes a decision to the log and to the audit log. The brokers record the requests that follow from it.
+// announce writes a decision to the server log and the audit log. The resulting requests are
+// audited separately by the brokers that receive them.
 func (w *worker) announce(d policy.Decision, p *plan.Plan) {
 	w.o.Logger.Info("automatic balancing begins", "action", string(d.Action), "reason", d.Reason,
 		"partitions", len(p.Moves), "replicas_to_copy", p.Copies, "bytes_to_copy", p.Bytes)

@@ -20,15 +20,16 @@ type Options struct {
 	Live   *config.Live
 	// Controller returns the active controller, as far as this node knows.
 	Controller func() policy.Controller
-	// Connect returns the way to the brokers, and a function that closes its connections.
+	// Connect returns a client for the brokers, and a function that closes the client's
+	// connections.
 	Connect  func() (client run.Client, disconnect func())
-	Ready    <-chan struct{} // closed when this broker serves
+	Ready    <-chan struct{} // Ready is closed once this broker serves requests.
 	Problems *health.Board
-	Audit    *audit.Log // nil: off
+	Audit    *audit.Log // Audit is nil if auditing is off.
 	Logger   *slog.Logger
 }
 
-// Balancer is the automatic mode of one broker.
+// Balancer runs automatic balancing on one broker.
 type Balancer struct {
 	o       Options
 	origin  time.Time
@@ -36,32 +37,39 @@ type Balancer struct {
 	cancel  context.CancelFunc
 	working sync.WaitGroup
 
-	mu      sync.Mutex // a leaf
+	// mu guards the fields below. No other lock is acquired while mu is held.
+	mu      sync.Mutex
 	image   *metadata.Image
-	tally   *tally         // nil while the mode is off
-	policy  *policy.Policy // likewise
-	running bool           // the worker's goroutine
+	tally   *tally         // tally is nil while automatic balancing is off.
+	policy  *policy.Policy // policy is nil while automatic balancing is off.
+	running bool           // running is set while the work goroutine runs.
 
-	marked   *metadata.Image // the newest image, while the mode is off and a run has marks in it
-	watching bool            // the goroutine of awaitAbandoned
+	// marked is the newest image if automatic balancing is off and the image contains marks of a
+	// run. Otherwise marked is nil.
+	marked   *metadata.Image
+	watching bool // watching is set while the awaitAbandoned goroutine runs.
 }
 
-// New returns a Balancer, which begins with the first image in which the mode is on.
+// New returns a Balancer. The Balancer starts working when Publish finds automatic balancing
+// enabled.
 func New(o Options) *Balancer {
 	b := &Balancer{o: o, origin: time.Now()}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }
 
-// Close ends an action. Its running moves go on, and the next responsible broker removes their throttles.
+// Close stops the current action and waits for the Balancer's goroutines. Reassignments in progress
+// continue, and the next responsible broker removes their throttles.
 func (b *Balancer) Close() {
 	b.mu.Lock()
-	b.cancel() // under the lock, so that Publish starts no worker after it
+	// Cancel under the lock, so that Publish cannot start a goroutine after Wait has begun.
+	b.cancel()
 	b.mu.Unlock()
 	b.working.Wait()
 }
 
-// Publish implements metadata.Publisher. The settings of the image must be in force.
+// Publish implements metadata.Publisher. The dynamic settings in image must already have been
+// applied to Options.Live.
 func (b *Balancer) Publish(delta *metadata.Delta, image *metadata.Image) {
 	enabled := isEnabled(b.o.Live.Load())
 	b.mu.Lock()
@@ -93,7 +101,8 @@ func (b *Balancer) Publish(delta *metadata.Delta, image *metadata.Image) {
 
 func (b *Balancer) nowMs() int64 { return time.Since(b.origin).Milliseconds() }
 
-// consult calls use with the policy and the image that it knows, unless the mode is off. use must not block.
+// consult calls use with the policy and the current image, unless automatic balancing is off. use
+// runs under b.mu and must not block.
 func (b *Balancer) consult(use func(*policy.Policy, *metadata.Image)) {
 	controller := b.o.Controller()
 	b.mu.Lock()
@@ -104,7 +113,8 @@ func (b *Balancer) consult(use func(*policy.Policy, *metadata.Image)) {
 	}
 }
 
-// goesOn reports whether the mode is still on. If it is not, the worker must end.
+// goesOn reports whether automatic balancing is still on. If it returns false, the worker must
+// exit.
 func (b *Balancer) goesOn() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -112,21 +122,27 @@ func (b *Balancer) goesOn() bool {
 	return b.running
 }
 
-// worker has what only the goroutine of a Balancer uses.
+// worker holds the state that is private to the Balancer's work goroutine.
 type worker struct {
 	*Balancer
 	client run.Client
 
 	survey   policy.Survey
 	surveyed time.Time
-	checked  map[int32]int64 // by broker: the epoch in which it has shown that it knows the mode
+	// checked maps each broker to the broker epoch in which it was found to support automatic
+	// balancing.
+	checked map[int32]int64
 
-	leftovers []string // of the last survey
-	cleanedUp []string // the same, if a run has already done all it can about them
+	// leftovers describes the marks of runs that the last survey found. See func leftovers.
+	leftovers []string
+	// cleanedUp is the value of leftovers at the last successful cleanup. No further cleanup starts
+	// while the two are equal.
+	cleanedUp []string
 
 	lastWait    string
 	lastFailure map[policy.Action]string
-	blocked     map[string]string // what is on the board
+	// blocked contains the problems currently reported to Options.Problems, by subject.
+	blocked map[string]string
 }
 
 func (b *Balancer) work() {
@@ -170,7 +186,8 @@ func (w *worker) step() {
 		}
 		return
 	}
-	// An action needs a fresh survey: a broker that does not answer may be the second that is down.
+	// Survey the brokers again before every action: a broker that no longer responds may be down
+	// although the metadata does not show it yet.
 	if isDue || w.decide().Action != policy.None {
 		w.takeSurvey(image)
 		if w.survey.Obstacle == "" {
@@ -182,7 +199,9 @@ func (w *worker) step() {
 	w.setBlocked(d.Blocked)
 	if d.Action != policy.None {
 		w.act(d)
-		w.storeReplacements() // now, because the replaced broker may be back and responsible
+		// Store the counts now. The replaced broker may be back and have become responsible, in
+		// which case this worker would not store them in its next step.
+		w.storeReplacements()
 		w.surveyed = time.Time{}
 		return
 	}
@@ -198,7 +217,7 @@ func (w *worker) decide() (d policy.Decision) {
 	return d
 }
 
-// setBlocked makes these the problems of the mode.
+// setBlocked replaces the problems that automatic balancing reports on the health board.
 func (w *worker) setBlocked(blocked map[string]string) {
 	for subject := range w.blocked {
 		if blocked[subject] == "" {

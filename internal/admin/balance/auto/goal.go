@@ -12,13 +12,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// goal is what a run is asked for.
+// goal is a planner goal, which may cover only part of the work that a decision calls for.
 type goal struct {
 	plan.Goal
-	left error // why a part of the work is left out; nil if none is
+	left error // left explains why part of the work is omitted, or is nil.
 }
 
-// prepare returns the goal for a decision, and notes in the cluster which brokers are being filled.
+// prepare returns the goal for a decision. For a Fill it also stores the state Filling in the
+// settings of the brokers to fill.
 func (w *worker) prepare(d policy.Decision) (goal, error) {
 	var image *metadata.Image
 	w.consult(func(_ *policy.Policy, current *metadata.Image) { image = current })
@@ -64,8 +65,9 @@ func replacing(image *metadata.Image, dead int32) (goal, error) {
 	return g, nil
 }
 
-// topicsThatStayWritable leaves out the topics with fewer replicas than their min.insync.replicas. A leader asks for no more in-sync
-// replicas than the partition has replicas, and during a copy that includes the new one, which is behind.
+// topicsThatStayWritable returns the topics that still accept acks=all while they move. It omits
+// topics with fewer replicas than min.insync.replicas. A leader caps that setting at the number of
+// replicas, so adding a replica that is not yet in sync would raise the cap and block writes.
 func topicsThatStayWritable(image *metadata.Image, defaultMinISR int) (names []string) {
 	for topic := range image.Topics() {
 		minISR, err := strconv.Atoi(image.Config(metadata.TopicConfig, topic.Name)["min.insync.replicas"])
@@ -80,7 +82,8 @@ func topicsThatStayWritable(image *metadata.Image, defaultMinISR int) (names []s
 	return names
 }
 
-// checkNothingMoves finds the moves between the disks of a broker, which the metadata does not show.
+// checkNothingMoves returns an objection if any replica is being moved. It queries the brokers,
+// because the metadata does not show moves between the disks of one broker.
 func (w *worker) checkNothingMoves() error {
 	moves, err := run.Running(w.ctx, w.client)
 	if err == nil && len(moves) > 0 {
@@ -89,8 +92,10 @@ func (w *worker) checkNothingMoves() error {
 	return err
 }
 
-// replaceableTopics returns the topics whose replicas on a dead broker can all be copied to another one. left says why others cannot.
-// A plan for all topics would be refused for one of those, and the rest would stay at risk.
+// replaceableTopics returns the topics whose replicas on a dead broker can all be copied to other
+// brokers. left explains the first topic for which that is impossible. Such topics are excluded
+// because the planner would refuse the whole plan, leaving every other topic short of a replica
+// too.
 func replaceableTopics(image *metadata.Image, dead int32) (movable []string, left error) {
 	running := 0
 	for b := range image.Brokers() {

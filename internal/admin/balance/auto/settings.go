@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// EnableKey turns the mode on.
+	// EnableKey is the setting that turns automatic balancing on.
 	EnableKey = "balance.auto.enable"
-	// stateKey is the setting of a broker that has its [policy.State].
+	// stateKey is the per-broker dynamic setting that stores the broker's [policy.State].
 	stateKey = "balance.auto.state"
-	// replacedKey is the setting of the cluster that has ID:COUNT for each broker whose replicas were replaced. It cannot be one of
-	// that broker, because those can be changed only while it runs.
+	// replacedKey is the cluster-wide setting that lists ID:COUNT for each broker whose replicas
+	// were replaced. A per-broker setting would not work, because it cannot be changed while its
+	// broker is down.
 	replacedKey = "balance.auto.replaced.brokers"
 )
 
@@ -28,7 +29,8 @@ func policySettings(v *config.Values) policy.Settings {
 	}
 }
 
-// tick is the time between two decisions. They cost next to nothing, and a wait ends at most this late.
+// tick returns the time between two decisions. Decisions are cheap, and an action starts at most
+// one tick after it becomes due.
 func tick(s policy.Settings) time.Duration {
 	return time.Duration(min(s.IntervalMs, s.DeadBrokerMs, 20_000)) * time.Millisecond / 4
 }
@@ -41,7 +43,8 @@ func runOptions(v *config.Values) run.Options {
 		o.Throttle = throttle
 		o.RaiseThrottle = false
 	}
-	// A broker that counts as dead is not worth a longer wait. Throttled copies are: they pause for seconds between two bursts.
+	// Wait no longer for a broker than it takes to declare the broker dead. Stalled copies keep the
+	// default timeout, because a throttled copy pauses for seconds between bursts.
 	o.StallPatience = o.Patience
 	patienceMs := min(o.Patience.Milliseconds(), max(policySettings(v).DeadBrokerMs, 10_000))
 	o.Patience = time.Duration(patienceMs) * time.Millisecond

@@ -16,7 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// storeStates brings the states in the settings of the brokers up to date. The next survey repeats what fails.
+// storeStates updates balance.auto.state for each broker whose stored state is stale. Failed
+// updates are retried after the next survey.
 func (w *worker) storeStates() {
 	var outdated []policy.Broker
 	w.consult(func(p *policy.Policy, _ *metadata.Image) { outdated = p.States() })
@@ -25,7 +26,8 @@ func (w *worker) storeStates() {
 	}
 }
 
-// storeReplacements does the same for the numbers of replacements.
+// storeReplacements updates the setting that counts how often each broker's replicas were replaced.
+// A failed update is retried after the next survey.
 func (w *worker) storeReplacements() {
 	settings := w.settings()
 	var counts, stored map[int32]int
@@ -43,7 +45,8 @@ func (w *worker) storeReplacements() {
 	_ = w.store(run.AnyBroker, replacedKey, strings.Join(entries, ","))
 }
 
-// storedReplacements skips the entries that it cannot read.
+// storedReplacements parses the replacedKey setting into counts by broker. It skips malformed
+// entries.
 func storedReplacements(image *metadata.Image) map[int32]int {
 	counts := map[int32]int{}
 	for entry := range strings.SplitSeq(image.Config(metadata.BrokerConfig, "")[replacedKey], ",") {

@@ -45,8 +45,10 @@ func (w *worker) takeSurvey(image *metadata.Image) {
 	w.surveyed = time.Now()
 }
 
-// leftovers returns the marks of runs with the brokers that are up, or nil without marks. A mark that a run has kept for a broker that is
-// down needs no further run until this changes.
+// leftovers returns the names of the marks that runs have left, followed by the ids of the running
+// brokers. It returns nil if there are no marks. The ids make the result change when a broker
+// returns, which triggers another cleanup of the marks that had to be kept while the broker was
+// down.
 func leftovers(image *metadata.Image) (found []string) {
 	for name := range image.Config(metadata.BrokerConfig, "") {
 		if run.IsMark(name) {
@@ -65,7 +67,8 @@ func leftovers(image *metadata.Image) (found []string) {
 	return found
 }
 
-// errOtherProgram keeps the mode out of a migration or an upgrade, in which empty brokers and stopped ones are part of the plan.
+// errOtherProgram blocks automatic balancing during a migration or upgrade, when brokers are empty
+// or stopped on purpose.
 var errOtherProgram = errors.New("it runs Apache Kafka or an older gregor; automatic balancing begins when the migration or upgrade is complete")
 
 // surveyBroker adds the directories of a broker that are nearly full to a survey.
@@ -90,13 +93,15 @@ func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
 	for _, dir := range resp.Dirs {
 		if dir.ErrorCode == 0 && (plan.Dir{Total: dir.TotalBytes, Free: dir.UsableBytes}).NearlyFull() {
 			s.FullDirs = append(s.FullDirs, fmt.Sprintf("%s of broker %d", dir.Dir, b.ID))
-			s.Urgent = s.Urgent || dir.UsableBytes < dir.TotalBytes/10 // as for the doctor and the alert
+			// The doctor and the disk alert use the same threshold.
+			s.Urgent = s.Urgent || dir.UsableBytes < dir.TotalBytes/10
 		}
 	}
 	return nil
 }
 
-// isEnabledAt asks a broker whether it has the mode on.
+// isEnabledAt asks a broker whether automatic balancing is enabled on it. It returns
+// errOtherProgram if the broker does not know the setting.
 func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 	req := request.NewDescribeBrokerConfigs(id, EnableKey)
 	configs, err := request.DescribeConfigs(ctx, w.client(id), req, request.CodeOnly)
@@ -117,8 +122,9 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 
 var errTurnedOffThere = errors.New("it does not have " + EnableKey + "=true; set that for the whole cluster with kafka-configs --entity-default")
 
-// checkResponsible reports it as a problem if another broker is responsible, and does not have the mode on. Otherwise a setting in
-// the files of only some brokers would have no effect, and nobody would say so.
+// checkResponsible reports a health problem if the responsible broker id has automatic balancing
+// off, or does not support it. Otherwise enabling it on only some brokers would silently have no
+// effect.
 func (w *worker) checkResponsible(id int32) {
 	if id < 0 {
 		w.setBlocked(nil)
@@ -131,7 +137,8 @@ func (w *worker) checkResponsible(id int32) {
 	if err == nil && !enabled {
 		err = errTurnedOffThere
 	}
-	// One that does not answer is about to be fenced, or finds itself that it cannot reach the others.
+	// A broker that does not respond is not reported here. Either it is about to be fenced, or its
+	// own survey reports the connection problem.
 	if !errors.Is(err, errTurnedOffThere) && !errors.Is(err, errOtherProgram) {
 		w.setBlocked(nil)
 		return

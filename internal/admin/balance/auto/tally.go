@@ -9,12 +9,16 @@ import (
 	"gregor/internal/metadata"
 )
 
-// tally counts replicas and reassignments. It follows the changes, so only its start reads all partitions.
+// tally counts replicas and reassignments. It is updated from deltas, so only newTally reads all
+// partitions.
 type tally struct {
-	replicas map[int32]int // by broker, when the running reassignments are complete; no entry is 0
-	moving   int           // partitions
+	// replicas counts the replicas that each broker will have once the running reassignments
+	// complete. Brokers without replicas have no entry.
+	replicas map[int32]int
+	moving   int // moving counts the partitions being reassigned.
 
-	// Since the last observation:
+	// These fields record events since the last call of observe: which brokers lost a replica,
+	// whether any assignment changed, and whether the counts were updated.
 	lost       map[int32]bool
 	reassigned bool
 	changed    bool
@@ -65,7 +69,7 @@ func (t *tally) apply(delta *metadata.Delta) {
 	}
 }
 
-// replace takes the change of a partition. old is nil for a new one.
+// replace updates the counts for a changed partition. old is nil if the partition is new.
 func (t *tally) replace(old, now *metadata.Partition) {
 	if old == nil {
 		t.add(now, 1)
@@ -84,17 +88,18 @@ func (t *tally) replace(old, now *metadata.Partition) {
 	}
 }
 
-// observe returns the cluster, with what has happened since the last call.
+// observe returns the current state of the brokers, and the events since the previous call.
 func (t *tally) observe(image *metadata.Image) policy.Observation {
 	o := policy.Observation{Moving: t.moving > 0, Reassigned: t.reassigned}
 	replaced := storedReplacements(image)
 	for b := range image.Brokers() {
 		settings := image.Config(metadata.BrokerConfig, strconv.Itoa(int(b.ID)))
 		o.Brokers = append(o.Brokers, policy.Broker{
-			ID:       b.ID,
-			Epoch:    b.Epoch,
-			Down:     !isUp(b),
-			Cordoned: settings["cordoned.log.dirs"] == "*" || allDirsCordoned(b), // the directories follow only with a heartbeat
+			ID:    b.ID,
+			Epoch: b.Epoch,
+			Down:  !isUp(b),
+			// Check the setting too, because b.CordonedDirs changes only with the next heartbeat.
+			Cordoned: settings["cordoned.log.dirs"] == "*" || allDirsCordoned(b),
 			Replicas: t.replicas[b.ID],
 			Lost:     t.lost[b.ID],
 			State:    policy.State(settings[stateKey]),
@@ -120,7 +125,7 @@ func allDirsCordoned(b *metadata.Broker) bool {
 	return len(b.Dirs) > 0 && !slices.ContainsFunc(b.Dirs, isOpen)
 }
 
-// changesBrokers reports whether a delta changes a broker, or the settings of one.
+// changesBrokers reports whether a delta changes any broker registration or broker setting.
 func changesBrokers(delta *metadata.Delta) bool {
 	for range delta.Brokers() {
 		return true

@@ -16,15 +16,17 @@ import (
 )
 
 const (
-	// maxOthers is how many more brokers get a request for any broker after the usual one has failed.
+	// maxOthers is the number of discovered brokers that anyBroker tries after its usual broker
+	// fails.
 	maxOthers = 8
-	// refreshTimeout bounds a look for new addresses after a failure.
+	// refreshTimeout limits the metadata request that refreshes broker addresses after a failure.
 	refreshTimeout = 3 * time.Second
 )
 
-// Through returns a run.Client that sends its requests with kafka. A negative id stands for any broker. A request is sent whole,
-// where kgo would split it, and fails without a wait if its broker is stopped. If the broker is silent, it fails after the client's
-// request timeout.
+// Through returns a run.Client that sends its requests through kafka. A negative id selects any
+// broker. Unlike kgo.Client.Request, the result does not split a request among brokers. A request
+// fails immediately if its broker is stopped, and after the client's request timeout if the broker
+// does not respond.
 func Through(kafka *kgo.Client) func(broker int32) kmsg.Requestor {
 	anyOne := &anyBroker{kafka: kafka}
 	return func(broker int32) kmsg.Requestor {
@@ -35,7 +37,7 @@ func Through(kafka *kgo.Client) func(broker int32) kmsg.Requestor {
 	}
 }
 
-// oneBroker sends requests to the broker with an id.
+// oneBroker sends requests to one specific broker.
 type oneBroker struct {
 	kafka *kgo.Client
 	id    int32
@@ -55,13 +57,14 @@ func (b oneBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response
 	return resp, nil
 }
 
-// anyBroker stays with one broker as long as that answers. Brokers learn of a change at different times, so the cluster would seem
-// to go back and forth if they took turns.
+// anyBroker sends requests to an arbitrary broker, and keeps using that broker as long as it
+// responds. Brokers apply metadata at different times, so alternating between them would make the
+// cluster appear to go back in time.
 type anyBroker struct {
 	kafka *kgo.Client
 
 	mu    sync.Mutex
-	usual *kgo.Broker // nil before the first answer
+	usual *kgo.Broker // usual is the broker to try first. It is nil before the first response.
 }
 
 func (a *anyBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
@@ -82,7 +85,8 @@ func (a *anyBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Respons
 	return nil, err
 }
 
-// usualBroker begins with the first to answer among the addresses that the client was given. A wrong address or password fails here.
+// usualBroker returns the broker to try first. Initially that is the seed broker that responds
+// fastest, so a wrong address or password is detected here.
 func (a *anyBroker) usualBroker(ctx context.Context) (*kgo.Broker, error) {
 	a.mu.Lock()
 	usual := a.usual
@@ -95,7 +99,8 @@ func (a *anyBroker) usualBroker(ctx context.Context) (*kgo.Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The other brokers are needed if that one stops. For this the client asks its addresses in turn.
+	// Discover the other brokers now, as fallbacks in case the first broker stops. Each refresh
+	// tries the next seed.
 	for range seeds {
 		if len(a.kafka.DiscoveredBrokers()) > 0 {
 			break
@@ -105,7 +110,7 @@ func (a *anyBroker) usualBroker(ctx context.Context) (*kgo.Broker, error) {
 	return first, nil
 }
 
-// firstToAnswer asks all brokers at once, so that a silent one holds nothing up.
+// firstToAnswer queries all brokers concurrently, and returns the first that responds.
 func firstToAnswer(ctx context.Context, brokers []*kgo.Broker) (*kgo.Broker, error) {
 	type answer struct {
 		broker *kgo.Broker
@@ -113,7 +118,8 @@ func firstToAnswer(ctx context.Context, brokers []*kgo.Broker) (*kgo.Broker, err
 	}
 	answers := make(chan answer, len(brokers))
 	for _, broker := range brokers {
-		go func() { // ends with the request, at the latest when the client is closed
+		// The goroutine ends with its request, at the latest when the client is closed.
+		go func() {
 			_, err := broker.Request(ctx, request.NewMetadata())
 			answers <- answer{broker, err}
 		}()
@@ -124,7 +130,8 @@ func firstToAnswer(ctx context.Context, brokers []*kgo.Broker) (*kgo.Broker, err
 		if got.err == nil {
 			return got.broker, nil
 		}
-		// A refused login says more than a refused connection.
+		// Prefer a Kafka error, such as a refused login, because it is more informative than a
+		// connection error.
 		if err == nil || errors.As(got.err, new(*kerr.Error)) {
 			err = got.err
 		}
@@ -132,7 +139,7 @@ func firstToAnswer(ctx context.Context, brokers []*kgo.Broker) (*kgo.Broker, err
 	return nil, err
 }
 
-// ask sends a request to a broker, and makes that the usual one if it answers.
+// ask sends a request to a broker. If the broker responds, it becomes the usual broker.
 func (a *anyBroker) ask(ctx context.Context, broker *kgo.Broker, req kmsg.Request) (kmsg.Response, error) {
 	resp, err := broker.Request(ctx, req)
 	if err != nil {
@@ -141,14 +148,16 @@ func (a *anyBroker) ask(ctx context.Context, broker *kgo.Broker, req kmsg.Reques
 	next := broker
 	code := controllerError(resp)
 	if code == kerr.RequestTimedOut.Code {
-		// The broker may be cut off from the controller. Then its metadata stays old, too.
+		// The broker may be cut off from the controller, and so have stale metadata. Switch to
+		// another broker.
 		next = a.others()[0]
 	}
 	a.mu.Lock()
 	a.usual = next
 	a.mu.Unlock()
 	if code == kerr.NotController.Code {
-		// Apache Kafka's brokers on ZooKeeper do not forward. The client finds their controller.
+		// In ZooKeeper mode Apache Kafka's brokers do not forward requests. Let kgo find the
+		// controller.
 		return a.kafka.Request(ctx, req)
 	}
 	return resp, nil
@@ -162,7 +171,8 @@ func (a *anyBroker) others() []*kgo.Broker {
 	return append(brokers, a.kafka.SeedBrokers()...)
 }
 
-// controllerError is the error code of a response that only the controller can give, else 0.
+// controllerError returns the error code of resp if resp answers a request that the controller
+// handles, and otherwise 0.
 func controllerError(resp kmsg.Response) int16 {
 	switch r := resp.(type) {
 	case *kmsg.ListPartitionReassignmentsResponse:

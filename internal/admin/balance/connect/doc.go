@@ -1,5 +1,4 @@
-// Package connect lets a balancing run reach its cluster through a franz-go client, for the tools and the console. It is separate from
-// package run, which also works inside a broker and knows no client library.
-//
-//	connect.go  requests to one broker, or to any
+// Package connect adapts a franz-go client to run.Client, for the tools and the console. It is
+// separate from package run, which also works inside a broker and must not depend on a client
+// library.
 package connect

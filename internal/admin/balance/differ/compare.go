@@ -13,8 +13,8 @@ import (
 	"gregor/internal/tiered/setup"
 )
 
-// Compare returns the differences between the brokers for each topic that has any. Brokers with the same settings are compared only
-// once, and so are topics.
+// Compare returns the harmful differences between the brokers, by topic. Topics without differences
+// are omitted. Brokers and topics with identical settings are grouped, and compared only once.
 func Compare(brokers map[int32]Broker, topics map[string]Topic) map[string]*plan.Differences {
 	var groups []Broker
 	groupOf := map[int32]int{}
@@ -41,7 +41,8 @@ func Compare(brokers map[int32]Broker, topics map[string]Topic) map[string]*plan
 	return byTopic
 }
 
-// expiryKeys has, by topic, the broker setting by which a coordinator removes the records of the partitions that it leads.
+// expiryKeys maps each coordinator's topic to the broker setting that determines when the
+// coordinator expires the topic's records.
 var expiryKeys = map[string]string{ident.OffsetsTopic: config.OffsetsRetentionKey, ident.TransactionsTopic: config.TransactionRetentionKey}
 
 func (t Topic) differences(expiryKey string, groups []Broker, groupOf map[int32]int) *plan.Differences {
@@ -62,9 +63,11 @@ func (t Topic) differences(expiryKey string, groups []Broker, groupOf map[int32]
 
 const policyKey = "cleanup.policy"
 
-// harm returns nil if to keeps the topic as well as from does.
+// harm returns the setting that makes it unsafe to move the topic between two brokers, or nil if
+// the move is safe.
 func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
-	// A broker without a store does not start with a tiered replica, wherever that has come from.
+	// Require a remote store on the target even if the source has none, because a broker without a
+	// store cannot start with a tiered replica.
 	lack := to.Store.Lacks(cmp.Or(from.Store, &setup.Identity{}))
 	if t.IsTiered() && lack != "" {
 		return &plan.Harm{Has: lack, Remedy: "Give all brokers the same settings for tiered storage, and restart those that you change."}
@@ -85,7 +88,8 @@ func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
 		return harm
 	}
 	removal := config.RemovesSooner(before, after)
-	// Another policy counts also if it removes less: the disk would fill, or keys that were deleted would stay.
+	// A different cleanup.policy is harmful even if it removes fewer records: the disk would fill
+	// up, or deleted keys would be retained.
 	key := policyKey
 	if removal != nil {
 		key = removal.Key
@@ -99,7 +103,8 @@ func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
 	}
 }
 
-// harmOfBroker names one of config.BrokerOnlyCleanupKeys. It returns nil if the brokers agree in that.
+// harmOfBroker describes how two brokers differ in key, which is one of
+// config.BrokerOnlyCleanupKeys. It returns nil if their values are equal.
 func harmOfBroker(key string, from, to Broker) *plan.Harm {
 	was, is := config.BrokerOnlyCleanup(key, from.Cleanup), config.BrokerOnlyCleanup(key, to.Cleanup)
 	if was == is {
@@ -111,7 +116,8 @@ func harmOfBroker(key string, from, to Broker) *plan.Harm {
 	}
 }
 
-// Normalized returns the topic settings of a cleanup that come from brokers, in a form that is the same if they mean the same.
+// Normalized returns the cleanup settings that topics inherit from brokers, in a canonical form in
+// which equivalent values are equal.
 func Normalized(c config.Cleanup) map[string]string {
 	settings := c.Settings()
 	delete(settings, config.TieredKey)
@@ -124,7 +130,8 @@ func Normalized(c config.Cleanup) map[string]string {
 	return settings
 }
 
-// SortedList returns a list whose order does not matter in one form.
+// SortedList returns the canonical form of an unordered list: trimmed, sorted, and without
+// duplicates.
 func SortedList(text, separator string) string {
 	var items []string
 	for item := range strings.SplitSeq(text, separator) {
@@ -136,7 +143,8 @@ func SortedList(text, separator string) string {
 	return strings.Join(slices.Compact(items), separator)
 }
 
-// BrokerKey returns the strongest of the broker settings from which a topic setting is inherited.
+// BrokerKey returns the broker setting with the highest precedence from which a topic setting is
+// inherited.
 func BrokerKey(topicKey string) string {
 	return config.Lookup(config.ScopeTopic, topicKey).Inherits[0].Name
 }

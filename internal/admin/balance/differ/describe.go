@@ -14,27 +14,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// brokerTag is a private tagged field of DescribeLogDirs, which every plan needs anyway. In a request it asks for a Broker, and in a
-// response it has that as JSON. DescribeConfigs needs another permission, and tells neither the keys of a store nor its environment.
+// brokerTag is a private tagged field of DescribeLogDirs. In a request it asks the broker to
+// describe itself, and in a response it contains a Broker as JSON. Every plan needs permission for
+// DescribeLogDirs anyway. DescribeConfigs needs another permission, and reveals neither the remote
+// store's keys nor its environment.
 const brokerTag = 26540
 
-// Broker has the settings of a broker that decide what becomes of the records of its replicas.
+// Broker contains the settings of a broker that determine how long, and where, it retains records.
 type Broker struct {
 	Cleanup  map[string]string `json:"cleanup"` // the effective values of brokerKeys
 	Store    *setup.Identity   `json:"store"`
-	Protects bool              `json:"protects"` // it honours deletion.protection
-	// OnlyDefaults says that nothing is known of it but the defaults of its topics.
+	Protects bool              `json:"protects"` // Protects is set if the broker honours deletion.protection.
+	// OnlyDefaults is set if only the broker's topic defaults could be read.
 	OnlyDefaults bool `json:"-"`
 }
 
-// Ask returns the request to which a broker adds its description with Tell.
+// Ask returns a request for a broker's description. The broker responds by calling Tell.
 func Ask() *kmsg.DescribeLogDirsRequest {
 	req := request.NewDescribeLogDirs()
 	req.UnknownTags.Set(brokerTag, nil)
 	return req
 }
 
-// Tell adds the description of a broker to its answer, if the question is from Ask.
+// Tell adds this broker's description to the tags of a response, if the request was built by Ask.
 func Tell(live *config.Live, store *setup.Identity, question, answer *kmsg.Tags) {
 	if !tagged.Has(question, brokerTag) {
 		return
@@ -46,11 +48,12 @@ func Tell(live *config.Live, store *setup.Identity, question, answer *kmsg.Tags)
 			b.Cleanup[e.Name] = *e.Value
 		}
 	}
-	text, _ := json.Marshal(b) // texts cannot fail
+	text, _ := json.Marshal(b) // Encoding these plain fields cannot fail.
 	answer.Set(brokerTag, text)
 }
 
-// Told reads what Tell has added. Apache Kafka and older releases add nothing.
+// Told parses the description that Tell added to a response. ok is false for Apache Kafka and older
+// releases, which add none.
 func Told(answer *kmsg.Tags) (b Broker, ok bool) {
 	text, _ := tagged.Value(answer, brokerTag)
 	ok = json.Unmarshal(text, &b) == nil
@@ -61,8 +64,9 @@ func brokerKeys() []string {
 	return append(config.BrokerCleanupKeys(), config.BrokerOnlyCleanupKeys()...)
 }
 
-// AskBroker returns the question for ReadBroker. Only that broker can answer it. Without withStore the answer is much shorter, but
-// serves only for topics without tiered storage.
+// AskBroker returns the DescribeConfigs resource whose result ReadBroker parses. The request must
+// be sent to broker id. If withStore is false, the response is much shorter, but suffices only for
+// topics without tiered storage.
 func AskBroker(id int32, withStore bool) kmsg.DescribeConfigsRequestResource {
 	r := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}
 	if !withStore {
@@ -71,7 +75,7 @@ func AskBroker(id int32, withStore bool) kmsg.DescribeConfigsRequestResource {
 	return r
 }
 
-// ReadBroker reads the answer of a broker.
+// ReadBroker parses the response to AskBroker.
 func ReadBroker(r kmsg.DescribeConfigsResponseResource) Broker {
 	b := Broker{Cleanup: map[string]string{}}
 	keys := brokerKeys()
@@ -90,7 +94,8 @@ func ReadBroker(r kmsg.DescribeConfigsResponseResource) Broker {
 	return b
 }
 
-// AskDefaults returns the questions for ReadDefaults: for each setting, one about a topic that inherits it.
+// AskDefaults returns the DescribeConfigs resources whose results ReadDefaults parses. For each
+// cleanup setting it selects a topic that inherits the broker's default.
 func AskDefaults(topics map[string]Topic) (questions []kmsg.DescribeConfigsRequestResource) {
 	open := slices.Sorted(maps.Keys(Normalized(config.Cleanup{})))
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
@@ -109,7 +114,8 @@ func AskDefaults(topics map[string]Topic) (questions []kmsg.DescribeConfigsReque
 	return questions
 }
 
-// ReadDefaults describes a broker whose own settings the user may not read. A broker describes topics with its own defaults.
+// ReadDefaults derives a broker's defaults from its responses to AskDefaults. It is the fallback
+// for a user who may describe topics, but not brokers.
 func ReadDefaults(answers []kmsg.DescribeConfigsResponseResource) Broker {
 	b := Broker{Cleanup: map[string]string{}, Store: &setup.Identity{}, OnlyDefaults: true}
 	for _, r := range answers {
@@ -122,7 +128,7 @@ func ReadDefaults(answers []kmsg.DescribeConfigsResponseResource) Broker {
 	return b
 }
 
-// Topic has those of the TopicKeys that a topic sets itself. They count on every broker.
+// Topic contains a topic's own overrides of the TopicKeys. Overrides apply on every broker.
 type Topic map[string]string
 
 // TopicKeys returns the settings that ReadTopic needs.
@@ -130,7 +136,7 @@ func TopicKeys() []string {
 	return append(slices.Sorted(maps.Keys(config.Cleanup{}.Settings())), config.DeletionProtectionKey)
 }
 
-// ReadTopic reads the answer of any broker about a topic.
+// ReadTopic extracts a topic's overrides from a DescribeConfigs response.
 func ReadTopic(configs []kmsg.DescribeConfigsResponseResourceConfig) Topic {
 	t := Topic{}
 	for _, c := range configs {

@@ -1,6 +1,7 @@
-// Package differ says whether one broker would keep the records of a topic as well as another. It makes the questions and reads the
-// answers, also those of Apache Kafka. The caller sends the requests.
+// Package differ finds differences in broker settings that make it unsafe to move a topic from one
+// broker to another, such as a shorter default retention or another remote store. Such a difference
+// is called a harm.
 //
-//	describe.go  the settings of a broker and of a topic
-//	compare.go   the harm of a move between two brokers
+// The package builds the requests and parses the responses, including Apache Kafka's. The caller
+// sends the requests, and passes the results to Compare.
 package differ

@@ -32,7 +32,7 @@ func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes 
 			}
 		}
 	}
-	if moving { // the cluster lacks the replicas that a running move takes away
+	if moving { // c omits the replicas that a running reassignment removes.
 		moves, err := run.Running(ctx, client)
 		if err != nil {
 			return err
@@ -54,8 +54,8 @@ func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes 
 		words.Count(len(leaderless), "partition"), first.topic, first.number, broker)
 }
 
-// checkReassignments refuses if somebody else's reassignment adds a replica to a node that leaves and is down. That reassignment cannot
-// end, and a run neither changes it nor ends before it.
+// checkReassignments returns a refusal if another tool's reassignment adds a replica to a leaving
+// node that is down. That reassignment cannot complete, and the run would wait for it forever.
 func checkReassignments(ctx context.Context, client run.Client, c *plan.Cluster, nodes []int32) error {
 	isLost := func(id int32) bool {
 		b, _ := brokerOf(c, id)

@@ -19,7 +19,7 @@ import (
 const (
 	cordonKey   = "cordoned.log.dirs"
 	allDirs     = "*"
-	cordonLevel = 30 // of metadata.version: 4.3-IV0 (KIP-1066)
+	cordonLevel = 30 // cordonLevel is metadata.version 4.3-IV0, which adds cordons (KIP-1066).
 
 	// markPrefix begins the name of a dynamic setting which says that this package has cordoned a directory, and not the operator. It
 	// is set and deleted in one request with the cordon. The directory is in the name, because brokers hide the values of settings
@@ -30,7 +30,7 @@ const (
 // ErrNoCordon says that the cluster is too old for a cordon.
 var ErrNoCordon = errors.New(cordonKey + " needs metadata.version 4.3 or later")
 
-// settings are those of one broker, by name.
+// settings contains the settings of one broker, by name.
 type settings map[string]kmsg.DescribeConfigsResponseResourceConfig
 
 func readSettings(ctx context.Context, broker kmsg.Requestor, id int32) (settings, error) {
@@ -67,7 +67,8 @@ func (s settings) dirsIn(value string) []string {
 	return dirs
 }
 
-// cordoned prefers the stored setting to the one in force. Apache Kafka does not apply one with a directory that has left log.dirs.
+// cordoned returns the cordoned directories. It prefers the stored dynamic value to the effective
+// value, because Apache Kafka does not apply a value that names a directory outside log.dirs.
 func (s settings) cordoned() []string {
 	stored, ok := s.cordonFrom(kmsg.ConfigSourceDynamicBrokerConfig)
 	if !ok {
@@ -76,7 +77,7 @@ func (s settings) cordoned() []string {
 	return s.dirsIn(stored)
 }
 
-// cordonedInFile returns what the broker's properties file cordons.
+// cordonedInFile returns the directories that are cordoned in the broker's properties file.
 func (s settings) cordonedInFile() []string {
 	value, _ := s.cordonFrom(kmsg.ConfigSourceStaticBrokerConfig)
 	return s.dirsIn(value)
@@ -100,7 +101,7 @@ func markOf(dir string) string {
 	return fmt.Sprintf("%s%08x", markPrefix, crc32.ChecksumIEEE([]byte(dir)))
 }
 
-// cordoning returns the changes that cordon dirs; none if they are cordoned.
+// cordoning returns the edits that cordon and mark dirs, or nil if dirs are already cordoned.
 func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 	next := s.cordoned()
 	onlyOurs := len(s.marked(next)) == len(next)
@@ -114,7 +115,9 @@ func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 		return nil
 	}
 	if onlyOurs && slices.Equal(s.inLogDirs(next), s.logDirs()) {
-		// A broker deletes only this value for one that has stopped, so a cordon of the operator must not be hidden in it.
+		// Use "*", the only value that ForgetCordon can delete through another broker after this
+		// broker has stopped. onlyOurs ensures that no cordon of the operator would be deleted with
+		// it.
 		return append(changes, setCordon(allDirs))
 	}
 	return append(changes, s.cordonOf(next))
@@ -140,13 +143,14 @@ func (s settings) forgetting(dir string) []request.ConfigEdit {
 	if len(entries) == 0 {
 		return s.uncordoning([]string{dir})
 	}
-	// Apache Kafka shows no mark while it does not apply the settings.
+	// Delete the mark even if it is not visible. Apache Kafka hides it while the invalid cordon
+	// keeps the dynamic settings from being applied.
 	unmark := request.DeleteConfig(markOf(entries[0]))
 	return []request.ConfigEdit{unmark, s.cordonOf(s.cordoned())}
 }
 
-// cordonOf returns the change after which exactly dirs are cordoned. It leaves out those that are no longer in log.dirs, because a
-// broker refuses them.
+// cordonOf returns the edit that makes dirs the set of cordoned directories. It omits directories
+// that are no longer in log.dirs, because a broker refuses them.
 func (s settings) cordonOf(dirs []string) request.ConfigEdit {
 	dirs = s.inLogDirs(dirs)
 	if slices.Equal(dirs, s.inLogDirs(s.cordonedInFile())) {
@@ -159,12 +163,12 @@ func setCordon(value string) request.ConfigEdit {
 	return request.SetConfig(cordonKey, value)
 }
 
-// inLogDirs returns those of dirs that are in log.dirs, in its order.
+// inLogDirs returns the elements of dirs that are in log.dirs, in the order of log.dirs.
 func (s settings) inLogDirs(dirs []string) []string {
 	return slices.DeleteFunc(s.logDirs(), func(dir string) bool { return !slices.Contains(dirs, dir) })
 }
 
-// marked returns those of dirs that this package has cordoned.
+// marked returns the elements of dirs that were cordoned by a decommission.
 func (s settings) marked(dirs []string) []string {
 	return slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return !s.isMarked(dir) })
 }
@@ -192,22 +196,24 @@ func cordon(ctx context.Context, broker kmsg.Requestor, id int32, entry string) 
 	return len(changes) > 0, alter(ctx, broker, id, changes)
 }
 
-// CanCordon reports whether a cluster with these levels of its features has cordons.
+// CanCordon reports whether a cluster with the given feature levels supports cordons.
 func CanCordon(features map[string]int16) bool { return features["metadata.version"] >= cordonLevel }
 
-// Cordon keeps new replicas away from a running broker. broker is the way to that broker itself. Unlike Execute it sets no marks, so
-// ForgetCordon can delete all of it later.
+// Cordon keeps new replicas away from a running broker. The requestor must be connected to that
+// broker. Unlike Execute, Cordon sets no marks, so a later ForgetCordon leaves no setting behind.
 func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 	return alter(ctx, broker, id, []request.ConfigEdit{setCordon(allDirs)})
 }
 
-// ForgetCordon deletes the cordon of a broker that has stopped, so that a later broker with its id is not cordoned. A controller
-// accepts that. A broker of gregor does if Execute has set the whole cordon, and then also deletes the marks.
+// ForgetCordon deletes the cordon of a stopped broker, so that a later broker with the same id is
+// not cordoned. A controller always accepts the request. A gregor broker accepts it only if Execute
+// set the whole cordon, and also deletes the marks.
 func ForgetCordon(ctx context.Context, to kmsg.Requestor, id int32) error {
 	return alter(ctx, to, id, []request.ConfigEdit{request.DeleteConfig(cordonKey)})
 }
 
-// forgetCordon is ForgetCordon through the first running broker that answers.
+// forgetCordon calls ForgetCordon on each running broker in turn, until a broker accepts or finally
+// refuses the request.
 func (m *members) forgetCordon(ctx context.Context, client run.Client, id int32) error {
 	var errs []error
 	for _, other := range m.ids(func(n member) bool { return n.serves }) {
@@ -220,8 +226,8 @@ func (m *members) forgetCordon(ctx context.Context, client run.Client, id int32)
 	return cmp.Or(errors.Join(errs...), request.ErrIncomplete)
 }
 
-// Uncordon lets a running broker take replicas again if all its directories are cordoned by a dynamic setting, whoever has set that.
-// Single directories that the operator has cordoned stay so.
+// Uncordon removes the dynamic setting cordoned.log.dirs=* from a running broker, regardless of who
+// set it. Cordons of individual directories are kept.
 func Uncordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 	s, err := readSettings(ctx, broker, id)
 	if err != nil || s.value(cordonKey) != allDirs || s[cordonKey].Source != kmsg.ConfigSourceDynamicBrokerConfig {

@@ -16,26 +16,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// directory is a log directory that leaves.
+// directory is a log directory that is being decommissioned.
 type directory struct {
 	broker      int32
-	path        string   // as the broker describes it
-	entry       string   // as log.dirs has it
+	path        string   // path is the absolute path reported by DescribeLogDirs.
+	entry       string   // entry is the path as written in log.dirs.
 	others      []string // the other entries of log.dirs
 	offline     bool
-	hasMetadata bool // the node's metadata log is in it
+	hasMetadata bool // hasMetadata is set if the directory contains the metadata log.
 	canCordon   bool
 }
 
-// isSameDir compares two paths on a broker's machine. log.dirs may have relative ones, which a broker describes as absolute.
+// isSameDir reports whether entry, from log.dirs, names the directory dir. An entry may be
+// relative, whereas brokers report absolute paths.
 func isSameDir(entry, dir string) bool {
 	entry = path.Clean(strings.ReplaceAll(entry, `\`, "/"))
 	dir = path.Clean(strings.ReplaceAll(dir, `\`, "/"))
 	return entry == dir || !path.IsAbs(entry) && strings.HasSuffix(dir, "/"+entry)
 }
 
-// entriesFor returns the entry of a list of directories that names dir, if there is one. Of the relative entries logs and disk2/logs
-// both fit /kafka/disk2/logs, so the longest is taken.
+// entriesFor returns a slice with the entry that names dir, or nil. If several entries match, as
+// logs and disk2/logs both match /kafka/disk2/logs, the longest wins.
 func entriesFor(entries []string, dir string) []string {
 	fitting := slices.DeleteFunc(slices.Clone(entries), func(entry string) bool { return !isSameDir(entry, dir) })
 	if len(fitting) == 0 {
@@ -72,12 +73,12 @@ func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, e
 	return d, nil
 }
 
-// advice says how the empty directory is taken out of its broker.
+// advice returns instructions for removing the emptied directory from its broker.
 func (d *directory) advice() []string {
 	logDirs := "log.dirs=" + config.JoinDirs(d.others...)
 	restart := fmt.Sprintf("Set %s on broker %d, and restart it.", logDirs, d.broker)
 	if d.hasMetadata {
-		// A copy keeps the directory's id, by which the quorum knows a voter.
+		// Copying preserves the directory id, which is part of a voter's identity.
 		restart = fmt.Sprintf("The directory also has the metadata log of node %d. Stop the node, copy the whole directory to a disk that stays, "+
 			"set metadata.log.dir to the copy and %s, and start the node.", d.broker, logDirs)
 	}
@@ -91,7 +92,8 @@ func (d *directory) advice() []string {
 	}
 }
 
-// countLogs returns the number of logs in a directory that is online, with the copies that are being made.
+// countLogs returns the number of logs in the directory, including future logs. The directory must
+// be online.
 func (d *directory) countLogs(ctx context.Context, client run.Client) (n int, err error) {
 	resp, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, withTimeout(client(d.broker)))
 	if err != nil {
@@ -109,7 +111,8 @@ func (d *directory) countLogs(ctx context.Context, client run.Client) (n int, er
 	return 0, cmp.Or(answer("Describe", resp.ErrorCode, nil), request.ErrIncomplete)
 }
 
-// forgetDirectory removes the cordon of a directory that has left log.dirs. A later disk at the same path would get no replicas.
+// forgetDirectory removes the cordon of a directory that is no longer in log.dirs. Otherwise a new
+// disk at the same path would get no replicas.
 func (d *decommission) forgetDirectory(ctx context.Context) error {
 	id := d.task.Nodes[0]
 	err := d.timing.retry(ctx, "remove the cordon", func() error {

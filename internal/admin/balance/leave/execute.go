@@ -15,23 +15,24 @@ import (
 // maxRounds limits how often the replicas are moved away, for a broker that keeps getting new ones.
 const maxRounds = 20
 
-// decommission is one call of Execute.
+// decommission holds the state of one call of Execute.
 type decommission struct {
 	client  run.Client
 	task    Task
 	options run.Options
 	timing  timing
 	goal    plan.Goal
-	dir     *directory // nil if whole nodes leave
+	dir     *directory // dir is nil when whole nodes are decommissioned.
 
 	rounds     int
 	cordoned   []int32             // brokers whose cordon this call has changed
-	votedUntil map[int32]time.Time // when voters that ran were removed
+	votedUntil map[int32]time.Time // votedUntil records when each running voter left the quorum.
 	outcome    Outcome
 }
 
-// Execute carries a task out. It returns when the nodes may be stopped, or have been unregistered. It refuses what Prepare refuses,
-// before any change. If ctx ends it returns soon; the cordon stays, and the running moves go on.
+// Execute performs a decommission. It returns when the nodes may be stopped, or have been
+// unregistered. It runs the checks of Prepare before it changes anything. If ctx ends, Execute
+// returns promptly; the cordon stays, and running moves continue.
 func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Outcome, error) {
 	t, err := t.checked()
 	if err != nil {
@@ -57,7 +58,8 @@ func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Out
 	default:
 		err = d.emptyDirectory(ctx)
 	}
-	// A move copies only the local records of the leader, and a former replica keeps the others if the store has lost them.
+	// A move copies only the leader's local records. If the remote store has lost older records,
+	// the disk of a former replica may hold their last copy.
 	if err == nil && slices.ContainsFunc(p.Cluster.Topics, func(t plan.Topic) bool { return t.Tiered }) {
 		d.conclude("Keep the disks until gregor tiered check finds no missing segment. They may have the last copy of records that the remote store has lost.")
 	}
@@ -110,7 +112,7 @@ func (d *decommission) removeNodes(ctx context.Context, p *Preview) error {
 	}
 }
 
-// empty cordons what leaves, and moves its replicas away.
+// empty cordons the leaving brokers or directory, and moves replicas away until none are left.
 func (d *decommission) empty(ctx context.Context) error {
 	for {
 		d.rounds++
@@ -157,8 +159,9 @@ func (d *decommission) add(r run.Result) {
 	}
 }
 
-// cordonRunning cordons the brokers that run. It is called again after the moves: a broker that was down may be back, or a second
-// run that was refused may have taken the cordon for its own.
+// cordonRunning cordons the task's brokers that are running. It is called again after the moves,
+// because a broker may have come back, or a concurrent decommission that was refused may have
+// removed the cordon.
 func (d *decommission) cordonRunning(ctx context.Context) error {
 	return d.timing.retry(ctx, "set the cordon", func() error {
 		m, err := readMembers(ctx, d.client)
@@ -188,7 +191,8 @@ func (d *decommission) cordonRunning(ctx context.Context) error {
 	})
 }
 
-// takeCordonsBack follows a refusal that only the run could find, such as that another one holds the cluster.
+// takeCordonsBack removes the cordons that this call has set. It is used after a refusal that
+// Prepare could not foresee, such as run.ErrBusy.
 func (d *decommission) takeCordonsBack(ctx context.Context) {
 	for _, id := range d.cordoned {
 		said, err := takeCordonBack(ctx, d.client, id, d.task.LogDir)
@@ -199,8 +203,9 @@ func (d *decommission) takeCordonsBack(ctx context.Context) {
 	}
 }
 
-// staysEmpty reports whether there is no replica at two looks with a pause between them. The controller learns of a cordon by the
-// broker's next heartbeat, and the broker that answers may be behind the controller.
+// staysEmpty reports whether two counts, one interval apart, both find no replica left. One count
+// is not enough: the controller learns of a cordon only with the next heartbeat, and the responding
+// broker may have stale metadata.
 func (d *decommission) staysEmpty(ctx context.Context) (bool, error) {
 	left, err := d.replicasLeft(ctx)
 	if err != nil {
@@ -214,14 +219,16 @@ func (d *decommission) staysEmpty(ctx context.Context) (bool, error) {
 	return err == nil && left == 0, err
 }
 
-// replicasLeft counts the replicas in what leaves. Unlike run.Look it includes those that a running reassignment will remove.
+// replicasLeft counts the partitions that still have a replica on the leaving brokers or directory.
+// Unlike run.Look, it includes replicas that a running reassignment will remove.
 func (d *decommission) replicasLeft(ctx context.Context) (left int, err error) {
 	err = d.timing.retry(ctx, "count the replicas that are left", func() error {
 		if d.dir != nil && !d.dir.offline {
 			left, err = d.dir.countLogs(ctx, d.client)
 			return err
 		}
-		// The answer may be too large to arrive within requestTimeout.
+		// Do not apply requestTimeout, because the metadata of all topics may take longer to
+		// arrive.
 		resp, err := request.AllMetadata(ctx, d.client(run.AnyBroker))
 		if err != nil {
 			return err
@@ -243,8 +250,8 @@ func (d *decommission) replicasLeft(ctx context.Context) (left int, err error) {
 	return left, err
 }
 
-// Cancel stops the moves that a run has started, in any process, and takes back the cordon that Execute has set for a task. The replicas
-// that have moved stay where they are, and a voter that was removed is not added again. say may be nil.
+// Cancel cancels the moves of any balancing run, and removes the cordon that Execute set for the
+// task. Completed moves are not reverted, and a removed voter is not added again. say may be nil.
 func Cancel(ctx context.Context, client run.Client, t Task, say func(string)) (run.Result, error) {
 	t, err := t.checked()
 	if err != nil {
@@ -258,7 +265,8 @@ func Cancel(ctx context.Context, client run.Client, t Task, say func(string)) (r
 	if err != nil {
 		return run.Result{}, err
 	}
-	// The cordon goes first, because a move between directories cannot go back to a cordoned one.
+	// Remove the cordon first. A move between directories cannot be cancelled while its source
+	// directory is cordoned.
 	var errs []error
 	for _, id := range t.Nodes {
 		said := fmt.Sprintf("Broker %d does not run. If it is cordoned, cancel again when it is back.", id)
@@ -279,7 +287,8 @@ func Cancel(ctx context.Context, client run.Client, t Task, say func(string)) (r
 	return result, errors.Join(append(errs, err)...)
 }
 
-// takeCordonBack uncordons what Execute has cordoned on a broker, in one directory or in all for "". It returns a sentence about that.
+// takeCordonBack removes the cordon that Execute set on logDir, or on all of the broker's
+// directories if logDir is empty. It returns a message for the operator.
 func takeCordonBack(ctx context.Context, client run.Client, id int32, logDir string) (said string, err error) {
 	what := fmt.Sprintf("Broker %d", id)
 	if logDir != "" {

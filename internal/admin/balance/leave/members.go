@@ -12,26 +12,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// silenceMs is how long a node has not fetched the metadata log before it counts as stopped. A running one fetches twice a second.
+// silenceMs is the time without a fetch of the metadata log after which a node counts as stopped. A
+// running node fetches twice a second.
 const silenceMs = 2000
 
 // members are the nodes of a cluster at one moment.
 type members struct {
 	nodes      map[int32]member
 	leader     int32 // the active controller of the quorum
-	nowMs      int64 // by its clock
+	nowMs      int64 // nowMs is the current time on the active controller.
 	offered    map[kmsg.Key]int16
 	features   map[string]int16
 	operations int32 // a bit for each operation that the user may do on the cluster
 }
 
-// member is a node. The zero value is one that the cluster does not know.
+// member describes a node. The zero value describes a node that is unknown to the cluster.
 type member struct {
-	registered  bool // as a broker
-	serves      bool // as a broker that is not fenced
+	registered  bool // registered is set if the node is a registered broker.
+	serves      bool // serves is set if the node is an unfenced broker.
 	votes       bool
-	observes    bool     // it has fetched the metadata log in the last minutes, and not as a voter
-	directory   [16]byte // of a voter; zero if the active controller does not know it
+	observes    bool     // observes is set if the node recently fetched metadata as an observer.
+	directory   [16]byte // directory is a voter's directory id, or zero if unknown.
 	lastFetchMs int64
 }
 
@@ -48,7 +49,7 @@ func readMembers(ctx context.Context, client run.Client) (*members, error) {
 	return m, err
 }
 
-// awaitMembers is readMembers with retries.
+// awaitMembers is like readMembers, but retries after errors.
 func awaitMembers(ctx context.Context, client run.Client, t timing) (m *members, err error) {
 	err = t.retry(ctx, "ask for the nodes of the cluster", func() error {
 		m, err = readMembers(ctx, client)
@@ -96,14 +97,15 @@ func (m *members) readQuorum(ctx context.Context, to kmsg.Requestor) error {
 		n.lastFetchMs = max(n.lastFetchMs, o.LastFetchTimestamp)
 		m.nodes[o.ReplicaID] = n
 	}
-	// A voter that has got a new directory is also an observer. That process does not vote, so its fetches do not count.
+	// A voter that restarted with a new directory id is also listed as an observer. That process
+	// cannot vote, so the voter's fetch time overrides the observer's.
 	for _, v := range quorum.CurrentVoters {
 		n := m.nodes[v.ReplicaID]
 		n.votes = true
 		n.directory = v.ReplicaDirectoryID
 		n.lastFetchMs = v.LastFetchTimestamp
 		m.nodes[v.ReplicaID] = n
-		m.nowMs = max(m.nowMs, v.LastFetchTimestamp) // the leader reports the present for itself
+		m.nowMs = max(m.nowMs, v.LastFetchTimestamp) // The leader's own entry holds its current time.
 	}
 	if !m.nodes[m.leader].votes {
 		return request.ErrIncomplete // the quorum is between two leaders
@@ -122,21 +124,22 @@ func (m *members) hasQuorum() bool { return m.offers(kmsg.DescribeQuorum) }
 // listsFenced reports whether brokers that are down are among the members (KIP-1073).
 func (m *members) listsFenced() bool { return m.offered[kmsg.DescribeCluster] >= 2 }
 
-// fetches reports whether a node has fetched the metadata log just now.
+// fetches reports whether a node has fetched the metadata log within the last silenceMs.
 func (m *members) fetches(id int32) bool {
 	n := m.nodes[id]
 	return (n.votes || n.observes) && m.nowMs-n.lastFetchMs <= silenceMs
 }
 
-// ids returns the nodes that fit, in the order of their ids.
+// ids returns the sorted ids of the nodes for which fits returns true.
 func (m *members) ids(fits func(member) bool) []int32 {
 	all := slices.Sorted(maps.Keys(m.nodes))
 	return slices.DeleteFunc(all, func(id int32) bool { return !fits(m.nodes[id]) })
 }
 
-// checkPermissions finds a missing permission on the cluster before the first change.
+// checkPermissions returns a *run.Denied if the user lacks a cluster permission that a decommission
+// needs.
 func (m *members) checkPermissions() error {
-	if m.operations == math.MinInt32 { // the broker has not said
+	if m.operations == math.MinInt32 { // The broker did not report the authorized operations.
 		return nil
 	}
 	for _, needed := range []struct {

@@ -74,7 +74,8 @@ func (p *Preview) prepareNodes(ctx context.Context, client run.Client, t Task) (
 	if len(p.goal.Empty) == 0 {
 		return nil
 	}
-	// Another broker may have other defaults, but seldom has. The notes are advice, so a broker that does not answer refuses nothing.
+	// Read the defaults from one broker only, because they rarely differ. The notes are only
+	// advice, so an error is ignored.
 	s, err := readSettings(ctx, client(staying[0]), staying[0])
 	if err == nil {
 		p.Notes = append(p.Notes, defaultsNotes(p.Cluster, s, len(staying))...)
@@ -84,7 +85,8 @@ func (p *Preview) prepareNodes(ctx context.Context, client run.Client, t Task) (
 
 const stopsAfterMoves = "The command will stop after the moves. "
 
-// makePlan plans the moves. The goal is partial if what leaves is dead, so that one topic does not keep the others short of a replica.
+// makePlan plans the moves. If the leaving brokers or directory have failed, the plan may be
+// partial, so that one unmovable topic does not block the repair of the other topics.
 func (p *Preview) makePlan() (err error) {
 	p.Plan, err = plan.Make(p.Cluster, p.goal)
 	if err != nil || p.Plan.Withheld == "" {
@@ -97,7 +99,7 @@ func (p *Preview) makePlan() (err error) {
 	return nil
 }
 
-// unknown is the refusal of a node of which the cluster has no trace.
+// unknown returns the refusal for a node id that the cluster does not know.
 func (m *members) unknown(id int32) error {
 	known := m.ids(func(n member) bool { return n.registered || n.votes })
 	return refuse("Node %d is not part of the cluster: it has been removed already, or the id is wrong. The cluster has the %s.", id, named("node", known))

@@ -18,19 +18,22 @@ import (
 
 const (
 	requestTimeout = 10 * time.Second
-	// previewPatience is how long Prepare and Cancel try a request again. That is enough for the election of a controller.
+	// previewPatience is how long Prepare and Cancel retry a request. It is long enough for a
+	// controller election.
 	previewPatience = 15 * time.Second
 )
 
 // withTimeout returns a requestor that gives up on a broker that does not respond within requestTimeout.
 func withTimeout(to kmsg.Requestor) kmsg.Requestor { return request.WithTimeout(to, requestTimeout) }
 
-// needing returns the conversion of error codes for a request that needs permission for an operation on the cluster.
+// needing returns an ErrorFunc that reports an authorization failure as the lack of the given
+// cluster permission.
 func needing(operation string) request.ErrorFunc {
 	return func(code int16, message *string) error { return answer(operation, code, message) }
 }
 
-// answer returns the error of a response. operation is the permission on the cluster that the request needs.
+// answer converts an error code into an error. operation is the cluster permission that the request
+// needs.
 func answer(operation string, code int16, message *string) error {
 	if code == kerr.ClusterAuthorizationFailed.Code {
 		return &run.Denied{Operation: operation}
@@ -38,7 +41,7 @@ func answer(operation string, code int16, message *string) error {
 	return request.ErrorOf(code, message)
 }
 
-// IsFinal reports whether an error is a decision, which another attempt would not change.
+// IsFinal reports whether err is a definite refusal, which a retry would not change.
 func IsFinal(err error) bool {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return !code.Retriable
@@ -53,7 +56,7 @@ func isRefused(err error) bool {
 	return refused || denied
 }
 
-// timing says how often something is tried, and for how long.
+// timing holds the interval between retries, and their total time limit.
 type timing struct {
 	interval time.Duration
 	patience time.Duration
@@ -71,7 +74,8 @@ func (t timing) pause(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// retry calls attempt until it succeeds, its error is final, or the patience has ended. what completes "cannot".
+// retry calls attempt until it succeeds, its error is final, or the time limit passes. what names
+// the operation in the error, as in "cannot set the cordon".
 func (t timing) retry(ctx context.Context, what string, attempt func() error) error {
 	began := time.Now()
 	for {

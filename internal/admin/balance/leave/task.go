@@ -9,16 +9,19 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Task says what leaves the cluster.
+// Task selects the nodes or the log directory to decommission.
 type Task struct {
 	// Nodes are brokers, controllers or both. They may be down.
 	Nodes []int32
-	// LogDir limits the task to one log directory of the only node. The node stays.
+	// LogDir, if set, limits the task to this log directory. Nodes must then have one element, and
+	// that node stays in the cluster.
 	LogDir string
-	// AwaitStop makes Execute wait until the nodes have stopped, and unregister them. Without it Execute returns when they may be
-	// stopped, and the same task unregisters them later.
+	// AwaitStop makes Execute wait until the nodes have stopped, and then unregister them.
+	// Otherwise Execute returns as soon as the nodes may be stopped, and must be called again to
+	// unregister them.
 	AwaitStop bool
-	// IfPresent counts a node as removed if the cluster has no trace of it. Without it that is refused, because the id may be wrong.
+	// IfPresent treats an unknown node as already removed. By default an unknown node is refused,
+	// because its id may be a typo.
 	IfPresent bool
 }
 
@@ -26,23 +29,23 @@ type Task struct {
 type Preview struct {
 	Cluster *plan.Cluster
 	Plan    *plan.Plan
-	Steps   []string // sentences, in their order; none if all is done
-	Notes   []string // sentences: what to know before, beside the notes of the plan
+	Steps   []string // Steps describes the remaining steps, in order.
+	Notes   []string // Notes are warnings for the operator, in addition to Plan.Notes.
 
 	goal    plan.Goal
 	members *members
 	dir     *directory // nil unless the task has a LogDir that the broker still has
 }
 
-// Outcome is what Execute has done. It is also valid beside an error.
+// Outcome describes what Execute has done. It is valid even if Execute returns an error.
 type Outcome struct {
 	run.Result
 	MayStop []int32  // nodes that are empty, do not vote, and still run
 	Removed []int32  // nodes that are no longer part of the cluster
-	Summary []string // sentences: what has been reached, and what the operator does next
+	Summary []string // Summary tells the operator the result, and what to do next.
 }
 
-// checked returns the task with each node once, in the order of the ids.
+// checked validates the task, and returns it with Nodes sorted and deduplicated.
 func (t Task) checked() (Task, error) {
 	t.Nodes = slices.Compact(slices.Sorted(slices.Values(t.Nodes)))
 	switch {
@@ -62,5 +65,5 @@ func refuse(format string, args ...any) error {
 	return &plan.Refusal{Reason: fmt.Sprintf(format, args...)}
 }
 
-// named returns "node 1" or "nodes 1, 2", with the first ids of many.
+// named returns "node 1" or "nodes 1, 2". It abbreviates long lists.
 func named(noun string, ids []int32) string { return words.SomeNamed(noun, ids, 20) }

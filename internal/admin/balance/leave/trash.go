@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CheckTrash returns a *plan.Refusal if some nodes have the last complete copy of a partition in the trash. No reassignment can move
-// that. It asks one broker after the other until one knows the trash.
+// CheckTrash returns a *plan.Refusal if the given nodes hold the last complete copy of a deleted
+// partition in the trash, which no reassignment can move. It queries the brokers in turn until it
+// finds one that supports the trash.
 func CheckTrash(ctx context.Context, nodes []int32, brokers ...kmsg.Requestor) error {
 	for _, broker := range brokers {
 		err := checkTrashAt(ctx, broker, nodes, nil)
@@ -49,8 +50,9 @@ func checkKeepers(topics []trash.Topic, nodes []int32) error {
 		time.UnixMilli(expiresMs).UTC().Format(time.RFC3339), command("restore"), command("empty"))
 }
 
-// checkTrash is CheckTrash with retries. In a mixed cluster the usual broker may not know the trash, so it also asks the nodes that run.
-// dir is nil if whole nodes leave.
+// checkTrash is like CheckTrash, but retries after errors. In a mixed cluster the default broker
+// may not support the trash, so the leaving brokers are queried too. dir is nil when whole nodes
+// are decommissioned.
 func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32, dir *directory) error {
 	return t.retry(ctx, "list the trash", func() error {
 		if dir != nil {
@@ -73,7 +75,8 @@ func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32
 	})
 }
 
-// checkTrashAt asks one broker. Unless dir is nil, only the copies in that directory of the broker count.
+// checkTrashAt is like CheckTrash, but queries one broker. If dir is not nil, only the copies in
+// that directory count.
 func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir *directory) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -98,8 +101,9 @@ func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir
 	return checkKeepers(topics, nodes)
 }
 
-// prepareTrash notes that a task would take the last copy of a deleted topic away. Only its last step waits for that: the live replicas
-// may be in danger, and without the cordon new topics could come and go for ever. A failed directory has no copy that counts.
+// prepareTrash adds a note if the task would remove the last copy of a deleted topic. This blocks
+// only the steps after the moves: live replicas may be at risk, and without the cordon new topics
+// could keep refilling the trash. Copies in an offline directory do not count.
 func (p *Preview) prepareTrash(ctx context.Context, client run.Client, t Task) error {
 	if t.LogDir != "" && (p.dir == nil || p.dir.offline) {
 		return nil

@@ -15,7 +15,8 @@ import (
 // observerDelay is how long a voter that was removed may take to fetch the metadata log as an observer.
 const observerDelay = 10 * time.Second
 
-// unregisterStopped unregisters the nodes that have stopped, and concludes. It reports false if the nodes have replicas again.
+// unregisterStopped unregisters the nodes that have stopped, and completes the outcome. It returns
+// false if the nodes have received new replicas.
 func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done bool, err error) {
 	m, running, empty, err := d.awaitStop(ctx)
 	if err != nil || !empty {
@@ -43,8 +44,9 @@ func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done 
 	return true, nil
 }
 
-// awaitStop is findRunning, which it repeats until no node runs if the task asks for that. It ends early if the nodes have replicas
-// again, as they can without a cordon.
+// awaitStop calls findRunning. If Task.AwaitStop is set, it repeats the call until all nodes have
+// stopped. It returns early if the nodes receive new replicas, which can happen in a cluster
+// without cordons.
 func (d *decommission) awaitStop(ctx context.Context) (m *members, running []int32, empty bool, err error) {
 	announced := false
 	for {
@@ -73,13 +75,17 @@ func (d *decommission) awaitStop(ctx context.Context) (m *members, running []int
 	}
 }
 
-// findRunning returns the nodes of the task whose process runs, and the members from which it has seen that.
+// findRunning returns the task's nodes whose process is running, and the members on which that
+// result is based.
 //
-// The registration does not tell. A broker is fenced while it starts, and Apache Kafka leaves one that was killed unfenced until its
-// session ends. So a node runs if it answers as a broker, or if it fetches the metadata log again. It has stopped if it is not
-// unfenced and has not fetched for a while. One that stays in doubt counts as running.
+// The registration alone is not reliable. A broker is fenced while it starts, and Apache Kafka
+// leaves a killed broker unfenced until its session expires. So a node counts as running if it
+// responds as a broker, or fetches the metadata log again. It counts as stopped if it is fenced or
+// unregistered, and has not fetched for a while. A node whose state is still unclear at the timeout
+// counts as running.
 //
-// A node that is only cut off from the cluster counts as stopped. That loses nothing, because it has no replica and no vote.
+// A node that is merely cut off from the cluster counts as stopped. This is safe, because the node
+// has no replicas and no vote.
 func (d *decommission) findRunning(ctx context.Context) (m *members, running []int32, err error) {
 	began := time.Now()
 	var first *members
@@ -117,10 +123,12 @@ func (d *decommission) answers(ctx context.Context, id int32) bool {
 	return err == nil
 }
 
-// unregister removes a node that has stopped. p is from before the first step.
+// unregister removes a stopped node from the cluster. p is the preview made before the first
+// change.
 //
-// Of its dynamic settings only the cordon of a decommission is deleted. The node may be alive after all, or be started again, and
-// must not come back without its key stores, its logins or its retention.
+// The only dynamic setting that is deleted is the decommission's cordon. The node may still be
+// alive, or be restarted, and must not come back without its key stores, logins or retention
+// settings.
 func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *Preview) error {
 	to := d.client(run.AnyBroker)
 	wasBroker := slices.Contains(p.goal.Empty, id)
@@ -168,7 +176,8 @@ func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *
 	return nil
 }
 
-// Unregister removes the registration of a broker, and reports whether there was one. The caller has seen that it has no replicas.
+// Unregister removes the registration of a broker, and reports whether the broker was registered.
+// The caller must have checked that the broker has no replicas.
 func Unregister(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err error) {
 	resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: id}).RequestWith(ctx, withTimeout(to))
 	if err != nil || resp.ErrorCode == kerr.BrokerIDNotRegistered.Code {
@@ -177,8 +186,8 @@ func Unregister(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err
 	return resp.ErrorCode == 0, answer("Alter", resp.ErrorCode, resp.ErrorMessage)
 }
 
-// unregisterController removes the registration of a controller (KIP-1312), which would limit upgrades of features. An older
-// metadata.version cannot.
+// unregisterController removes the registration of a controller (KIP-1312), which would otherwise
+// block feature upgrades. It does nothing if metadata.version is too old for this request.
 func unregisterController(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err error) {
 	resp, err := (&kmsg.UnregisterControllerRequest{ControllerID: id}).RequestWith(ctx, withTimeout(to))
 	if err != nil || resp.ErrorCode == kerr.ControllerIDNotRegistered.Code || resp.ErrorCode == kerr.UnsupportedVersion.Code {

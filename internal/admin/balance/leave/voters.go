@@ -17,16 +17,19 @@ import (
 
 func (m *members) voters() []int32 { return m.ids(func(n member) bool { return n.votes }) }
 
-// voterRuns reports whether a voter can be counted on. A fenced broker is not: its process may have ended a moment ago.
+// voterRuns reports whether a voter is known to be running. A voter that is a fenced broker does
+// not count, because its process may have just exited.
 func (m *members) voterRuns(id int32) bool {
 	n := m.nodes[id]
 	return id == m.leader || m.fetches(id) && n.serves == n.registered
 }
 
-// splitVoters returns the voters that leave, in the order of their removal, and those that stay.
+// splitVoters returns the leaving voters, in the order of their removal, and the staying voters.
 //
-// Those that are down go first, which only strengthens the majority. Each later quorum is the last one with more running voters, so it
-// has a running majority if the last one has. The active controller goes last, so that there is one election.
+// The order preserves a running majority. Voters that are down go first, which only strengthens the
+// majority. After that, each intermediate quorum is the final quorum plus some running voters, so
+// it has a running majority if the final quorum does. The active controller goes last, so that only
+// one election is needed.
 func (m *members) splitVoters(nodes []int32) (leaving, staying []int32) {
 	for _, id := range m.voters() {
 		if slices.Contains(nodes, id) {
@@ -51,7 +54,8 @@ func (m *members) checkQuorum(nodes []int32) error {
 	if len(staying) == 0 {
 		return refuse("Without %s the cluster would have no controller. First add another one with kafka-metadata-quorum add-controller.", named("node", leaving))
 	}
-	// With static voters Apache Kafka knows no directory ids, not even its own, and changes no voter.
+	// With static voters, Apache Kafka reports no directory id even for the leader, and cannot
+	// remove voters.
 	if m.nodes[m.leader].directory == [16]byte{} {
 		return refuse("The quorum cannot do without %s, because its voters are fixed in controller.quorum.voters. "+
 			"First run kafka-features upgrade --feature kraft.version=1, which needs Apache Kafka 4.1 or later.", named("voter", leaving))
@@ -61,7 +65,8 @@ func (m *members) checkQuorum(nodes []int32) error {
 		return refuse("Without %s the quorum would have no majority: of the %s that would stay, it lacks %s. "+
 			"Start what is down, or decommission that first.", named("node", leaving), words.Count(len(staying), "voter"), named("node", down))
 	}
-	// The first change stores the voters in the metadata log, each with its directory id.
+	// The first change writes all remaining voters to the metadata log, so their directory ids must
+	// be known.
 	for _, id := range m.voters() {
 		if id != leaving[0] && m.nodes[id].directory == [16]byte{} {
 			return refuse("The voters cannot be changed while the active controller has not heard from voter %d. Start it, or first decommission it alone.", id)
@@ -92,7 +97,7 @@ func awaitQuorum(ctx context.Context, client run.Client, nodes []int32, t timing
 	}
 }
 
-// quorumNotes says what the removal of the voters among nodes costs.
+// quorumNotes returns warnings about the consequences of removing the given nodes from the quorum.
 func (m *members) quorumNotes(nodes []int32) (notes []string) {
 	leaving, staying := m.splitVoters(nodes)
 	if len(leaving) == 0 {
@@ -107,7 +112,8 @@ func (m *members) quorumNotes(nodes []int32) (notes []string) {
 	return notes
 }
 
-// removeVoters takes the nodes out of the quorum, one at a time, each after a new look at the others.
+// removeVoters removes the nodes from the quorum one at a time, and checks the quorum again before
+// each removal.
 func (d *decommission) removeVoters(ctx context.Context) error {
 	var asked []int32
 	for left := true; left; {
@@ -152,7 +158,7 @@ func removeVoter(ctx context.Context, to kmsg.Requestor, id int32, directory [16
 		return err
 	}
 	err = answer("Alter", resp.ErrorCode, resp.ErrorMessage)
-	if errors.Is(err, kerr.VoterNotFound) { // an earlier attempt, or another run, has removed it
+	if errors.Is(err, kerr.VoterNotFound) { // An earlier attempt or another run removed the voter.
 		return errVotersChanged
 	}
 	return err

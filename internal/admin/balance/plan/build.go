@@ -37,7 +37,8 @@ func (m *model) addBroker(given Broker) {
 	m.brokers = append(m.brokers, b)
 	m.byID[b.id] = b
 
-	// The replicas of an offline directory are not described, so they are among those whose directory is not known.
+	// Add a placeholder disk for replicas whose directory is unknown. That includes the replicas in
+	// offline directories, which brokers do not describe.
 	unknown := &disk{dir: Unknown, open: len(given.Dirs) == 0}
 	for i, dir := range given.Dirs {
 		leaving := slices.Contains(m.goal.EmptyDirs, DirName{given.ID, dir.Path})
@@ -60,7 +61,7 @@ func (m *model) addDisk(b *broker, d *disk) {
 	d.offline = d.offline || b.down
 	d.leaving = d.leaving || b.leaving
 	d.open = d.open && !d.offline && !d.leaving
-	d.fileSystem = &fileSystem{} // of unknown size, until findFileSystems knows better
+	d.fileSystem = &fileSystem{} // The size is unknown until findFileSystems sets it.
 	m.disks = append(m.disks, d)
 	b.disks = append(b.disks, d)
 	if d.open {
@@ -82,7 +83,7 @@ func (m *model) addUnlistedBrokers() {
 	}
 }
 
-// givenDisk returns the disk of a replica that the caller has described.
+// givenDisk returns the model's disk for a replica of the input cluster.
 func (m *model) givenDisk(r Replica) *disk {
 	disks := m.byID[r.Broker].disks
 	dirs := len(disks) - 1

@@ -1,29 +1,32 @@
 package plan
 
-// Cluster is what the planner knows of a cluster. The planner does not change it.
+// Cluster is the planner's input. The planner does not modify it.
 type Cluster struct {
-	Brokers []Broker // by id; also those that are down, or that only the lists of replicas still name
-	Topics  []Topic  // by name; internal ones too
+	// Brokers is sorted by id. It includes brokers that are down, or that appear only in replica
+	// lists.
+	Brokers []Broker
+	Topics  []Topic // Topics is sorted by name, and includes internal topics.
 }
 
 // Broker is a broker with its disks.
 type Broker struct {
 	ID   int32
-	Rack string // "" if it has none, or if that is unknown
-	Down bool   // it is fenced, or not registered
-	Dirs []Dir  // by path; empty if the broker has not described them
-	// HidesStore says that it has a store for tiered topics, but does not tell which.
+	Rack string // Rack is empty if the rack is unset or unknown.
+	Down bool   // Down is set if the broker is fenced or not registered.
+	Dirs []Dir  // Dirs is sorted by path. It is empty if the broker described no directories.
+	// HidesStore is set if the broker has a remote store for tiered topics, but does not reveal
+	// which store.
 	HidesStore bool
-	// HidesSettings says that it tells this user only the defaults of its topics.
+	// HidesSettings is set if the user may read only the broker's topic defaults.
 	HidesSettings bool
 }
 
 // Dir is a log directory.
 type Dir struct {
 	Path     string
-	Total    int64 // bytes of its file system; Unknown if the broker does not say
-	Free     int64 // likewise
-	Cordoned bool  // it keeps its replicas, but gets no more
+	Total    int64 // Total is the size of the file system in bytes, or Unknown.
+	Free     int64 // Free is the usable space in bytes, or Unknown.
+	Cordoned bool  // A cordoned directory keeps its replicas, but receives no new replicas.
 	Offline  bool
 }
 
@@ -40,18 +43,21 @@ type Topic struct {
 	Name       string
 	ID         [16]byte
 	MinISR     int         // min.insync.replicas
-	Partitions []Partition // by number
+	Partitions []Partition // Partitions is indexed by partition number.
 	Tiered     bool
-	// Differences is nil if all running brokers keep its records alike.
+	// Differences is nil if no move between running brokers would change how the topic's records
+	// are retained.
 	Differences *Differences
 }
 
-// Partition is a partition as it will be when its reassignment, if it has one, is complete.
+// Partition describes a partition as it will be once any running reassignment completes.
 type Partition struct {
-	Replicas []Replica // the first is the preferred leader
-	Leader   int32     // Unknown if it has none
-	Bytes    int64     // of its largest replica
-	Moving   bool      // it is being reassigned, or a replica goes to another directory; a plan leaves it alone
+	Replicas []Replica // Replicas[0] is the preferred leader.
+	Leader   int32     // Leader is Unknown if the partition has no leader.
+	Bytes    int64     // Bytes is the size of the largest replica.
+	// Moving is set during a reassignment or a move between directories. A plan does not change a
+	// moving partition.
+	Moving bool
 }
 
 // Replica is the place of one copy of a partition.

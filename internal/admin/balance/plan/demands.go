@@ -55,12 +55,12 @@ func (m *model) mustChange(p *Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(r Replica) bool { return m.givenDisk(r).leaving })
 }
 
-// sortLargestFirst sorts partitions for placing them: the small ones can then fill the gaps that the large ones leave. Those of about
-// the same size keep their order, so that a million of them are read from memory in a few sweeps.
+// sortLargestFirst sorts partitions by decreasing size, so that small partitions can fill the gaps
+// left by large partitions. Partitions of similar size stay in index order, for memory locality.
 func (m *model) sortLargestFirst(partitions []int32) {
 	keys := make([]uint64, len(partitions))
 	for i, p := range partitions {
-		roughSize := math.Float64bits(m.partitions[p].bytes) >> 49 // the exponent and three binary digits
+		roughSize := math.Float64bits(m.partitions[p].bytes) >> 49 // Keep the exponent and three mantissa bits.
 		keys[i] = ^roughSize<<32 | uint64(p)
 	}
 	slices.Sort(keys)
@@ -69,13 +69,14 @@ func (m *model) sortLargestFirst(partitions []int32) {
 	}
 }
 
-// vacate drops the replicas of a partition that are too many, and takes the others off the disks that must be emptied.
+// vacate drops the replicas of a partition that exceed the new replication factor, and unassigns
+// the replicas on disks that must be emptied.
 func (m *model) vacate(p int32) {
 	first := m.partitions[p].first
 	for range m.partitions[p].slots - m.partitions[p].factor {
 		r := m.mostDispensable(p)
 		m.take(step{r, nil})
-		m.replicas[r].tie = tiedToDisk // so that complete does not give it a new place
+		m.replicas[r].tie = tiedToDisk // Keep m.complete from placing the dropped replica again.
 	}
 	for i, r := range m.replicasOf(p) {
 		if r.disk != none && m.disks[r.disk].leaving {
@@ -84,8 +85,8 @@ func (m *model) vacate(p int32) {
 	}
 }
 
-// mostDispensable returns the replica that a lower replication factor drops next. One that is out of sync goes first, whatever its
-// rack: as long as one is left, dropping another would cost an in-sync replica that need not be lost.
+// mostDispensable returns the next replica to drop when the replication factor is lowered.
+// Out-of-sync replicas go first regardless of racks, so that the ISR does not shrink needlessly.
 func (m *model) mostDispensable(p int32) int32 {
 	best := int32(none)
 	var bestReasons [7]float64
@@ -119,7 +120,7 @@ func oneIf(condition bool) float64 {
 	return 0
 }
 
-// complete finds a place for each replica of a partition that has none.
+// complete assigns a disk to each unassigned replica of a partition.
 func (m *model) complete(p int32, targets *ranking) error {
 	var homeless []int32
 	hasSuccessor := false
@@ -155,7 +156,9 @@ func (m *model) complete(p int32, targets *ranking) error {
 	return m.checkRacks(p, homeless[len(homeless)-1])
 }
 
-// placeOnOwnBroker keeps a replica of a directory that is emptied on its broker, unless only another broker has enough space.
+// placeOnOwnBroker tries to move a replica from a directory being emptied to another directory of
+// the same broker. It returns false if that is impossible, or if only another broker has enough
+// space.
 func (m *model) placeOnOwnBroker(r int32, targets *ranking) bool {
 	home := m.diskAt(m.replicas[r].home)
 	if home == nil || !home.broker.open {
@@ -179,7 +182,8 @@ func (m *model) placeOnOwnBroker(r int32, targets *ranking) bool {
 	return true
 }
 
-// successorOf returns the broker that the goal names for a replica, or nil.
+// successorOf returns the broker that should take over a replica according to Goal.Successors, or
+// nil.
 func (m *model) successorOf(r int32) *broker {
 	home := m.diskAt(m.replicas[r].home)
 	if home == nil || !home.broker.leaving {
@@ -205,7 +209,8 @@ func (m *model) placeOnSuccessor(r int32, targets *ranking) bool {
 	return allowed
 }
 
-// regainRacks copies replicas to other racks if dropping those that were out of sync has cost a partition a rack.
+// regainRacks moves replicas to other racks if dropping out-of-sync replicas has left a partition
+// in too few racks.
 func (m *model) regainRacks(p int32, targets *ranking) {
 	for m.hasLostRacks(p) {
 		var best choice
@@ -214,7 +219,8 @@ func (m *model) regainRacks(p int32, targets *ranking) {
 			if replica.tie != untied || !m.isBadlySpread(r) {
 				continue
 			}
-			// A replica without a place may be copied whatever the goal is.
+			// Unassign the replica temporarily, because any goal permits placing an unassigned
+			// replica.
 			from := m.diskOf(r)
 			crowding := float64(m.othersInRack(r, from.broker.rack))
 			m.shift(r, nil)
@@ -231,7 +237,8 @@ func (m *model) regainRacks(p int32, targets *ranking) {
 	}
 }
 
-// bestPlace returns the best step of a replica to any broker. It looks at worse racks only if the best ones have no room.
+// bestPlace returns the best step that moves a replica to any broker. It accepts a worse rack
+// spread only if no broker in a better rack can take the replica.
 func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
 	for rackChange := m.bestRackChange(r); rackChange <= int(m.partitionOf(r).slots); rackChange++ {
 		best := m.bestPlaceWith(rackChange, r, targets, demanded)
@@ -242,11 +249,14 @@ func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
 	return choice{}
 }
 
-// bestPlaceWith compares the first few brokers of the ranking that have a certain rackChange.
+// bestPlaceWith returns the best step among the first few ranked brokers that would change the rack
+// spread by exactly rackChange.
 func (m *model) bestPlaceWith(rackChange int, r int32, targets *ranking, demanded bool) choice {
 	var best choice
 	compared := 0
-	unfitRack := int32(none) // the brokers of a rack that is being emptied follow each other in the ranking
+	// Remember the last rejected rack, because brokers of one rack are often adjacent in the
+	// ranking.
+	unfitRack := int32(none)
 	for _, target := range targets.entries {
 		b := target.bin.broker
 		if b.rack == unfitRack {

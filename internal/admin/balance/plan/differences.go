@@ -8,22 +8,28 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Differences says which brokers would not keep a topic as well as others do. Topics may share one. nil means that all brokers would.
+// Differences records between which brokers a topic cannot move safely, because the target's
+// settings would retain its records differently. Several topics may share one Differences. A nil
+// value means that all moves are safe.
 //
-// Brokers that are down are in no group. They get no replicas anyway. Their replicas set no standard either: when they return, they
-// drop what the leader has dropped meanwhile. So a dead broker never holds up its own replacement.
+// Brokers that are down belong to no group. They receive no replicas, and their settings need not
+// be preserved: on their return they delete the records that the leader has deleted. So a dead
+// broker never blocks its own replacement.
 type Differences struct {
-	Group map[int32]int // by broker; those of a group have the same settings
-	Harms [][]*Harm     // by the group that has a replica, and the group that would get one
+	Group map[int32]int // Group maps each broker id to a group of brokers with equal settings.
+	Harms [][]*Harm     // Harms[source][target] is indexed by group, and is nil for a safe move.
 }
 
-// Harm is why a broker would not keep a topic as well as another.
+// Harm describes a setting that makes a broker an unsafe target for a topic's replicas.
 type Harm struct {
-	Has    string // what it has, such as "log.retention.hours=1 instead of log.retention.hours=168"
-	Remedy string // a sentence
+	// Has names the target's setting, as in "log.retention.hours=1 instead of
+	// log.retention.hours=168".
+	Has    string
+	Remedy string // Remedy is a sentence that tells the operator what to change.
 }
 
-// Between returns the harm if a broker takes the place of another, or nil.
+// Between returns the harm of moving a replica from one broker to another, or nil if no harm is
+// known.
 func (d *Differences) Between(from, to int32) *Harm {
 	if d == nil || from == to {
 		return nil
@@ -45,10 +51,13 @@ func (m *model) differencesOf(p int32) *Differences {
 	return m.topics[m.partitions[p].topic].differences
 }
 
-// harmOn returns why a broker would not keep a partition as well as one of its replicas does, and the broker of that replica.
+// harmOn compares b with the brokers that hold partition p. If b would retain the records worse
+// than one of these brokers, harmOn returns the harm and that broker's id.
 //
-// One such replica is too many. It may lead after any failure, and the others then drop what it has dropped. But a partition
-// that has lost a replica needs another. One that is kept as the leader keeps it costs no record, if the better followers stay.
+// A single worse replica can lose records: it may become leader after any failure, and the
+// followers then delete the records that it has deleted. The exception is a partition that must
+// replace a failed replica. Its new replica need not match the followers that stay, because
+// matching the leader loses no record.
 func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	d := m.differencesOf(p)
 	if d == nil {
@@ -62,7 +71,7 @@ func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	return nil, Unknown
 }
 
-// standards returns the replicas with which a new one is compared.
+// standards returns the existing replicas whose retention settings a new replica must match.
 func (m *model) standards(p int32) []Replica {
 	given := m.given(p)
 	if !m.isRepair(p) {
@@ -71,7 +80,8 @@ func (m *model) standards(p int32) []Replica {
 	return slices.DeleteFunc(slices.Clone(given.Replicas), func(r Replica) bool { return r.Broker != given.Leader && !m.givenDisk(r).leaving })
 }
 
-// isRepair reports whether a partition with a leader must replace an offline replica, for a goal that moves only what must leave.
+// isRepair reports whether a partition has a leader and must replace an offline replica, and the
+// goal only empties brokers or directories.
 func (m *model) isRepair(p int32) bool {
 	if m.goal.Even || m.goal.Relieve || len(m.goal.Fill) > 0 || m.goal.ReplicationFactor != 0 || m.given(p).Leader == Unknown {
 		return false
@@ -79,21 +89,25 @@ func (m *model) isRepair(p int32) bool {
 	return slices.ContainsFunc(m.given(p).Replicas, func(r Replica) bool { return m.givenDisk(r).offline && m.givenDisk(r).leaving })
 }
 
-// isBarred reports whether a broker's settings keep it from getting a replica. It may keep one that it has, but must not get it back in
-// place of a better one when the replication factor is lowered.
+// isBarred reports whether the settings of b rule out a replica of p on b. An existing replica may
+// stay, unless the replication factor is being lowered: then it must not displace a replica with
+// safer settings.
 func (m *model) isBarred(p int32, b *broker) bool {
 	harm, _ := m.harmOn(p, b)
 	return harm != nil && (m.partitions[p].factor < m.partitions[p].slots || indexOfBroker(m.given(p).Replicas, b.id) < 0)
 }
 
-// leadsWorse reports whether a broker would not keep a partition as well as its leader does.
+// leadsWorse reports whether the settings of b would retain the records of p worse than the current
+// leader's settings.
 func (m *model) leadsWorse(p int32, b *broker) bool {
 	d := m.differencesOf(p)
 	return d != nil && d.Between(m.given(p).Leader, b.id) != nil
 }
 
-// isUnsafeFirst reports whether a worse leader may follow if a broker is the first of a partition's replicas. When a move takes the
-// leader away, the controller elects the first replica that is in sync. It is valid after restoreOrder.
+// isUnsafeFirst reports whether putting b first in the replica list could elect a leader with worse
+// retention settings. If b is out of sync, the other replicas matter too: when a move removes the
+// leader, the controller elects the first in-sync replica. Call isUnsafeFirst only after
+// restoreOrder.
 func (m *model) isUnsafeFirst(p int32, b *broker) bool {
 	if m.differencesOf(p) == nil {
 		return false
@@ -102,7 +116,8 @@ func (m *model) isUnsafeFirst(p int32, b *broker) bool {
 	return m.leadsWorse(p, b) || m.isOutOfSync(p, b) && m.hasOtherBrokers(p) && slices.ContainsFunc(m.replicasOf(p), isWorse)
 }
 
-// refuseBarred returns a refusal if the settings of one of these brokers keep it from taking a partition, and else nil.
+// refuseBarred returns a refusal if any of the given brokers could take a replica of p, were it not
+// for its settings.
 func (m *model) refuseBarred(p int32, brokers ...*broker) error {
 	for _, b := range brokers {
 		if b == nil || !b.open || m.hasReplica(p, b) || !m.isBarred(p, b) {
@@ -116,7 +131,8 @@ func (m *model) refuseBarred(p int32, brokers ...*broker) error {
 	return nil
 }
 
-// withhold gives up the demanded moves of a partition.
+// withhold reverts the planned moves of a partition, freezes the partition, and records the first
+// refusal for Plan.Withheld.
 func (m *model) withhold(p int32, refusal *Refusal) {
 	for i, replica := range m.replicasOf(p) {
 		r := m.partitions[p].first + int32(i)
@@ -130,10 +146,11 @@ func (m *model) withhold(p int32, refusal *Refusal) {
 	}
 }
 
-// holding are the topics with the same differences that have replicas in one group of brokers.
+// holding lists the topics that share a Differences value and have replicas in the same group of
+// brokers.
 type holding struct {
 	differences *Differences
-	broker      int32 // one of the group
+	broker      int32 // broker is any member of the group.
 	topics      []string
 }
 
@@ -166,7 +183,8 @@ func (m *model) holdings() []*holding {
 	return all
 }
 
-// notesOnDifferences has a note for each setting that keeps replicas from some of these brokers.
+// notesOnDifferences returns a note for each setting that prevents some of the given brokers from
+// receiving replicas.
 func (m *model) notesOnDifferences(brokers []*broker) (notes []string) {
 	type finding struct {
 		harm    Harm

@@ -1,57 +1,42 @@
-// Package plan decides where replicas go: a pure function from a cluster and a goal to moves.
+// Package plan decides where replicas go. Make is a pure function from a cluster and a goal to a
+// list of moves.
 //
 // # What a balanced cluster is
 //
-// The rules, of which an earlier one always wins over a later one:
+// A balanced cluster follows these rules. An earlier rule always takes precedence over a later
+// rule.
 //
-//  1. Racks. The replicas of a partition are spread over the racks as evenly as the brokers allow.
-//  2. Space. A disk that is more than 85 % full is relieved to 80 %, and balancing fills none beyond 80 %.
-//  3. Each broker has its share of the replicas, rounded up or down.
-//  4. Each broker has its share of the bytes, within 10 % or 1 MiB. One that is further off is brought within half of that, so that
-//     it does not need the next plan when its partitions have grown a little.
-//  5. The same two rules hold for the disks of a broker.
-//  6. No broker has much more or less of a topic than its share. If one has, all get their share of that topic, rounded up or down.
-//  7. The numbers of preferred leaders differ by one at most.
+//   - Racks: the replicas of a partition are spread over the racks as evenly as the brokers allow.
+//   - Space: a disk that is more than 85 % full is relieved to 80 %, and balancing fills no disk
+//     beyond 80 %.
+//   - Count: each broker has its share of the replicas, rounded up or down.
+//   - Bytes: each broker has its share of the bytes, within 10 % or 1 MiB. A broker that is further
+//     off is brought within half of that tolerance, so that a little growth does not call for a new
+//     plan.
+//   - Disks: the count and bytes rules also hold for the disks of each broker.
+//   - Topics: no broker has much more or less of a topic than its share. If a broker does, all
+//     brokers get their rounded share of that topic.
+//   - Leaders: the numbers of preferred leaders differ by at most one.
 //
-// Shares are equal, as far as racks, space and replicas that cannot move allow. A broker that is down or cordoned has no share: it
-// keeps what it has. Only racks or a disk that is nearly full take replicas from a cordoned directory.
+// Shares are equal, as far as racks, space and unmovable replicas allow. A broker that is down or
+// cordoned has no share, and keeps its replicas. Only the rack and space rules take replicas from a
+// cordoned directory.
 //
 // # How a plan is made
 //
-// Make builds a model of the cluster, moves replicas about in it, and compares the end with the beginning. So a replica that the
-// search has moved three times is copied once, or not at all.
+// Make builds a model of the cluster, moves replicas in the model, and compares the result with the
+// cluster. So a replica that the search moved three times is copied once, or not at all.
 //
-// First come the moves that the goal demands. Then the search takes steps that bring the model nearer to the rules, and then it looks
-// for cheaper ways to the same result. Finding the cheapest is a bin-packing problem, so only a small cluster is searched completely.
-// Leaders come last, because changing them copies nothing.
+// First come the demanded moves, which empty brokers or directories, or change a replication
+// factor. The search then takes steps that bring the model closer to the rules, and looks for
+// cheaper ways to the same result. Finding the cheapest way is a bin-packing problem, so only small
+// clusters are searched exhaustively. Leaders come last, because changing them copies nothing.
 //
-// # Files
+// # Vocabulary
 //
-//	cluster.go   what the planner knows
-//	goal.go      what it is asked for
-//	plan.go      what it answers
-//	loads.go     what each broker has
-//	make.go      the order of the work: start here
-//
-//	model.go     the cluster as the search sees it
-//	build.go     from a cluster and a goal to the model
-//	space.go     file systems, and how full they may get
-//	racks.go     the spread over racks
-//	shares.go    the share of each broker and disk
-//	topics.go    the share of each broker in a topic
-//	step.go      one replica goes to another disk: whether it may, and what that changes
-//	score.go     how far the model is from the rules
-//	differences.go  brokers that would not keep the records of a topic as well as others
-//	draw.go      samples that are the same each time
-//
-//	demands.go   the moves that a goal demands
-//	refusals.go  why a goal cannot be reached
-//	ranking.go   which two brokers or disks to even out next
-//	repair.go    steps toward the rules
-//	refine.go    cheaper ways to the same result
-//	exact.go     the complete search of a small cluster
-//	leaders.go   preferred leaders
-//
-//	moves.go     from the model to a plan
-//	notes.go     what stays uneven, and why
+//   - A bin is a broker or a disk. A bin is open if it may receive replicas.
+//   - A gauge is a bin's replica count or size. Its band is the acceptable range around its share.
+//   - A step moves one replica to another disk. Its price is roughly the bytes that it copies.
+//   - The search works in rounds. A replica's home is its disk at the start of the round.
+//   - The given state is the Cluster that the caller passed in.
 package plan

@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// sampleSize returns how many candidates are compared for one step. Each takes longer in a large cluster, and a round that needs very
-// many steps can afford hardly any choice.
+// sampleSize returns how many candidates are compared for one step. To bound the planning time, the
+// sample shrinks as the cluster and the number of needed steps grow.
 func (m *model) sampleSize() int {
 	forCluster := min(max(6_000_000/max(len(m.replicas), 1), 4), 32)
 	return min(forCluster, max(1_200_000/max(m.neededSteps, 1), 1))
@@ -56,7 +56,7 @@ func (b *bin) movableCount() int {
 	return n
 }
 
-// movableAt returns one of the movable replicas of a bin, counting through its disks.
+// movableAt returns the i-th movable replica of a bin, counting across all its disks.
 func (b *bin) movableAt(i int) int32 {
 	for _, d := range b.disks {
 		if i < len(d.movable) {
@@ -67,7 +67,7 @@ func (b *bin) movableAt(i int) int32 {
 	return none
 }
 
-// sample returns up to n allowed steps from one bin to another. It gives up if hardly any are allowed.
+// sample returns up to n allowed steps from one bin to another. It examines at most 32*n replicas.
 func (m *model) sample(from, to *bin, n int) []step {
 	steps := make([]step, 0, n+3)
 	tries := 32 * n
@@ -84,7 +84,8 @@ func (m *model) sample(from, to *bin, n int) []step {
 	return steps
 }
 
-// closest returns the allowed step from one bin to another whose bytes are closest to the wanted ones, and between least and most.
+// closest returns the allowed step between two bins whose replica size is closest to wanted, and
+// within [least, most].
 func (m *model) closest(from, to *bin, wanted, least, most float64) (step, bool) {
 	var best step
 	distance := math.Inf(1)

@@ -6,24 +6,25 @@ import (
 	"slices"
 )
 
-// In a small cluster one replica is a large part of a plan, and the best plan may differ from a good one in more steps than refine
-// tries at once. But there the placements are few enough to go through them.
+// These constants limit the exhaustive search. It is needed in small clusters, where one replica is
+// a large part of a plan, and the best plan may be more steps away than refine can explore.
 const (
 	maxExactReplicas = 32
 	maxExactDisks    = 8
 	maxExactTries    = 100_000
-	// minExactSaving is the part of the price that a placement must save. Below that the one at hand is kept, because the price here
-	// does not include how perfectly the topics are spread.
+	// minExactSaving is the fraction of the price that a placement must save to replace the current
+	// placement. Smaller savings are ignored, because this search does not price the spread of
+	// topics.
 	minExactSaving = 0.05
 )
 
-// exactSearch goes through the placements of all partitions, and skips those that cannot be better than the best so far.
+// exactSearch is a branch-and-bound search over the placements of all partitions.
 type exactSearch struct {
 	*model
 	isPaid  func(p int32, d *disk) bool
-	choices []placements // the largest partition first
+	choices []placements // choices has one entry per partition, largest first.
 	allowed score        // how badly a placement may break each rule
-	limit   float64      // the price that it must stay below
+	limit   float64      // limit is the price that a new placement must beat.
 	path    []placement
 	best    []placement
 	tries   int
@@ -33,8 +34,8 @@ type exactSearch struct {
 type placements struct {
 	replicas  []int32
 	current   placement
-	options   []placement // the cheapest first
-	leastRest float64     // the lowest price of the partitions that come after this one
+	options   []placement // options is sorted by increasing price.
+	leastRest float64     // leastRest is a lower bound on the total price of all later partitions.
 }
 
 type placement struct {
@@ -42,8 +43,9 @@ type placement struct {
 	price float64
 }
 
-// searchExactly replaces the result of the round with the cheapest placement that keeps all rules. If it finds none, it takes the
-// cheapest one that breaks no rule worse than the result does. isPaid says which replicas count in the price.
+// searchExactly replaces the result of the round with the cheapest placement that satisfies all
+// rules. Failing that, it takes the cheapest placement that is no worse in any rule. isPaid reports
+// whether a replica of p on d counts towards the price.
 func (m *model) searchExactly(isPaid func(p int32, d *disk) bool) {
 	if !m.goal.Even || len(m.openDisks) > maxExactDisks || len(m.partitions) > 100*maxExactReplicas {
 		return
@@ -148,7 +150,8 @@ func (e *exactSearch) placementsOf(p int32) placements {
 	return c
 }
 
-// isCandidate reports whether a partition may have a replica on a disk. Whether all that go there fit is checked at the end.
+// isCandidate reports whether partition p may have a replica on disk d. The combined size of the
+// replicas on d is checked later.
 func (e *exactSearch) isCandidate(p int32, d *disk, current []*disk) bool {
 	if e.isExcluded(p, d.broker) {
 		return false
@@ -178,7 +181,8 @@ func (e *exactSearch) run(allowed score, limit float64) {
 	e.place(0)
 }
 
-// place tries each placement of the next partition, given the price of those before.
+// place recursively tries each placement of the next partition. price is the total price of the
+// partitions placed so far.
 func (e *exactSearch) place(price float64) {
 	if len(e.path) == len(e.choices) {
 		if price < e.limit && e.isAcceptable() {
@@ -207,7 +211,8 @@ func (e *exactSearch) place(price float64) {
 	}
 }
 
-// isOverfull reports whether a disk or its broker has too much already. The partitions that are still to be placed can only add.
+// isOverfull reports whether a disk or its broker already exceeds a limit. Placing more partitions
+// cannot fix that, so the branch can be pruned.
 func (e *exactSearch) isOverfull(d *disk) bool {
 	exceeds := func(g *gauge, rule int) bool { return g.value > g.high && g.penalty(0) > e.allowed.broken[rule] }
 	f := d.fileSystem
@@ -224,7 +229,8 @@ func (e *exactSearch) isAcceptable() bool {
 			return false
 		}
 	}
-	// The sum of the excess says nothing about where it is. It must not be on a file system that has got replicas from another.
+	// The score contains only the total excess over all file systems. Also reject a placement that
+	// overfills a file system by copying replicas to it.
 	return len(e.fileSystems) == 1 || !slices.ContainsFunc(e.fileSystems, func(f *fileSystem) bool {
 		return f.incoming > 0 && f.used > relieved*f.total
 	})

@@ -1,29 +1,34 @@
 package plan
 
-// Goal says what a plan is to achieve. Whatever it is, no replica goes to a broker or directory that is down, cordoned or short of
-// space, and no partition is moved to fewer racks unless Successors or FewerRacks asks for that. Neither a replica nor the
-// leadership goes to a broker that would not keep the records as well (see Differences).
+// Goal specifies what a plan must achieve. With any goal, no replica moves to a broker or directory
+// that is down, cordoned or short of space, and no partition ends up in fewer racks unless
+// Successors or FewerRacks allows it. Neither replicas nor leadership move to a broker with harmful
+// settings (see Differences).
 type Goal struct {
-	// Even makes the cluster even. Without it a plan has only the moves that the other fields demand, to the most even places.
+	// Even balances the whole cluster. Otherwise a plan contains only the moves that the other
+	// fields require, and spreads those moves evenly.
 	Even bool
 	// Topics limits the moves to these topics. The others still count as load. Empty means all.
 	Topics []string
-	// ReplicationFactor is the new number of replicas of Topics; 0 leaves it.
+	// ReplicationFactor is the new replication factor of Topics, or 0 for no change.
 	ReplicationFactor int
 	// Empty are the brokers that must keep no replica. They may be down.
 	Empty []int32
-	// Successors names the broker that takes the replicas of a broker in Empty, wherever it can, and whatever its rack is.
+	// Successors maps a broker in Empty to the broker that takes over its replicas where possible,
+	// regardless of racks.
 	Successors map[int32]int32
 	// FewerRacks lets Empty and EmptyDirs leave a partition in fewer racks than before. Without it such a goal is refused.
 	FewerRacks bool
-	// Partial lets Empty and EmptyDirs leave a partition where it is if the settings of the other brokers keep it from them. Without it
-	// such a goal is refused. It does not go with ReplicationFactor.
+	// Partial lets Empty and EmptyDirs skip a partition if the possible targets have harmful
+	// settings. Otherwise such a goal is refused. Partial must not be combined with
+	// ReplicationFactor.
 	Partial bool
 	// EmptyDirs are the directories that must keep no replica. Other directories of the same broker are the first choice.
 	EmptyDirs []DirName
-	// Fill are brokers that get their share of the replicas and leaders. No other broker gets a replica for that.
+	// Fill lists brokers that receive their share of the replicas and leaders. Filling moves no
+	// replicas to other brokers.
 	Fill []int32
-	// Relieve moves replicas off the disks that are nearly full. Even includes that.
+	// Relieve moves replicas off nearly full disks. Even implies Relieve.
 	Relieve bool
 }
 

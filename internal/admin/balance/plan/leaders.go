@@ -6,37 +6,40 @@ import (
 	"slices"
 )
 
-// leaderSearch evens out the preferred leaders by changing the order of replicas.
+// leaderSearch evens out the preferred leaders by reordering replica lists.
 //
-// A broker can only hand a partition to another broker that has a replica of it. If it shares none with a broker that leads too few,
-// it hands one to a third, which hands on another. The search finds the shortest such chain. If there is none from any broker to one
-// that leads two fewer, no order of the replicas is more even.
+// A broker can hand the leadership of a partition only to another replica of that partition. So
+// reaching a taker, a broker that leads too few partitions, may need a chain of handovers through
+// other brokers. A breadth-first search finds the shortest chain. If no chain leads from any broker
+// to a broker with at least two fewer leaderships, the distribution is optimal.
 type leaderSearch struct {
 	*model
-	counts   []int        // for each broker, the partitions whose preferred leader it is
-	inTopic  [][]int32    // the same for each topic, except the small ones
-	possible [][]handover // for each broker, those that it can make
-	position []int32      // for each replica, where its handover is in possible
-	settled  []bool       // the brokers from which no chain leads to a taker
-	reached  []handover   // for each broker, how the current search has reached it
+	counts   []int        // counts is the number of preferred leaderships per broker.
+	inTopic  [][]int32    // inTopic is like counts, but per topic. Small topics have nil.
+	possible [][]handover // possible lists the handovers that each broker can make.
+	position []int32      // position maps a replica to its handover's index in possible.
+	settled  []bool       // settled marks brokers from which no chain reaches a taker.
+	reached  []handover   // reached holds the handover by which the search reached each broker.
 	visited  []bool
 	queue    []int32
-	scanned  int // the handovers that were looked at since they were listed
+	scanned  int // scanned counts the handovers examined since listPartitions.
 }
 
-// handover makes a replica the preferred leader of its partition. It includes the broker, so that a search reads nothing else.
+// handover makes a replica the preferred leader of its partition. It duplicates the replica's
+// broker index to save the search a memory lookup.
 type handover struct {
 	replica int32
 	to      int32
 }
 
-// maxScanned limits the time for leaders to about two seconds. Only very many long chains need more.
+// maxScanned limits the leader search to about two seconds. Only a cluster that needs very many
+// long chains reaches the limit.
 const maxScanned = 300_000_000
 
 func (m *model) evenLeaders() {
 	evensAll := m.goal.Even || len(m.goal.Fill) > 0
 	if !evensAll && len(m.goal.Successors) > 0 {
-		return // a successor takes the place of its predecessor
+		return // Each successor inherits the leaderships of the broker it replaces.
 	}
 	l := &leaderSearch{
 		model:    m,
@@ -56,7 +59,8 @@ func (m *model) evenLeaders() {
 			l.count(int32(p), +1)
 		}
 	}
-	// A partition that is reassigned anyway gets another leader without one more move.
+	// Start with partitions that are reassigned anyway, because changing their leader needs no
+	// extra move.
 	l.listPartitions(m.hasOtherBrokers)
 	l.even(func(*broker) bool { return true }, true)
 	if evensAll {
@@ -77,7 +81,8 @@ func (l *leaderSearch) count(p int32, change int) {
 	}
 }
 
-// listPartitions lists the partitions that may get another leader. A broker that is down keeps its own for when it is back.
+// listPartitions lists the possible handovers of the included partitions. A broker that is down
+// keeps its preferred leaderships for its return.
 func (l *leaderSearch) listPartitions(include func(p int32) bool) {
 	l.scanned = 0
 	l.possible = make([][]handover, len(l.brokers))
@@ -120,7 +125,8 @@ func (l *leaderSearch) remove(p int32) {
 	}
 }
 
-// even first fills the brokers that lead less than the average, so that no partition is handed to one that must hand another on later.
+// even balances the preferred leaders. It first serves the brokers below the average, so that no
+// broker receives a leadership only to give one up later.
 func (l *leaderSearch) even(mayTake func(*broker) bool, beyondAverage bool) {
 	if len(l.open) == 0 {
 		return
@@ -149,7 +155,8 @@ func (l *leaderSearch) fillUpTo(limit int, mayTake func(*broker) bool) {
 	}
 }
 
-// handOverFrom takes one leadership from a broker and gives one to a taker, along the shortest chain.
+// handOverFrom moves one leadership from giver to a broker that satisfies isTaker, along the
+// shortest chain of handovers.
 func (l *leaderSearch) handOverFrom(giver int32, isTaker func(b int32) bool) {
 	l.queue = append(l.queue[:0], giver)
 	l.visited[giver] = true
@@ -167,8 +174,9 @@ func (l *leaderSearch) handOverFrom(giver int32, isTaker func(b int32) bool) {
 	}
 }
 
-// scan looks among the handovers of a broker for one to a taker. Of the first few it returns the one that does most for the spread of
-// its topic's leaders. It appends the other brokers that it comes across to the queue.
+// scan searches the handovers of broker b for a handover to a broker that satisfies isTaker. Among
+// the first few matches it returns the handover that best spreads the topic's leaders. Other
+// reachable brokers are appended to the search queue.
 func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool) (handover, bool) {
 	var best handover
 	bestGain := math.MinInt

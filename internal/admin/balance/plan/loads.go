@@ -1,6 +1,6 @@
 package plan
 
-// Loads returns what each broker has, in the order of the cluster's brokers.
+// Loads returns the current load of each broker, in the order of c.Brokers.
 func Loads(c *Cluster) []Load {
 	loads := make([]Load, len(c.Brokers))
 	byID := make(map[int32]*Load, len(c.Brokers))
@@ -31,7 +31,7 @@ func (l *Load) add(dir int16, bytes int64, leads bool) {
 		l.Leaders++
 	}
 	if len(l.Dirs) == 1 {
-		dir = 0 // it cannot be anywhere else
+		dir = 0 // With one directory, an Unknown directory must be that directory.
 	}
 	if dir >= 0 && int(dir) < len(l.Dirs) {
 		l.Dirs[dir].Replicas++

@@ -7,7 +7,8 @@ const (
 	maxRepairs = 4
 	// maxWork limits the steps that a search considers, and so its time, to a few seconds.
 	maxWork = 10_000_000
-	// maxWorkIfLarge is the limit for a model of more than largeModel replicas. That fits in no cache, so each step takes longer.
+	// maxWorkIfLarge replaces maxWork for models with more than largeModel replicas. Such a model
+	// does not fit in the CPU cache, so each step takes longer.
 	maxWorkIfLarge = 3_000_000
 	largeModel     = 1_000_000
 )
@@ -26,7 +27,7 @@ func (m *model) solve() (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.work = 0 // what the goal demands is done however long it takes
+	m.work = 0 // Demanded moves do not count towards the work limit.
 	if m.goal.Even || m.goal.Relieve || len(m.goal.Fill) > 0 {
 		m.search()
 	} else {
@@ -38,10 +39,11 @@ func (m *model) solve() (*Plan, error) {
 	return m.plan(), nil
 }
 
-// search improves the model in rounds, until a round finds nothing that is worth its copies.
+// search improves the model in rounds, until a round gains too little to justify its copies.
 //
-// Each round begins as a new call of Make would begin if the moves so far had been carried out. The round that finds nothing is
-// therefore the same as the first round of the next plan, and that is why the next plan is empty.
+// Each round starts from the state that a new call of Make would see after the moves so far. The
+// final, fruitless round is therefore identical to the first round of the next plan. This
+// guarantees that planning again after the moves yields an empty plan.
 func (m *model) search() {
 	firstBands := m.byteBands()
 	for round := range maxRounds {
@@ -55,8 +57,9 @@ func (m *model) search() {
 			return
 		}
 		if round > 0 {
-			// The rounds together may have gone a long way to a place that is near the start. Each has narrowed the bands around
-			// its own result, so only those of the first judge other placements fairly.
+			// Several rounds may have taken a detour, so look for a cheaper placement relative to
+			// the original cluster. Use the first round's bands, because each later round narrowed
+			// the bands around its own result.
 			m.setByteBands(firstBands)
 			m.searchExactly(m.isNewToPlan)
 		}
@@ -64,7 +67,7 @@ func (m *model) search() {
 	}
 }
 
-// byteBands returns the band of bytes of each open broker.
+// byteBands returns the acceptable size range of each open broker.
 func (m *model) byteBands() []bounds {
 	bands := make([]bounds, len(m.open))
 	for i, b := range m.open {
@@ -130,7 +133,7 @@ func (m *model) wasWorthwhile(before score) bool {
 	return false
 }
 
-// beginRound makes the place of each replica its home.
+// beginRound starts a new round, in which copies are counted relative to the current placement.
 func (m *model) beginRound() {
 	for p := range m.partitions {
 		replicas := m.replicasOf(int32(p))
@@ -145,7 +148,7 @@ func (m *model) beginRound() {
 	m.setShares()
 }
 
-// undoRound takes each replica back to its home.
+// undoRound moves each replica back to the disk where it started the round.
 func (m *model) undoRound() {
 	for r := range m.replicas {
 		if m.replicas[r].disk != m.replicas[r].home {
@@ -154,5 +157,5 @@ func (m *model) undoRound() {
 	}
 }
 
-// hasTime reports whether the search may go on.
+// hasTime reports whether the search is still within its work limit.
 func (m *model) hasTime() bool { return m.work < m.workLimit }

@@ -5,39 +5,44 @@ import (
 	"slices"
 )
 
-// none is the index of no disk, broker, rack or replica.
+// none is the index of a missing disk, broker, rack or replica.
 const none = -1
 
-// model is a cluster in which the search moves replicas. Partitions and replicas refer to other things by index, because there are
-// millions of them, and the garbage collector need not read what has no pointers.
+// model is the mutable copy of a cluster in which the search moves replicas. There can be millions
+// of partitions and replicas, so they use indexes instead of pointers, which spares the garbage
+// collector from scanning them.
 type model struct {
 	cluster *Cluster
 	goal    Goal
 
-	exactReplicas int // the most replicas that are searched completely
+	exactReplicas int // exactReplicas is the replica limit of the exhaustive search.
 	workLimit     int // the most steps that the search considers
 
-	brokers       []*broker // the cluster's, in its order, and then those that only lists of replicas name
-	byID          map[int32]*broker
-	open          []*broker   // those that may get replicas
-	racks         [][]*broker // the open brokers of each rack; a rack may have none
-	hasFixedTotal []bool      // for each rack: the rule of racks decides how many replicas of each partition it has
+	// brokers starts with Cluster.Brokers, in order, followed by brokers that appear only in
+	// replica lists.
+	brokers []*broker
+	byID    map[int32]*broker
+	open    []*broker   // open lists the brokers that may receive replicas.
+	racks   [][]*broker // the open brokers of each rack; a rack may have none
+	// hasFixedTotal is true for each rack whose replica count is fully determined by the rack rule.
+	hasFixedTotal []bool
 	disks         []*disk
 	openDisks     []*disk
 	fileSystems   []*fileSystem
-	topics        []topic // in the cluster's order
+	topics        []topic // topics is in the order of Cluster.Topics.
 	partitions    []partition
-	replicas      []replica // those of a partition are next to each other, and so are those of a topic
+	replicas      []replica // replicas is grouped by topic, and then by partition.
 
-	// negligibleBytes is a gain so small that one for each replica of a broker would not add up to its margin.
+	// negligibleBytes is the size below which a gain is ignored: 5 % of the average replica. Even
+	// one such gain per replica would stay within a broker's byteMargin.
 	negligibleBytes float64
 
 	hasDemandedMoves bool   // this round includes moves that the goal demands
-	draws            uint64 // the number of draws in this round
-	neededSteps      int    // an estimate for this round
+	draws            uint64 // draws counts the pseudo-random numbers used in this round.
+	neededSteps      int    // neededSteps estimates the steps that this round needs.
 	work             int    // the number of steps that were considered
 	isCutShort       bool   // the search has ended at one of its limits
-	withheld         string // why the first partition that Goal.Partial has left is not moved
+	withheld         string // withheld is the reason for the first partition skipped under Goal.Partial.
 }
 
 // bin is something that holds replicas and has a share of them: a broker or a disk.
@@ -52,28 +57,29 @@ type broker struct {
 	bin
 	index   int32
 	id      int32
-	rack    int32 // none if it is down, has no known rack, and others have racks
+	rack    int32 // rack is none for a down broker of unknown rack, if racks are in use.
 	down    bool
-	leaving bool // it must keep no replica
-	open    bool // it has a disk that is open
-	fill    bool // the goal names it in Fill
-	tally   int  // 0, except while sumTopicPenalties counts
+	leaving bool // leaving is set if the broker must be emptied.
+	open    bool // open is set if at least one disk may receive replicas.
+	fill    bool // fill is set if the broker is in Goal.Fill.
+	tally   int  // tally is scratch space for sumTopicPenalties, and otherwise 0.
 }
 
-// disk is a log directory. A broker has one more for the replicas whose directory is not known.
+// disk is a log directory. Each broker also has a placeholder disk for replicas whose directory is
+// unknown.
 type disk struct {
 	bin
 	index      int32
 	dir        int16 // an index of the broker's Dirs, or Unknown
-	open       bool  // it may get replicas
+	open       bool  // open is set if the disk may receive replicas.
 	cordoned   bool
-	offline    bool // it, or its broker, does not work
-	leaving    bool // it must keep no replica
+	offline    bool // offline is set if the disk has failed or its broker is down.
+	leaving    bool // leaving is set if the disk must be emptied.
 	fileSystem *fileSystem
-	movable    []sized // its replicas that are not tied to it, in no order
+	movable    []sized // movable lists the replicas that may leave this disk, unordered.
 }
 
-// sized is a replica with its size, so that a search by size reads nothing else.
+// sized pairs a replica with its size, so that a search by size needs no further lookups.
 type sized struct {
 	replica int32
 	bytes   float64
@@ -82,26 +88,27 @@ type sized struct {
 type partition struct {
 	bytes    float64
 	topic    int32
-	first    int32 // the index of its first replica
-	slots    int16 // the number of its replicas, before or after the plan, whichever is greater
-	factor   int16 // the number of its replicas after the plan
-	leader   int16 // the slot of its preferred leader; only valid after restoreOrder
-	frozen   bool  // the plan leaves it alone
-	isInSync bool  // all its replicas were in sync before the plan
+	first    int32 // first is the index of the first replica in model.replicas.
+	slots    int16 // slots is the larger of the old and the new replication factor.
+	factor   int16 // factor is the replication factor after the plan.
+	leader   int16 // leader is the preferred leader's slot. It is valid after restoreOrder.
+	frozen   bool  // frozen is set if the plan must not change the partition.
+	isInSync bool  // isInSync is set if all replicas were in sync before the plan.
 }
 
-// replica is a slot for one copy of a partition. The slots of a partition are interchangeable: a copy is only needed for a disk that
-// is the home of none of them.
+// replica is a slot for one replica of a partition. The slots of a partition are interchangeable:
+// data must be copied only to a disk that held none of the partition's replicas at the start of the
+// round.
 type replica struct {
 	partition int32
-	disk      int32 // none if it is dropped, or has no place yet
-	broker    int32 // of the disk
-	home      int32 // its disk at the beginning of the round; none if it is new
-	position  int32 // in the disk's movable
+	disk      int32 // disk is none if the replica is dropped or not yet placed.
+	broker    int32 // broker is the index of the disk's broker.
+	home      int32 // home is the disk at the start of the round, or none for a new replica.
+	position  int32 // position is the replica's index in disk.movable.
 	tie       tie
 }
 
-// tie says how far a replica may move.
+// tie restricts where a replica may move.
 type tie int8
 
 const (
@@ -120,7 +127,7 @@ func (m *model) siblings(r int32) []replica { return m.replicasOf(m.replicas[r].
 
 func (m *model) partitionOf(r int32) *partition { return &m.partitions[m.replicas[r].partition] }
 
-// given returns a partition as the caller has described it.
+// given returns partition p as it appears in the input cluster.
 func (m *model) given(p int32) *Partition {
 	t := m.partitions[p].topic
 	return &m.cluster.Topics[t].Partitions[p-m.topics[t].firstPartition]
@@ -183,7 +190,8 @@ func (m *model) unlist(r int32) {
 	d.movable = d.movable[:len(d.movable)-1]
 }
 
-// sortByDisk sorts the replicas of a partition, with the empty slots last. The search then does not depend on who the leaders are.
+// sortByDisk sorts the replicas of a partition by disk, with empty slots last. This makes the
+// search independent of which replicas are the preferred leaders.
 func sortByDisk(replicas []replica) {
 	slices.SortFunc(replicas, func(a, b replica) int { return cmp.Compare(uint32(a.disk), uint32(b.disk)) })
 }

@@ -2,8 +2,9 @@ package plan
 
 import "slices"
 
-// restoreOrder sorts the replicas of each partition as they were. A new replica takes the position of one that has left, and with the
-// first position the leadership. The lists of the disks are not valid afterwards.
+// restoreOrder puts the replicas of each partition back in their original order. A new replica
+// takes the position of a removed replica, and so may become the preferred leader. restoreOrder
+// invalidates disk.movable.
 func (m *model) restoreOrder() {
 	var ordered, added []replica
 	for i := range m.partitions {
@@ -35,7 +36,9 @@ func (m *model) restoreOrder() {
 	}
 }
 
-// heirOf returns the replica of a broker, or else takes that of its successor out of the added ones, or else returns an empty slot.
+// heirOf returns the replica that takes broker id's position in a replica list. That is the
+// broker's own replica if it stays. Otherwise it is the replica of the broker's successor, which is
+// removed from added, or else an empty slot.
 func (m *model) heirOf(id int32, replicas []replica, added *[]replica) replica {
 	for _, r := range replicas {
 		if r.disk != none && m.brokers[r.broker].id == id {
@@ -52,8 +55,9 @@ func (m *model) heirOf(id int32, replicas []replica, added *[]replica) replica {
 	return replica{disk: none}
 }
 
-// chooseFirstLeader passes over replicas that have only come first because the preferred leader was dropped, and cannot lead. It also
-// replaces a preferred leader that would keep the records worse than the leader does, because the controller elects it sooner or later.
+// chooseFirstLeader picks the initial preferred leader of a partition. If the old preferred leader
+// is gone, it picks the first replica that may lead. It also demotes a preferred leader with worse
+// retention settings than the current leader, because the controller would eventually elect it.
 func (m *model) chooseFirstLeader(p int32) {
 	replicas := m.replicasOf(p)[:m.partitions[p].factor]
 	if len(replicas) == 0 || m.partitions[p].frozen {
@@ -65,7 +69,7 @@ func (m *model) chooseFirstLeader(p int32) {
 		return
 	}
 	slot := slices.IndexFunc(replicas, func(r replica) bool { return m.mayLead(p, m.brokers[r.broker]) })
-	if slot < 0 { // a cordoned broker is the lesser evil
+	if slot < 0 { // Fall back to a cordoned broker.
 		slot = slices.IndexFunc(replicas, func(r replica) bool {
 			return !m.leadsWorse(p, m.brokers[r.broker]) && !m.isOutOfSync(p, m.brokers[r.broker])
 		})
@@ -98,10 +102,10 @@ const (
 	isDemanded
 	evensOut
 	onlyReorders
-	urgencies // their number
+	urgencies // urgencies is the number of reasons.
 )
 
-// plan compares the model with the cluster.
+// plan builds the Plan from the differences between the model and the input cluster.
 func (m *model) plan() *Plan {
 	plan := &Plan{Before: Loads(m.cluster), After: m.loadsAfter()}
 	var byUrgency [urgencies][]int32
@@ -136,7 +140,8 @@ func (m *model) givenOn(p int32, d *disk) (Replica, bool) {
 	return given[i], true
 }
 
-// isNewToPlan is needsCopy for the whole plan instead of one round.
+// isNewToPlan is like needsCopy, but compares with the input cluster instead of the start of the
+// round.
 func (m *model) isNewToPlan(p int32, d *disk) bool {
 	_, wasThere := m.givenOn(p, d)
 	return !wasThere
@@ -197,7 +202,7 @@ func (m *model) moveOf(p int32) Move {
 		case stays:
 			move.To[i] = m.placeOf(r)
 		case len(d.broker.disks) <= 2:
-			move.To[i] = Place{Broker: d.broker.id} // it has no choice, so it need not be told
+			move.To[i] = Place{Broker: d.broker.id} // The broker has only one directory.
 		default:
 			move.To[i] = m.placeOf(Replica{Broker: d.broker.id, Dir: d.dir})
 		}

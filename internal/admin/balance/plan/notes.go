@@ -9,7 +9,7 @@ import (
 	"gregor/internal/base/words"
 )
 
-// notes says what the plan leaves alone, and what stays uneven.
+// notes returns sentences that explain what the plan skips, and what stays uneven.
 func (m *model) notes(after []Load) []string {
 	notes := append(m.notesOnDifferences(m.open), m.noteOnMoving(), m.noteOnLostRacks())
 	if m.goal.Even || m.goal.Relieve || m.hasDemands() {
@@ -20,7 +20,8 @@ func (m *model) notes(after []Load) []string {
 		notes = append(notes, m.noteOnLeaderless())
 	}
 	if m.isCutShort {
-		// What stays uneven may have no other cause than this.
+		// Omit the other explanations, because the work limit alone may have caused the remaining
+		// imbalance.
 		notes = append(notes, "The cluster is too large and too uneven to plan everything at once. Balance it again after these moves.")
 	} else if m.goal.Even {
 		notes = append(notes, m.notesOnRacks()...)
@@ -37,7 +38,8 @@ func (m *model) hasDemands() bool {
 	return m.goal.ReplicationFactor > 0 || len(m.goal.Empty) > 0 || len(m.goal.EmptyDirs) > 0
 }
 
-// noteOnPartitions completes a sentence with the partitions of the selected topics for which something holds.
+// noteOnPartitions formats sentence with a description of the selected topics' partitions that
+// satisfy holds. It returns "" if there are none.
 func (m *model) noteOnPartitions(sentence string, holds func(p int32) bool) string {
 	n := 0
 	var first int32
@@ -58,7 +60,8 @@ func (m *model) noteOnPartitions(sentence string, holds func(p int32) bool) stri
 	return fmt.Sprintf(sentence, fmt.Sprintf("%d partitions, such as %s", n, m.nameOf(first)))
 }
 
-// noteOnBrokers completes a sentence with the brokers for which something holds.
+// noteOnBrokers formats sentence with the brokers that satisfy holds. It returns "" if there are
+// none.
 func (m *model) noteOnBrokers(sentence string, holds func(b *broker) bool) string {
 	var ids []int32
 	for _, b := range m.brokers {
@@ -124,7 +127,7 @@ func (m *model) noteOnFullDisks() string {
 	})
 }
 
-// extremes returns the open brokers with the least and the most of something.
+// extremes returns the open brokers with the lowest and the highest value of a measure.
 func (m *model) extremes(of func(b *broker) float64) (least, most *broker) {
 	for _, b := range m.open {
 		if least == nil || of(b) < of(least) {
@@ -137,7 +140,7 @@ func (m *model) extremes(of func(b *broker) float64) (least, most *broker) {
 	return least, most
 }
 
-// obstacle names what keeps two brokers from being even.
+// obstacle explains why two brokers cannot be evened out, or returns "" if the reason is unknown.
 func (m *model) obstacle(least, most *broker) string {
 	switch {
 	case len(m.notesOnDifferences([]*broker{least})) > 0:
@@ -226,7 +229,7 @@ func brokersNamed(ids []int32) string {
 	return "brokers " + someOf(ids)
 }
 
-// someOf lists the first few of some things.
+// someOf lists up to five items and counts the rest, as in "1, 2 and 3".
 func someOf[T any](things []T) string {
 	const most = 5
 	var words []string

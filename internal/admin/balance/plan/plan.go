@@ -1,48 +1,50 @@
 package plan
 
-// Plan is the way from a cluster to a goal.
+// Plan lists the moves that achieve a goal, and their effect.
 type Plan struct {
-	Moves         []Move   // at most one for each partition, the most urgent first
-	Before, After []Load   // in the order of the cluster's brokers
-	Copies        int      // replicas that are copied, between brokers or between the disks of one
-	Bytes         int64    // of those
-	Notes         []string // what stays uneven and why, as sentences
-	Withheld      string   // sentences: which settings keep the plan from a part of Fill, or of Empty with Partial
+	Moves         []Move   // Moves has at most one move per partition, most urgent first.
+	Before, After []Load   // Before and After are in the order of Cluster.Brokers.
+	Copies        int      // Copies counts the replicas copied between brokers or disks.
+	Bytes         int64    // Bytes is the total size of the copies.
+	Notes         []string // Notes explains what stays uneven, and why.
+	// Withheld explains which broker settings prevent part of Goal.Fill, or part of a Partial goal.
+	// It is empty if nothing is prevented.
+	Withheld string
 }
 
 // Move is the change of one partition. If only the order of its replicas changes, nothing is copied.
 type Move struct {
 	Topic     string
 	Partition int32
-	From, To  []Place // the first is the preferred leader
-	Bytes     int64   // of one replica
+	From, To  []Place // The first replica in each list is the preferred leader.
+	Bytes     int64   // Bytes is the size of one replica.
 }
 
-// Place is where a replica is.
+// Place is the location of a replica.
 type Place struct {
 	Broker int32
-	Dir    string // "" if it is not known, or if the broker may choose
+	Dir    string // Dir is empty if it is unknown, or if the broker may choose.
 }
 
-// Load is what a broker has.
+// Load sums up the replicas on a broker.
 type Load struct {
 	Broker   int32
 	Replicas int
-	Leaders  int // partitions whose preferred leader it is
+	Leaders  int // Leaders counts preferred leaderships.
 	Bytes    int64
-	Dirs     []DirLoad // in the order of the broker's Dirs
+	Dirs     []DirLoad // Dirs is in the order of Broker.Dirs.
 }
 
-// DirLoad is what a log directory has.
+// DirLoad sums up the replicas in a log directory.
 type DirLoad struct {
 	Replicas int
 	Bytes    int64
-	Free     int64 // or Unknown
+	Free     int64 // Free is the usable space in bytes, or Unknown.
 }
 
-// Refusal is the error of a goal that the cluster does not allow.
+// Refusal is the error returned for a goal that cannot be achieved in the cluster.
 type Refusal struct {
-	Reason string // sentences: what is in the way, and what to do
+	Reason string // Reason describes the obstacle and the remedy, in full sentences.
 
 	isAboutSettings bool
 }

@@ -34,7 +34,7 @@ func (m *model) rackName(b *broker) string {
 	return m.cluster.Brokers[b.index].Rack
 }
 
-// othersInRack counts the other replicas of a replica's partition in a rack.
+// othersInRack counts the replicas of r's partition that are in the given rack, excluding r.
 func (m *model) othersInRack(r int32, rack int32) int {
 	first := m.partitionOf(r).first
 	n := 0
@@ -46,8 +46,9 @@ func (m *model) othersInRack(r int32, rack int32) int {
 	return n
 }
 
-// rackChange returns how many more pairs of replicas share a rack if a replica goes to a broker. A replica whose rack is not known
-// is assumed to be in the rack that the move goes to, so that no move makes the spread worse unknowingly.
+// rackChange returns the change in the number of same-rack replica pairs if r moves to the given
+// broker. Replicas of unknown rack are assumed to be in the target's rack, so that a move never
+// worsens the spread unnoticed.
 func (m *model) rackChange(r int32, to *broker) int {
 	from := m.replicas[r].broker
 	if from == none {
@@ -105,7 +106,7 @@ func (m *model) bestRackChange(r int32) int {
 	return best
 }
 
-// isBadlySpread reports whether a replica shares its rack with more of its partition than it would elsewhere.
+// isBadlySpread reports whether moving a replica to another rack would spread its partition better.
 func (m *model) isBadlySpread(r int32) bool {
 	from := m.diskOf(r)
 	if len(m.racks) < 2 || from == nil || from.broker.rack == none {

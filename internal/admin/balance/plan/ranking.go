@@ -11,7 +11,8 @@ type measure func(*bin) gauge
 func countOf(b *bin) gauge { return b.count }
 func bytesOf(b *bin) gauge { return b.bytes }
 
-// ranking keeps bins sorted, from the one that is furthest below its band to the one that is furthest above.
+// ranking keeps bins sorted by their distance from the acceptable range, from most underloaded to
+// most overloaded.
 type ranking struct {
 	measure measure
 	entries []rank
@@ -71,16 +72,19 @@ func (r *ranking) reinsert(i int) {
 	r.entries[position] = entry
 }
 
-// partners says with which bins a bin that is outside its band may be evened out.
+// partners selects which bins may exchange replicas with an overloaded or underloaded bin.
 type partners bool
 
 const (
-	oppositeOnly partners = false // those that are outside on the other side, so that each copy serves two bins
+	// oppositeOnly pairs overloaded bins only with underloaded bins, so that each copy helps both.
+	oppositeOnly partners = false
 	anyPartner   partners = true
 )
 
-// evenOut takes the bin that is furthest from its band, and calls transfer for it and one partner after the other, beginning at the
-// other end of the ranking, until that succeeds. A bin for which it never does is given up. It reports whether anything has changed.
+// evenOut repeatedly picks the bin that is furthest from its band, and calls transfer with each
+// partner, starting at the opposite end of the ranking, until a transfer succeeds. A bin without
+// any successful transfer is dropped from the ranking. evenOut reports whether it changed the
+// model.
 func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer func(from, to *bin) bool) bool {
 	r := newRanking(bins, measure)
 	m.work += len(bins)
@@ -104,7 +108,8 @@ func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer fu
 	return changed
 }
 
-// transferOnce finds a partner for the last bin of a ranking, or for the first.
+// transferOnce makes one transfer out of the most overloaded bin if forLast is set, and otherwise
+// into the most underloaded bin. It reports whether it found a partner.
 func (m *model) transferOnce(r *ranking, forLast bool, with partners, transfer func(from, to *bin) bool) bool {
 	last := len(r.entries) - 1
 	for i := 0; i < last && m.hasTime(); i++ {
@@ -126,7 +131,8 @@ func (m *model) transferOnce(r *ranking, forLast bool, with partners, transfer f
 	return false
 }
 
-// mayTransfer is false for the pairs of brokers whose replicas need not be looked at, because none could be moved.
+// mayTransfer is a quick check that returns false if no replica can move from one broker to the
+// other.
 func (m *model) mayTransfer(from, to *broker) bool {
 	if from.rack != to.rack && (m.hasFixedTotal[from.rack] || m.hasFixedTotal[to.rack]) {
 		return false

@@ -5,14 +5,17 @@ import "math"
 // triesPerPartition is the number of variations that refine tries for each partition that the round has changed.
 const triesPerPartition = 400
 
-// maxTries is lower for a large cluster. There each try takes longer, and gains less: the first choice was one among many.
+// maxTries returns the limit on the variations that refine tries. The limit is lower in a large
+// cluster, where each try takes longer, and gains less because the original step was already chosen
+// from many candidates.
 func (m *model) maxTries() int { return 150 * m.sampleSize() * m.sampleSize() }
 
-// refine looks for better ways to use the copies that the round has decided on, and for copies that are not needed. It tries small
-// variations: a copy goes elsewhere or is not made, another replica is copied in its place, two copies exchange their destinations,
-// one copy does the work of two. It never adds to the number of copies.
+// refine is a local search that improves the round's copies without adding any. It tries small
+// random variations: redirecting or dropping a copy, copying another replica instead, swapping the
+// destinations of two copies, or merging two copies into one.
 //
-// It also keeps variations that change nothing in the score, because a better one can often only be reached through those.
+// refine also keeps variations that leave the score unchanged, because they often lead to better
+// variations.
 func (m *model) refine() {
 	var changed []int32
 	isListed := make([]bool, len(m.partitions))
@@ -23,7 +26,7 @@ func (m *model) refine() {
 		}
 	}
 	tries := min(triesPerPartition*len(changed), m.maxTries())
-	work := m.work // the tries have their own limit
+	work := m.work // Restored below, because refine has its own limit.
 	for ; tries > 0 && len(changed) > 0; tries-- {
 		i := m.draw(len(changed))
 		p := changed[i]
@@ -96,7 +99,8 @@ func isOnDisk(replicas []replica, d int32) bool {
 	return false
 }
 
-// drawReplica returns a replica of a partition that has a disk, and more often than not one that is a copy.
+// drawReplica returns a random placed replica of a partition, with a bias towards replicas that are
+// being copied.
 func (m *model) drawReplica(p int32) int32 {
 	first := m.partitions[p].first
 	slots := int(m.partitions[p].slots)
@@ -115,7 +119,8 @@ func (m *model) drawReplica(p int32) int32 {
 	return drawn
 }
 
-// drawStep returns a step of a changed partition that adds no copy: back to a disk that it has left, or a copy to another disk.
+// drawStep returns a random step for a changed partition that needs no additional copy. The step
+// either returns a replica to a disk that the partition has left, or redirects an existing copy.
 func (m *model) drawStep(p int32) step {
 	r := m.drawReplica(p)
 	home := m.vacantHome(p)
@@ -129,8 +134,9 @@ func (m *model) drawStep(p int32) step {
 	return step{r, disks[m.draw(len(disks))]}
 }
 
-// takeShortcut replaces two copies, of which one goes to the disk that the other leaves, with one that goes the whole way. first takes
-// the former back. It returns the replica that is copied instead, or none.
+// takeShortcut tries to replace two copies, from disk A to B and from B to C, with one copy from A
+// to C. first is the step that undoes the copy from A to B. takeShortcut returns the replica that
+// is copied instead, or none.
 func (m *model) takeShortcut(first step, changed []int32) int32 {
 	between := m.diskOf(first.replica)
 	if !m.isCopy(first.replica) || m.needsCopy(m.replicas[first.replica].partition, first.to) {
@@ -145,7 +151,8 @@ func (m *model) takeShortcut(first step, changed []int32) int32 {
 		if !m.isCopy(r) {
 			continue
 		}
-		// With a size between those of the two, each of the three disks stays near its bytes.
+		// Pick a size between the sizes of the two undone copies, so that the load of all three
+		// disks changes little.
 		one := m.partitionOf(first.replica).bytes
 		wanted := one + (m.partitions[p].bytes-one)*float64(m.draw(3))/2
 		direct, found := m.closest(&first.to.bin, &m.diskOf(r).bin, wanted, 0, math.Inf(1))
@@ -157,7 +164,8 @@ func (m *model) takeShortcut(first step, changed []int32) int32 {
 	return none
 }
 
-// drawSecondStep returns a step that makes up for a first: it fills the disk which that has left, or relieves the one it went to.
+// drawSecondStep returns a random step that compensates for first: it refills first's source disk,
+// or unloads first's target disk.
 func (m *model) drawSecondStep(first step, changed []int32) step {
 	left := m.diskOf(first.replica)
 	switch m.draw(5) {
@@ -168,7 +176,8 @@ func (m *model) drawSecondStep(first step, changed []int32) step {
 	case 3:
 		return m.homeward(m.drawMovable(first.to), m.drawOpenDisk(left))
 	}
-	// Few of a disk's replicas belong to changed partitions, so those are looked for in their own list.
+	// Sample the changed partitions directly, because a random replica of the disk would rarely
+	// belong to one.
 	for range m.sampleSize() {
 		p := changed[m.draw(len(changed))]
 		for i, r := range m.replicasOf(p) {
@@ -194,7 +203,9 @@ func (m *model) drawMovable(d *disk) int32 {
 	return d.movable[m.draw(len(d.movable))].replica
 }
 
-// homeward returns the step of a replica to a disk, or to its partition's home if that is on the same broker.
+// homeward returns the step that moves r to the given disk. If r would return to a broker that held
+// the partition at the start of the round, the step uses the original disk instead, which avoids a
+// copy.
 func (m *model) homeward(r int32, to *disk) step {
 	if r == none || m.replicas[r].broker == to.broker.index {
 		return step{r, to}

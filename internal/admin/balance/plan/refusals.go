@@ -10,7 +10,8 @@ import (
 
 func refuse(format string, args ...any) error { return &Refusal{Reason: fmt.Sprintf(format, args...)} }
 
-// checkGoal refuses a goal that names what does not exist. A broker in Empty may be unknown: then it is empty already.
+// checkGoal refuses an impossible replication factor, and unknown topics or directories. An unknown
+// broker in Empty is accepted, because it is already empty.
 func (m *model) checkGoal() error {
 	factor := m.goal.ReplicationFactor
 	if factor < 0 || factor > math.MaxInt16 {
@@ -132,7 +133,8 @@ func (m *model) refuseWithoutSpace(p int32, full []int32) error {
 		m.nameOf(p), words.Size(m.partitions[p].bytes), brokersNamed(full), 100*demandedFull)
 }
 
-// racksOf returns the numbers of named racks that a partition is in before the plan, and of any racks that it is in now.
+// racksOf counts the racks of a partition before the plan and in the model. The count before the
+// plan ignores brokers without a rack name.
 func (m *model) racksOf(p int32) (before, now int) {
 	racks := make([]int32, 0, 8)
 	for _, r := range m.given(p).Replicas {
@@ -151,7 +153,8 @@ func (m *model) racksOf(p int32) (before, now int) {
 	return before, len(racks)
 }
 
-// hasLostRacks reports whether a partition is in fewer racks than before, and than its replication factor explains.
+// hasLostRacks reports whether a partition spans fewer racks than before, beyond the loss that a
+// lower replication factor forces.
 func (m *model) hasLostRacks(p int32) bool {
 	if len(m.racks) < 2 {
 		return false
@@ -160,7 +163,7 @@ func (m *model) hasLostRacks(p int32) bool {
 	return now < min(before, int(m.partitions[p].factor))
 }
 
-// checkRacks refuses to leave a partition in fewer racks because a replica has had to move.
+// checkRacks returns a refusal if placing the replica moved has left its partition in fewer racks.
 func (m *model) checkRacks(p int32, moved int32) error {
 	if !m.hasLostRacks(p) {
 		return nil

@@ -27,7 +27,8 @@ func (m *model) evenCounts() bool {
 	return m.evenOut(binsOf(m.open), countOf, anyPartner, m.transferThroughThird) || changed
 }
 
-// evensCounts reports whether a replica that goes from one gauge to another brings them nearer to their bands.
+// evensCounts reports whether moving one replica from one bin to another brings their counts closer
+// to the acceptable ranges.
 func evensCounts(from, to gauge) bool { return from.penaltyChange(-1)+to.penaltyChange(+1) < 0 }
 
 // transferReplica moves one replica from a bin with too many to one with too few.
@@ -35,17 +36,20 @@ func (m *model) transferReplica(from, to *bin) bool {
 	return evensCounts(from.count, to.count) && m.takeBestSized(from, to, m.sample(from, to, m.sampleSize()))
 }
 
-// takeBestSized takes the step that suits the disks and topics best, and among those the one that is nearest to the wanted size.
+// takeBestSized takes the step that best balances disks and topics. Ties are broken in favour of
+// the replica whose size is closest to the wanted size.
 func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 	var best choice
 	for _, s := range steps {
 		wanted := wantedSize(from, to)
 		d := m.diskOf(s.replica)
 		if d.count.outside(0) > 0 {
-			// The disks of a broker give up equal numbers, so one with more bytes must give up larger replicas.
+			// A broker's disks give up equal numbers of replicas, so a fuller disk must give up
+			// larger replicas.
 			wanted = d.bytes.surplus() / d.count.surplus()
 		}
-		// Judged by the rules of bytes the largest replica would win each time, and the bins would overshoot.
+		// Ignore the byte rules here. They would always favour the largest replica, and the bins
+		// would overshoot their shares.
 		change := m.effect(s)
 		change.broken[ruleBytes] = 0
 		change.broken[ruleDiskBytes] = 0
@@ -56,15 +60,17 @@ func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 	return best.found && m.takeIfBetter(best.step)
 }
 
-// wantedSize returns the smallest size of replica with which both bins reach their bands of bytes when they reach their counts.
+// wantedSize returns the smallest average replica size with which evening out the counts of two
+// bins also evens out their bytes.
 func wantedSize(from, to *bin) float64 {
 	toShed := (from.bytes.value - from.bytes.high) / max(from.count.outside(0), 1)
 	toGain := (to.bytes.low - to.bytes.value) / max(-to.count.outside(0), 1)
 	return max(toShed, toGain, 0)
 }
 
-// transferThroughThird moves a replica from one broker to a third, and another from there to the second. That is needed if racks
-// allow none of the first broker's replicas on the second.
+// transferThroughThird shifts one replica's worth of load through a third broker: one replica moves
+// from the source to the third broker, and another from the third broker to the target. This helps
+// when racks forbid every direct move.
 func (m *model) transferThroughThird(from, to *bin) bool {
 	if !m.goal.Even || !evensCounts(from.count, to.count) || from.movableCount() == 0 {
 		return false
@@ -92,7 +98,8 @@ func (m *model) transferThroughThird(from, to *bin) bool {
 
 func (m *model) smallest(from, to *bin) (step, bool) { return m.closest(from, to, 0, 0, math.Inf(1)) }
 
-// offer is one half of an exchange. Without a step it is the offer of nothing.
+// offer is one half of an exchange of replicas. The zero offer means that no replica moves in that
+// direction.
 type offer struct {
 	step  step
 	bytes float64
@@ -105,14 +112,15 @@ func (m *model) offers(steps []step) []offer {
 		change := m.effect(s)
 		offers[i] = offer{s, m.partitionOf(s.replica).bytes, change.price}
 		if change.broken[ruleTopics] > 0 {
-			offers[i].price += offers[i].bytes + m.negligibleBytes + copyOverhead // it takes another copy to make up for that
+			// Add the price of the further copy that would restore the topic's spread.
+			offers[i].price += offers[i].bytes + m.negligibleBytes + copyOverhead
 		}
 	}
 	return offers
 }
 
-// transferBytes moves a large replica from a bin with too many bytes to one with too few, and a small one back unless the counts
-// allow for the difference.
+// transferBytes moves a large replica from an overloaded bin to an underloaded bin. A small replica
+// moves back, unless the replica counts permit a one-way move.
 func (m *model) transferBytes(from, to *bin) bool {
 	gap := from.bytes.surplus() - to.bytes.surplus()
 	need := max(from.bytes.outside(0), -to.bytes.outside(0))
@@ -148,7 +156,8 @@ func (m *model) transferBytes(from, to *bin) bool {
 	return m.takeIfBetter(m.exchange(given.step, returned.step))
 }
 
-// transferDiskBytes is transferBytes, except that the last few bytes of two disks are not worth copies of their own.
+// transferDiskBytes is like transferBytes, but does nothing if both disks are already close to
+// their shares.
 func (m *model) transferDiskBytes(from, to *bin) bool {
 	if from.bytes.isNearEnough() && to.bytes.isNearEnough() {
 		return false
@@ -180,8 +189,8 @@ func (m *model) bestExchange(from, to gauge, offers, returns []offer) (bestGiven
 	return bestGiven, bestReturned
 }
 
-// exchange returns two opposite steps between bins so that each replica takes the disk of the other where it can, which keeps the
-// counts of the disks.
+// exchange adjusts two opposite steps so that the replicas swap disks where possible. This keeps
+// the replica count of each disk unchanged.
 func (m *model) exchange(a, b step) (step, step) {
 	return m.preferDisk(a, m.diskOf(b.replica)), m.preferDisk(b, m.diskOf(a.replica))
 }
@@ -193,7 +202,8 @@ func (m *model) preferDisk(s step, d *disk) step {
 	return s
 }
 
-// fillWithTopics spreads the lopsided topics with moves that the counts need anyway. Most of a new broker's replicas come this way.
+// fillWithTopics spreads uneven topics, using only moves that are needed anyway to even out the
+// replica counts. A new broker receives most of its replicas this way.
 func (m *model) fillWithTopics() {
 	transfer := func(from, to *bin, steps []step) bool {
 		return from.count.outside(0) > 0 && to.count.outside(0) < 0 && m.takeBestSized(from, to, steps)
@@ -223,7 +233,7 @@ func (m *model) spreadTopic(t *topic, with partners, transfer func(from, to *bin
 		steps = steps[:0]
 		for i := range m.scattered(len(candidates)) {
 			if m.replicas[candidates[i]].broker != from.broker.index {
-				continue // it has been moved
+				continue // An earlier step has moved this replica.
 			}
 			s, allowed := m.stepTo(candidates[i], to, false)
 			if allowed {

@@ -15,7 +15,7 @@ const (
 	ruleDiskCount
 	ruleDiskBytes
 	ruleTopics
-	rules // their number
+	rules // rules is the number of rules.
 )
 
 const (
@@ -30,7 +30,7 @@ type score struct {
 	broken     [rules]float64 // how badly each rule is broken
 	price      float64        // the bytes to copy, and a little for each topic that is not perfectly even
 	copies     int
-	extraBytes float64 // the distance of brokers and disks from their bands of bytes
+	extraBytes float64 // extraBytes is the total distance of bins from their acceptable sizes.
 }
 
 func (s *score) add(other *score) {
@@ -98,10 +98,12 @@ func (g *gauge) distanceChange(change float64) float64 {
 
 func (g *gauge) surplus() float64 { return g.value - g.share }
 
-// gainedMuch reports whether a gauge of bytes has come nearer to its band in this round by more than sizes usually change.
+// gainedMuch reports whether this round has moved a byte gauge towards its band by at least
+// byteMargin, which exceeds the usual fluctuation of sizes.
 func (g *gauge) gainedMuch() bool { return g.distanceChange(g.start-g.value) >= byteMargin(g.share) }
 
-// isNearEnough reports whether a gauge of bytes is in its band, or has gained much and is now well within the tolerance.
+// isNearEnough reports whether a byte gauge is inside its band, or has improved significantly in
+// this round and is now well within the tolerance.
 func (g *gauge) isNearEnough() bool {
 	return g.outside(0) == 0 || g.gainedMuch() && math.Abs(g.surplus()) <= 1.6*byteMargin(g.share)
 }

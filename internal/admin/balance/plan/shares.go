@@ -2,7 +2,8 @@ package plan
 
 import "math"
 
-// byteMargin returns how far from its share of bytes a plan leaves a broker or disk. Twice as far is tolerated without a plan.
+// byteMargin returns how close to its share of bytes a plan brings a broker or disk. A deviation of
+// up to twice the margin causes no moves.
 func byteMargin(share float64) float64 { return max(share/20, 512<<10) }
 
 // roundingError is how far from a whole number a share may be and still count as that number.
@@ -14,7 +15,8 @@ func (g *gauge) setCountShare(share float64) {
 	g.high = math.Ceil(share - roundingError)
 }
 
-// setByteShare sets the band of bytes. If the value is tolerable the band includes it: it need not get better, and must not get worse.
+// setByteShare sets the share and the band of a byte gauge. If the current value is tolerable, the
+// band is widened to include it, so the value need not improve but must not get worse.
 func (g *gauge) setByteShare(share float64) {
 	share = math.Round(share)
 	margin := math.Round(byteMargin(share))
@@ -32,7 +34,7 @@ func (g *gauge) setNoShare() {
 	*g = gauge{value: g.value, start: g.value, share: g.value, low: math.Inf(-1), high: math.Inf(1)}
 }
 
-// amount is some replicas and their bytes.
+// amount is a number of replicas and their total size.
 type amount struct{ count, bytes float64 }
 
 func (a *amount) add(times float64, other amount) {
@@ -40,24 +42,25 @@ func (a *amount) add(times float64, other amount) {
 	a.bytes += times * other.bytes
 }
 
-// bounds are the least and the most that something can hold.
+// bounds is a closed range of replica counts or bytes.
 type bounds struct{ least, most float64 }
 
 func (b bounds) clamp(value float64) float64 { return min(max(value, b.least), b.most) }
 
-// census is what the shares follow from.
+// census contains the totals from which the shares of brokers and disks are computed.
 type census struct {
-	total        amount    // on open brokers, or still to be placed
-	least, most  []amount  // for each rack
-	fixed        []amount  // for each disk: what does not move for the sake of evenness
-	largestOther []float64 // for each disk: the bytes of the largest of its other replicas
+	total        amount    // total covers replicas on open brokers and unplaced replicas.
+	least, most  []amount  // least and most bound the load of each rack.
+	fixed        []amount  // fixed is each disk's load that balancing does not move.
+	largestOther []float64 // largestOther is the size of each disk's largest movable replica.
 }
 
-// layout is what decides in which racks the replicas of a partition can be.
+// layout contains the properties of a partition that determine how its replicas can be spread over
+// racks.
 type layout struct {
 	movable    int16
 	fixed      int16
-	fixedRacks [4]int32 // of the first few replicas that do not move
+	fixedRacks [4]int32 // fixedRacks holds the racks of the first unmovable replicas.
 }
 
 // setShares sets the limits of the file systems, and the bands of all brokers, disks and topics.
@@ -105,7 +108,9 @@ func (m *model) takeCensus() *census {
 		fixed:        make([]amount, len(m.disks)),
 		largestOther: make([]float64, len(m.disks)),
 	}
-	var layouts []layout // in the order of their first appearance, because the order of a map changes and with it a sum
+	// Keep the layouts in order of appearance. Map order is random, and would make the
+	// floating-point sums differ between runs.
+	var layouts []layout
 	partitions := map[layout]*amount{}
 	for p := range m.partitions {
 		l := m.countPartition(c, int32(p))
@@ -125,7 +130,8 @@ func (m *model) takeCensus() *census {
 	return c
 }
 
-// countPartition adds the replicas of a partition that stay in their racks to a census, and returns the layout of the others.
+// countPartition adds the replicas of a partition that cannot change racks to the census, and
+// returns the partition's layout.
 func (m *model) countPartition(c *census, p int32) layout {
 	one := amount{1, m.partitions[p].bytes}
 	keepsRacks := m.hasUnknownRack(p)
@@ -161,8 +167,9 @@ func (m *model) countPartition(c *census, p int32) layout {
 	return l
 }
 
-// rackBounds returns how many of the movable replicas of a well spread partition each rack has. The racks are filled level by level;
-// any of them may get one of the replicas that are too few for another level.
+// rackBounds returns the minimum and maximum number of movable replicas per rack for a well-spread
+// partition. Replicas are dealt to the racks in rounds, and any rack may get a replica of the last,
+// incomplete round.
 func (m *model) rackBounds(l layout) []bounds {
 	fixed := make([]int, len(m.racks))
 	for _, rack := range l.fixedRacks[:l.fixed] {
@@ -188,8 +195,9 @@ func (m *model) rackBounds(l layout) []bounds {
 	return result
 }
 
-// boundsOf returns the bounds of a bin's replicas and bytes. A partition that is larger than a share must be somewhere, so the bin
-// that has it gets a larger share, and the others are only compared with each other.
+// boundsOf returns the range of replica counts and bytes that a bin can hold. The minimum size
+// includes the bin's largest replica. An oversized partition has to be stored somewhere, so its bin
+// gets a larger share, and the other bins divide the rest.
 func (c *census) boundsOf(b *bin) (count, bytes bounds) {
 	var fixed amount
 	largest := 0.0
@@ -227,7 +235,8 @@ func (m *model) divide(total float64, racks, brokers []bounds) []float64 {
 	return shares
 }
 
-// levelFor returns the lowest level at which a sum that grows with the level reaches a total.
+// levelFor uses bisection to find the lowest level at which sum reaches total. sum must be
+// non-decreasing.
 func levelFor(total float64, sum func(level float64) float64) float64 {
 	low := 0.0
 	high := total
@@ -242,7 +251,7 @@ func levelFor(total float64, sum func(level float64) float64) float64 {
 	return high
 }
 
-// setDiskShares divides what a broker will have among its open disks.
+// setDiskShares divides a broker's expected load among its open disks.
 func (c *census) setDiskShares(b *broker) {
 	disks := b.openDiskBins()
 	if len(disks) < 2 {

@@ -6,29 +6,30 @@ import (
 	"slices"
 )
 
-// How full a file system may get, as parts of its size.
+// These are the limits on the usage of a file system, as fractions of its size.
 const (
-	relieved     = 0.80 // what relief aims at; no move that only serves evenness goes beyond it
-	nearlyFull   = 0.85 // above this Relieve and Even move replicas away
-	demandedFull = 0.90 // for the moves that a goal demands
-	brieflyFull  = 0.95 // while old and new copies both exist
+	relieved     = 0.80 // Relief aims at this usage, and balancing never exceeds it.
+	nearlyFull   = 0.85 // Above this usage, Relieve and Even move replicas away.
+	demandedFull = 0.90 // Moves that the goal demands may reach this usage.
+	brieflyFull  = 0.95 // This usage is allowed while old and new copies coexist.
 )
 
-// fileSystem is the space of one or more disks.
+// fileSystem tracks the space shared by one or more log directories.
 type fileSystem struct {
-	total    float64 // 0 if it is not known
-	free     float64 // before the plan
-	used     float64 // after the plan
-	incoming float64 // the bytes that the plan copies to it
-	limit    float64 // what is used beyond this breaks the rule of space
+	total    float64 // total is the size in bytes, or 0 if unknown.
+	free     float64 // free is the free space before the plan.
+	used     float64 // used is the used space after the plan.
+	incoming float64 // incoming is the number of bytes that the plan copies here.
+	limit    float64 // Usage above limit violates the space rule.
 	disks    []*disk
 }
 
-// findFileSystems gives each disk of known size its file system.
+// findFileSystems assigns a fileSystem to each disk of known size.
 //
-// Kafka does not say which directories share one, as they do when several brokers run on one machine. Those that do report the same
-// size and about the same free space. So do separate disks of the same type in a balanced cluster, but there the used space of one
-// is too small to hold the replicas of all.
+// Kafka does not report which directories share a file system, as they do when several brokers run
+// on one machine. Such directories report the same size and about the same free space. So do
+// separate disks of the same type in a balanced cluster, but their replicas add up to more than the
+// used space of a single disk.
 func (m *model) findFileSystems() {
 	var known []*disk
 	for _, d := range m.disks {
@@ -58,20 +59,22 @@ func (m *model) findFileSystems() {
 	}
 }
 
-// resembles allows for some writes between the answers of two brokers.
+// resembles reports whether f and other could be the same file system. Their free space may differ
+// by 1 % of the size, because brokers measure it at different times.
 func (f *fileSystem) resembles(other *fileSystem) bool {
 	return f.total == other.total && math.Abs(f.free-other.free) <= f.total/100
 }
 
-// addFileSystems adds one file system for disks that resemble each other, or one for each.
+// addFileSystems decides whether disks with similar size and free space share one file system, and
+// adds their file systems to the model.
 func (m *model) addFileSystems(disks []*disk) {
 	first := disks[0].fileSystem
 	bytes := 0.0
 	for _, d := range disks {
 		bytes += d.bytes.value
 	}
-	// New disks of one type look the same, also when they have the first replicas of new topics. Taken for one file system, all of
-	// them together would get only what fits on one.
+	// Treat nearly empty disks as separate. New disks of the same type look identical, and merging
+	// them would limit all of them together to the capacity of one disk.
 	looksNew := first.used < first.total/10
 	if looksNew || bytes > 1.1*first.used {
 		for _, d := range disks {
@@ -95,7 +98,7 @@ func (f *fileSystem) setLimit(relieve bool) {
 
 func (f *fileSystem) isNearlyFull() bool { return f.total > 0 && f.used > nearlyFull*f.total }
 
-// excess returns the bytes beyond the limit, if some more were used.
+// excess returns the number of bytes above the limit if usage grew by more.
 func (f *fileSystem) excess(more float64) float64 {
 	if f.total == 0 {
 		return 0
@@ -113,7 +116,8 @@ func (f *fileSystem) canReceive(bytes float64) bool {
 	return f.free > 0 && f.incoming+bytes <= room
 }
 
-// hasRoom reports whether a replica may come from a disk, which is nil for a new replica.
+// hasRoom reports whether f has space for a replica of the given size. from is the replica's
+// current disk, or nil for a new replica. Demanded moves have a higher limit.
 func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
 	switch {
 	case f.total == 0:
@@ -123,7 +127,8 @@ func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
 	case from != nil && from.fileSystem == f:
 		return true
 	case demanded:
-		// A file system that is full of other things still takes what is little compared with its free space.
+		// A file system that is already above the limit still accepts up to a tenth of its free
+		// space.
 		return f.incoming+bytes <= max(f.free-(1-demandedFull)*f.total, f.free/10)
 	}
 	return f.used+bytes <= relieved*f.total
@@ -192,7 +197,9 @@ func (m *model) relieveTo(from *disk, b *broker) bool {
 	return false
 }
 
-// relievingStep returns the largest of a sample, as long as that is not more than must go. The last step is chosen to fit.
+// relievingStep picks a replica to move off an overfull disk. It takes the largest replica of a
+// sample if that is smaller than the excess, and otherwise the replica whose size is closest to the
+// excess.
 func (m *model) relievingStep(from, to *disk) (step, bool) {
 	excess := from.fileSystem.excess(0)
 	var best step

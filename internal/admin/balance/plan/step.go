@@ -15,7 +15,7 @@ func (m *model) hasReplica(p int32, b *broker) bool {
 	return false
 }
 
-// mayGoToBroker reports whether a replica may be on a broker, whatever the disk.
+// mayGoToBroker reports whether a replica may be placed on a broker, without considering disks.
 func (m *model) mayGoToBroker(r int32, to *broker) bool {
 	m.work++
 	replica := &m.replicas[r]
@@ -37,8 +37,8 @@ func (m *model) isExcluded(p int32, b *broker) bool {
 	return m.wasDroppedOutOfSync(p, b) || m.isBarred(p, b)
 }
 
-// wasDroppedOutOfSync reports whether a lower replication factor has cost a broker a replica that is out of sync. It must not get it
-// back in place of one that is in sync.
+// wasDroppedOutOfSync reports whether the replication factor of p is being lowered, and b had an
+// out-of-sync replica. That replica must not be restored in place of an in-sync replica.
 func (m *model) wasDroppedOutOfSync(p int32, b *broker) bool {
 	return m.partitions[p].factor < m.partitions[p].slots && m.isOutOfSync(p, b)
 }
@@ -56,7 +56,8 @@ func (m *model) isOutOfSync(p int32, b *broker) bool {
 	return false
 }
 
-// mayGoToDisk reports whether a replica may go to a disk of a broker that it may be on.
+// mayGoToDisk reports whether a replica may move to a disk. The caller must have checked
+// mayGoToBroker.
 func (m *model) mayGoToDisk(r int32, to *disk, demanded bool) bool {
 	p := m.replicas[r].partition
 	from := m.diskOf(r)
@@ -79,7 +80,8 @@ func (m *model) mayGoToDisk(r int32, to *disk, demanded bool) bool {
 func (m *model) mayCopy(r int32, to *disk) bool {
 	from := m.diskOf(r)
 	if m.isCopy(r) {
-		// The copy only gets another destination. One that is made to fill a broker must still do that.
+		// This only redirects an existing copy. A copy to a broker in Goal.Fill must still go to
+		// such a broker.
 		return m.receives(to.broker) || !from.broker.fill
 	}
 	if from.fileSystem.excess(0) > 0 && from.fileSystem != to.fileSystem && (m.goal.Even || m.goal.Relieve) {
@@ -96,10 +98,11 @@ func (m *model) mayLeave(r int32, to *disk) bool {
 // receives reports whether the goal allows copies to a broker for the sake of evenness.
 func (m *model) receives(b *broker) bool { return m.goal.Even || b.fill }
 
-// canCopyWithin is false if a broker has a partition in a directory that it cannot copy from.
+// canCopyWithin returns false if b holds the partition in an offline or unknown directory, and so
+// cannot copy it to another of its directories.
 func (m *model) canCopyWithin(p int32, b *broker) bool {
 	if len(b.disks) <= 2 {
-		return true // it has only one directory
+		return true // b has at most one directory, plus the placeholder disk.
 	}
 	for _, r := range m.given(p).Replicas {
 		if r.Broker == b.id {
@@ -114,7 +117,9 @@ func (m *model) isAllowed(s step) bool {
 	return m.mayGoToBroker(s.replica, s.to.broker) && m.mayGoToDisk(s.replica, s.to, false)
 }
 
-// stepTo returns the step that takes a replica to the best disk of a bin: its home, or else the one with the least for its share.
+// stepTo returns the step that moves a replica to the best disk of a bin. It prefers a disk that
+// already held the partition, and otherwise the least loaded disk. It returns false if no step is
+// allowed.
 func (m *model) stepTo(r int32, to *bin, demanded bool) (step, bool) {
 	if !m.mayGoToBroker(r, to.broker) {
 		return step{}, false
@@ -162,7 +167,8 @@ func (m *model) effect(s step) score {
 	return change
 }
 
-// addDiskChange adds to a score what it means that a disk gets (+1) a replica from another, or loses (-1) one to it.
+// addDiskChange adds to s the effect of disk d gaining (sign +1) or losing (sign -1) a replica of
+// p. other is the disk at the other end of the move, or nil.
 func (m *model) addDiskChange(s *score, p int32, d, other *disk, sign float64) {
 	bytes := sign * m.partitions[p].bytes
 	if other == nil || other.fileSystem != d.fileSystem {
@@ -221,8 +227,9 @@ func (m *model) effectOf(steps ...step) (score, bool) {
 	return change, allowed
 }
 
-// wouldOverfill reports whether some steps give a broker more replicas than Fill asks for. Without this limit a broker that is filled
-// would take the surplus of all others, since it is the only one that may.
+// wouldOverfill reports whether the steps give a broker in Goal.Fill more than its share of
+// replicas. Without this check such a broker, being the only permitted target, would absorb the
+// surplus of all other brokers.
 func (m *model) wouldOverfill(steps []step) bool {
 	if m.goal.Even {
 		return false
@@ -250,7 +257,7 @@ func (m *model) takeIfBetter(steps ...step) bool {
 	return true
 }
 
-// take changes the model. A step to no disk drops its replica.
+// take applies steps to the model. A step with a nil disk unassigns its replica.
 func (m *model) take(steps ...step) {
 	for _, s := range steps {
 		m.unlist(s.replica)
@@ -259,7 +266,8 @@ func (m *model) take(steps ...step) {
 	}
 }
 
-// shift moves a replica in all sums, but not in the lists of the disks. It is for trying a step out, and must be undone.
+// shift moves a replica and updates all totals, but not disk.movable. A caller that only tries a
+// step out must shift the replica back.
 func (m *model) shift(r int32, to *disk) {
 	replica := &m.replicas[r]
 	if replica.disk != none {

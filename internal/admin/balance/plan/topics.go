@@ -2,26 +2,33 @@ package plan
 
 import "math"
 
-// brokersPerCountedReplica decides which topics keep a count for each broker. The replicas of a smaller topic are counted when
-// needed, because a million topics cannot have a thousand counts each.
+// brokersPerCountedReplica is the threshold for topic.counts: a topic keeps per-broker counts if it
+// has at least one replica per this many brokers. Smaller topics are counted on demand, to save
+// memory in clusters with many topics and brokers.
 const brokersPerCountedReplica = 8
 
 type topic struct {
 	firstPartition, endPartition int32
 	firstReplica, endReplica     int32
 
-	selected bool    // the goal allows its partitions to move
-	factor   int     // the number of replicas of a partition after the plan; 0 if it is not selected
-	counts   []int32 // its replicas on each broker; nil for a small topic
+	selected bool    // selected is set if the goal lets the topic's partitions move.
+	factor   int     // factor is the final replication factor, or 0 if not selected.
+	counts   []int32 // counts is the replica count per broker, or nil for a small topic.
 
 	differences *Differences
 
-	replicas    float64   // those that are shared among the open brokers
-	parts       []float64 // each broker's part of them; nil if it is not selected
-	wasUneven   bool      // a broker had much more or less than its share at the beginning of the round
-	unevenPrice float64   // the bytes that are worth copying to have one replica fewer beyond a rounded share
+	replicas float64   // replicas is the number of replicas to divide among open brokers.
+	parts    []float64 // parts is each broker's fraction of the replicas, or nil if not selected.
+	// wasUneven is set if some broker was far from its share of the topic at the start of the
+	// round.
+	wasUneven bool
+	// unevenPrice is the number of bytes worth copying to bring a broker one replica closer to its
+	// share of the topic.
+	unevenPrice float64
 
-	keepsRule bool // topicPenalty has found nothing, and neither the replicas nor the bands have changed since
+	// keepsRule caches that topicPenalty returned 0. Any change to the replicas or the bands clears
+	// it.
+	keepsRule bool
 }
 
 func (m *model) setTopicShares() {
@@ -48,7 +55,7 @@ func (m *model) setTopicShares() {
 		}
 		t.unevenPrice = math.Round(bytes / float64(t.endPartition-t.firstPartition) / 8)
 		t.keepsRule = false
-		t.wasUneven = false // so that topicPenalty measures by the wide band
+		t.wasUneven = false // Make topicPenalty use the wider band of ruleGauge.
 		t.wasUneven = m.topicPenalty(t) > 0
 	}
 }
@@ -80,20 +87,23 @@ func (m *model) topicCount(t *topic, b *broker) int {
 	return n
 }
 
-// evenGauge returns a broker's replicas of a topic, with its rounded share as the band.
+// evenGauge returns a gauge for a broker's replica count in a topic. The band is the broker's
+// share, rounded down and up.
 func (t *topic) evenGauge(b *broker, count int) gauge {
 	g := gauge{value: float64(count)}
 	g.setCountShare(t.replicas * t.parts[b.index])
 	if t.counts == nil {
-		g.low = 0 // sumTopicPenalties does not visit the brokers that have nothing of a small topic
+		g.low = 0 // sumTopicPenalties skips brokers without replicas of a small topic.
 	}
 	return g
 }
 
-// ruleGauge widens an evenGauge to what the rule of topics demands.
+// ruleGauge widens the band of an evenGauge to the tolerance of the topic rule, unless the topic
+// was already uneven.
 //
-// The band of a topic that is not lopsided includes what Kafka's placement makes of a new topic. That goes round the brokers, and
-// each full round gives a broker as many replicas as a partition has. The last round is cut short, so some get that many more.
+// The tolerance covers Kafka's own placement of a new topic. That placement is round-robin, and
+// each full round gives every broker factor replicas. The last round is incomplete, so brokers can
+// differ by up to factor replicas.
 func (t *topic) ruleGauge(g gauge) gauge {
 	if !t.wasUneven {
 		factor := float64(t.factor)
@@ -107,7 +117,7 @@ func (m *model) topicGauge(t *topic, b *broker) gauge {
 	return t.ruleGauge(t.evenGauge(b, m.topicCount(t, b)))
 }
 
-// addTopicChange adds to a score what it means that a broker gets or loses a replica of a topic.
+// addTopicChange adds to s the effect of a broker gaining or losing a replica of a topic.
 func (m *model) addTopicChange(s *score, t *topic, b *broker, change float64) {
 	if !b.open {
 		return

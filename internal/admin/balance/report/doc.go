@@ -1,6 +1,3 @@
-// Package report describes a plan and its progress in words and figures, which are the same in the tools and in the console.
-//
-//	places.go   each broker and log directory, before and after
-//	summary.go  what a plan copies, how long that takes, and what a run has done
-//	units.go    rates and times, and the throttle that a user types
+// Package report formats balancing plans and their progress, so that the tools and the console show
+// the same words and figures. It also parses the throttle that a user enters.
 package report

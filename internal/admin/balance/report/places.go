@@ -12,16 +12,19 @@ import (
 // Row is a broker, or one of its log directories, before and after a plan. A figure that changes reads "80 -> 60".
 type Row struct {
 	Broker   int32
-	Dir      string // "" in the row of the broker itself
+	Dir      string // Dir is empty in the row of the broker itself.
 	Rack     string
-	State    string // "" if it is up and may get replicas
+	State    string // State is "down", "offline", "cordoned" or empty.
 	Replicas string
-	Leaders  string // "" for a directory
+	Leaders  string // Leaders is empty in the row of a directory.
 	Size     string
-	Full     string // how much of the file system is in use; "" if that is unknown, and for a broker with several directories
+	// Full is the usage of the file system. It is empty if unknown, and in the row of a broker with
+	// several directories.
+	Full string
 }
 
-// Rows returns the row of the broker at an index of the cluster's brokers, and if it has several directories, one for each.
+// Rows returns the row for c.Brokers[index]. If the broker has several directories, a row for each
+// directory follows.
 func Rows(c *plan.Cluster, p *plan.Plan, index int) []Row {
 	broker := c.Brokers[index]
 	before := p.Before[index]
@@ -92,8 +95,8 @@ func dirState(d plan.Dir) string {
 	return ""
 }
 
-// Places writes the replicas of a move, such as "1, 2 (/disk2), 3". It names a directory only if the other side of the move has
-// the same broker with another one.
+// Places formats the source or target replicas of a move, such as "1, 2 (/disk2), 3". It shows a
+// directory only for a replica that moves within its broker.
 func Places(places, otherSide []plan.Place) string {
 	text := ""
 	for i, place := range places {
@@ -108,7 +111,8 @@ func Places(places, otherSide []plan.Place) string {
 	return text
 }
 
-// changesDir reports whether a replica has another directory of its broker on the other side of a move.
+// changesDir reports whether otherSide has a replica on the same broker as place, but in a
+// different directory.
 func changesDir(place plan.Place, otherSide []plan.Place) bool {
 	return place.Dir != "" && slices.ContainsFunc(otherSide, func(other plan.Place) bool {
 		return other.Broker == place.Broker && other.Dir != "" && other.Dir != place.Dir

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Summary says in sentences what a plan does, and how long that takes at a throttle (0: none). It is empty without moves.
+// Summary describes what a plan does, and how long that takes at throttle bytes per second (0 means
+// unlimited). It returns nil for a plan without moves.
 func Summary(p *plan.Plan, throttle int64) []string {
 	if len(p.Moves) == 0 {
 		return nil
@@ -45,7 +46,8 @@ func Summary(p *plan.Plan, throttle int64) []string {
 	return sentences
 }
 
-// copyTime is how long the busiest broker needs. A new replica is read from the leader, which is taken to be the preferred one.
+// copyTime estimates the duration of a plan from the traffic of its busiest broker. It assumes that
+// new replicas copy from the preferred leader.
 func copyTime(p *plan.Plan, throttle int64) time.Duration {
 	sent := map[int32]int64{}
 	received := map[int32]int64{}
@@ -67,13 +69,13 @@ func copyTime(p *plan.Plan, throttle int64) time.Duration {
 	return time.Duration(min(most/throttle+1, longestSeconds)) * time.Second
 }
 
-// Pending counts what a run does beside its plan.
+// Pending counts the outstanding work that is not among a plan's moves.
 type Pending struct {
 	Moving    int // partitions that are being moved already
 	Elections int // other partitions whose preferred leader is in sync, but does not lead
 }
 
-// PendingIn looks at the topics of a goal.
+// PendingIn counts the moves in progress in c, and the elections that goal g would trigger.
 func PendingIn(c *plan.Cluster, g plan.Goal) Pending {
 	var pending Pending
 	for _, t := range c.Topics {
@@ -91,7 +93,7 @@ func PendingIn(c *plan.Cluster, g plan.Goal) Pending {
 	return pending
 }
 
-// Sentences is empty if nothing is pending.
+// Sentences describes the pending work, or returns nil if there is none.
 func (p Pending) Sentences() []string {
 	var sentences []string
 	if p.Moving > 0 {
@@ -103,7 +105,8 @@ func (p Pending) Sentences() []string {
 	return sentences
 }
 
-// NothingToMove is the sentence for an empty plan. It says that the goal is reached only if the planner has nothing to remark.
+// NothingToMove returns the message for an empty plan. The message claims that the goal is reached
+// only if the plan has no notes.
 func NothingToMove(p *plan.Plan, g plan.Goal) string {
 	switch {
 	case len(p.Notes) > 0:
@@ -137,7 +140,7 @@ func Done(r run.Result) string {
 	return strings.ToUpper(text[:1]) + text[1:] + "."
 }
 
-// Percent is how far a run is. It is 100 only when all moves are done.
+// Percent returns the progress of a run. It returns 100 only when all moves are done.
 func Percent(p run.Progress) int {
 	switch {
 	case p.MovesDone >= p.Moves:

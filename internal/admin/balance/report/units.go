@@ -28,7 +28,8 @@ func ParseThrottle(text string) (int64, error) {
 	return int64(math.Round(bytes)), nil
 }
 
-// bytesOf is 0 for an unknown unit. That includes Mb, which may mean bits.
+// bytesOf returns the number of bytes in a unit, or 0 for an unknown unit. Spellings such as "Mb"
+// count as unknown, because they may mean bits.
 func bytesOf(unit string) float64 {
 	if len(unit) > 1 && unit != strings.ToLower(unit) && strings.HasSuffix(unit, "b") {
 		return 0
@@ -52,10 +53,10 @@ func bytesOf(unit string) float64 {
 	return 0
 }
 
-// Rate is a number of bytes per second with a unit.
+// Rate formats bytes per second, as in "1.5 MiB/s".
 func Rate(bytes int64) string { return words.Size(bytes) + "/s" }
 
-// Time is a duration, as exact as an estimate deserves.
+// Time formats an estimated duration. Longer durations are rounded more coarsely.
 func Time(d time.Duration) string {
 	seconds := int64(math.Ceil(d.Seconds()))
 	minutes := (seconds + 30) / 60

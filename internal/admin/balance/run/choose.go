@@ -8,8 +8,9 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// pick returns the next moves of a queue, in its order, and the rest. At most parallel moves copy at a time. The throttle is for each
-// broker, so one broker receives only some of them, and the others can use their own. Moves that are stuck do not count.
+// pick splits queue into the moves to start now and the rest, preserving their order. At most
+// parallel moves copy at a time, not counting stuck moves. The throttle applies per broker, so pick
+// also limits the moves per receiving broker, to use the bandwidth of several brokers.
 func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest []*move) {
 	perBroker := max(parallel/2, 5)
 	room := min(movesPerPlace*parallel, MaxParallel)
@@ -32,7 +33,8 @@ func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest [
 	}
 	isBusy := func(broker int32) bool { return !up[broker] || receiving[broker] >= perBroker }
 	for i, m := range queue {
-		// Moves that copy nothing wait for a free place too. So a long queue is not searched at every look.
+		// Moves that copy nothing also wait for a free slot, so that a long queue is not scanned on
+		// every poll.
 		if copying >= min(parallel, room) || len(next) >= batchSize {
 			return next, joinQueue(rest, queue, i)
 		}
@@ -79,8 +81,9 @@ func replicasOf(p *plan.Partition) []int32 {
 	return brokers
 }
 
-// differences compares two looks at a cluster. moved has the replicas that the run has given to partitions in between. It returns the
-// partitions that somebody else has reassigned, and whether anything but the run's moves and the sizes has changed.
+// differences compares two snapshots of a cluster. moved contains the assignments that this run
+// made in between. differences returns the partitions that others have reassigned, and whether
+// anything changed apart from this run's moves and the partition sizes.
 func differences(before, after *plan.Cluster, moved map[ident.TopicPartition][]int32) (reassigned []ident.TopicPartition, changed bool) {
 	sameDir := func(a, b plan.Dir) bool {
 		return a.Path == b.Path && a.Cordoned == b.Cordoned && a.Offline == b.Offline
@@ -105,14 +108,15 @@ func differences(before, after *plan.Cluster, moved map[ident.TopicPartition][]i
 			if !sameBrokers(replicasOf(&topic.Partitions[i]), expected) {
 				reassigned = append(reassigned, name)
 			}
-			// The last plan could not use a partition that was moving.
+			// The last plan skipped moving partitions, so a new plan may achieve more.
 			changed = changed || old.Partitions[i].Moving
 		}
 	}
 	return reassigned, changed || len(reassigned) > 0
 }
 
-// demandedPart returns the part of a goal without which a run has failed: all but evenness.
+// demandedPart returns the mandatory part of a goal, by clearing the best-effort fields Even,
+// Relieve and Fill.
 func demandedPart(g plan.Goal) plan.Goal {
 	g.Even = false
 	g.Relieve = false
@@ -120,12 +124,13 @@ func demandedPart(g plan.Goal) plan.Goal {
 	return g
 }
 
-// asksForMoves reports whether a plan for a goal can have any.
+// asksForMoves reports whether a goal can lead to any moves.
 func asksForMoves(g plan.Goal) bool {
 	return g.Even || g.Relieve || g.ReplicationFactor > 0 || len(g.Fill)+len(g.Empty)+len(g.EmptyDirs) > 0
 }
 
-// forExistingTopics leaves the topics that are gone out of a goal. Without any of them nothing is left to do.
+// forExistingTopics removes deleted topics from g.Topics. If none remain it returns the zero goal,
+// because an empty list would select all topics.
 func forExistingTopics(g plan.Goal, c *plan.Cluster) plan.Goal {
 	if len(g.Topics) == 0 {
 		return g
@@ -141,14 +146,16 @@ func coversTopic(g plan.Goal, topic string) bool {
 	return len(g.Topics) == 0 || slices.Contains(g.Topics, topic)
 }
 
-// dependsOn reports whether the demanded part of a goal is about a partition with replicas on these brokers.
+// dependsOn reports whether the mandatory part of g affects a partition of topic with replicas on
+// the given brokers.
 func dependsOn(g plan.Goal, topic string, brokers []int32) bool {
 	hasDir := slices.ContainsFunc(g.EmptyDirs, func(d plan.DirName) bool { return slices.Contains(brokers, d.Broker) })
 	return coversTopic(g, topic) && (g.ReplicationFactor > 0 || overlap(g.Empty, brokers) || hasDir)
 }
 
-// withPinned returns the cluster so that a plan leaves some partitions alone, unless the goal depends on them. Somebody has just
-// chosen their places, and evenness is no reason to overrule that.
+// withPinned returns a copy of c in which the pinned partitions are flagged as moving, so that the
+// planner skips them. Another user has just placed these partitions, and only the mandatory part of
+// g may overrule that.
 func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Goal) *plan.Cluster {
 	result := &plan.Cluster{Brokers: c.Brokers, Topics: slices.Clone(c.Topics)}
 	cloned := map[string]bool{}
@@ -169,8 +176,9 @@ func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Go
 	return result
 }
 
-// electionsDue returns the partitions that lack their preferred leader, among those that the goal is about or that were moved. ready
-// are those whose preferred leader is in sync.
+// electionsDue returns the partitions that are not led by their preferred leader, among the
+// partitions that g covers or the run has moved. A partition is ready if it has a leader and its
+// preferred leader is in sync, and otherwise waiting.
 func electionsDue(c *plan.Cluster, g plan.Goal, moved map[ident.TopicPartition][]int32) (ready, waiting []ident.TopicPartition) {
 	for _, topic := range c.Topics {
 		covered := coversTopic(g, topic.Name)

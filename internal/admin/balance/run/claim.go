@@ -11,11 +11,14 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// Kafka's APIs have no lock, so runs agree through marks. Each writes a claim, and the first claim in the order of generation and id
-// holds the cluster. The holder removes all later claims at each look, which tells their runs to give up. A later run whose claim is
-// still there after claimPatience takes the holder for crashed, and removes its claim. If the holder was only slow, it finds its
-// claim gone at its next look, and stops before it starts anything else. For that one step two runs may act together. That is
-// harmless, because each move is marked and checked against the cluster before it starts, and the holder adopts all marked moves.
+// Kafka's APIs offer no lock, so runs exclude each other with claim marks. Each run writes a claim,
+// and the first claim by generation and id holds the cluster. On every poll the holder deletes all
+// later claims, which makes their runs give up. If a later run's claim survives for claimPatience,
+// that run assumes that the holder has crashed, and deletes the holder's claim.
+//
+// A holder that was merely slow finds its claim gone on its next poll, and stops. So two runs can
+// overlap for one step. This is safe because every move is marked and checked against the cluster
+// before it starts, and the new holder adopts all marked moves.
 
 const (
 	claimPatience = 5 * time.Second
@@ -30,9 +33,10 @@ var errBehind = errors.New("the broker is behind the controller")
 type marker struct {
 	client Client
 	claim  claim
-	stamp  stamp    // the last one that was sent
-	stale  []string // earlier stamps that may be in the cluster
-	// off says that the user may not write marks. Then a run has no claim, and knows its moves only while it lasts.
+	stamp  stamp    // stamp is the most recently sent stamp.
+	stale  []string // stale names the stamps that the next write must delete.
+	// off is set if the user may not write marks. The run then has no claim, and other processes
+	// cannot resume or cancel its moves.
 	off bool
 }
 
@@ -49,14 +53,16 @@ func (k *marker) read(ctx context.Context) (*marks, error) {
 	return parseMarks(found.shared), err
 }
 
-// write edits the settings of all brokers, and waits until the broker that answers our questions shows that. Brokers apply the
-// controller's changes in order, so that broker then knows all that had happened before the call.
+// write applies edits to the cluster-wide settings together with a new stamp, and waits until
+// AnyBroker shows the stamp. Brokers apply metadata in order, so that broker has then seen every
+// change committed before the call. Without edits, write serves as a read barrier.
 func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return sleep(ctx, time.Second)
 	}
 	edits = append(slices.Clone(edits), k.removeStamps()...)
 	k.stamp.count++
+	// Remember the stamp before sending it, because a request that fails may still take effect.
 	k.stale = append(k.stale, k.stamp.name())
 	err := k.client.editBroker(ctx, allBrokers, append(edits, setMark(k.stamp.name())))
 	if err != nil {
@@ -85,7 +91,8 @@ func (k *marker) await(ctx context.Context, broker int32, patience time.Duration
 	})
 }
 
-// acquire claims the cluster. seen are the marks before that. It reports whether it has displaced a run that may be alive.
+// acquire claims the cluster. seen contains the marks read before the call. acquire reports whether
+// it displaced a run that may still be alive.
 func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err error) {
 	var edits []request.ConfigEdit
 	for _, other := range seen.claims {
@@ -114,7 +121,8 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 			return false, ErrBusy
 		}
 		if place == 0 || k.claim.role == cancelling || time.Now().After(deadline) {
-			// The last write of a run that was killed may have arrived after the marks were seen.
+			// Delete the stamps of dead runs based on the fresh read, because a killed run's last
+			// write may have arrived after seen was read.
 			isAlive := func(s stamp) bool {
 				return slices.ContainsFunc(now.claims[place:], func(c claim) bool { return c.id == s.id })
 			}
@@ -142,15 +150,16 @@ func (k *marker) removeRemains(ctx context.Context, stamps []stamp, claims []cla
 	return request.Retry(ctx, lookPatience, func() error { return k.write(ctx, edits...) })
 }
 
-// hold returns the marks if the run still holds the cluster, and refuses later runs. Otherwise it returns ErrBusy if another run has
-// taken over, or ErrCancelled.
+// hold checks that this run still holds the cluster, deletes the claims of later runs, and returns
+// the current marks. It returns ErrBusy if another run has taken over, and ErrCancelled if the run
+// was cancelled.
 func (k *marker) hold(ctx context.Context) (*marks, error) {
 	m, err := k.read(ctx)
 	if err != nil || k.off {
 		return m, err
 	}
 	if !slices.Contains(m.claims, k.claim) {
-		// Another broker may have answered, which is behind.
+		// The response may have come from a broker with stale metadata. Read again after a barrier.
 		err = k.write(ctx)
 		if err != nil {
 			return nil, err
@@ -176,7 +185,7 @@ func (k *marker) hold(ctx context.Context) (*marks, error) {
 	return m, k.client.editBroker(ctx, allBrokers, refusals)
 }
 
-// release gives up the claim, together with other edits.
+// release deletes the run's claim and stamps, and applies edits in the same request.
 func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return nil
@@ -184,7 +193,8 @@ func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error
 	return k.client.editBroker(ctx, allBrokers, slices.Concat(edits, k.removeStamps(), []request.ConfigEdit{request.DeleteConfig(k.claim.name())}))
 }
 
-// awaitRelease gives the brokers a moment to learn of the release, so that whoever asks one of them next finds the end of the run.
+// awaitRelease waits briefly until the brokers have applied the release, so that the next command
+// sees that the run has ended.
 func (k *marker) awaitRelease(ctx context.Context, brokers []int32) {
 	if k.off {
 		return

@@ -12,12 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client returns the way to a broker. The requestor chooses the version of a request, and ends it when its context ends.
-// Several goroutines use a Client and its requestors at once.
+// Client returns a requestor for a broker. The requestor must choose the request version, and abort
+// a request when its context ends. A Client and its requestors must be safe for concurrent use.
 type Client func(broker int32) kmsg.Requestor
 
-// AnyBroker asks a Client for any broker that answers. That broker forwards to the controller what belongs there. The Client should
-// stay with one broker while it answers, because brokers learn of a change at different times.
+// AnyBroker asks a Client for any responsive broker, which forwards controller requests. The Client
+// should keep using the same broker as long as it responds, because brokers apply metadata at
+// different times.
 const AnyBroker int32 = -1
 
 const (
@@ -28,7 +29,8 @@ const (
 	controllerTimeoutMs = 15_000
 	// brokersAtOnce is the number of brokers that are asked at the same time.
 	brokersAtOnce = 32
-	// batchSize is the number of topics or partitions in one request. The controller makes at most 10,000 records for one.
+	// batchSize is the maximum number of topics or partitions per request. The controller writes at
+	// most 10,000 records per request.
 	batchSize = 1000
 )
 
@@ -40,7 +42,8 @@ func (c Client) to(broker int32) kmsg.Requestor {
 	return request.WithTimeout(c(broker), oneBrokerTimeout)
 }
 
-// needing returns the conversion of error codes for a request that needs permission for an operation on the cluster.
+// needing returns an ErrorFunc that reports an authorization failure as the lack of the given
+// cluster permission.
 func needing(operation string) request.ErrorFunc {
 	return func(code int16, message *string) error { return answer(code, message, Denied{Operation: operation}) }
 }

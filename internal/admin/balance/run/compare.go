@@ -13,16 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// comparison says which of some brokers would not keep some topics as well as others.
+// comparison is the result of comparing the retention settings of some brokers for some topics.
 type comparison struct {
 	topics      map[string]differ.Topic
-	brokers     map[int32]differ.Broker // those that have answered
-	failures    map[int32]error         // of the others
+	brokers     map[int32]differ.Broker // brokers contains the brokers that responded.
+	failures    map[int32]error         // failures contains the errors of all other brokers.
 	differences map[string]*plan.Differences
 }
 
-// Compare returns the differences between running brokers for those of the topics that have any. Beside an error it returns those
-// between the brokers that have answered.
+// Compare returns the harmful differences between the given running brokers, by topic. If a broker
+// fails to respond, Compare returns an error together with the differences among the remaining
+// brokers.
 func Compare(ctx context.Context, client Client, topics []string, brokers []int32) (map[string]*plan.Differences, error) {
 	c, err := client.compare(ctx, topics, brokers)
 	if err != nil {
@@ -42,7 +43,8 @@ func (c Client) compare(ctx context.Context, names []string, brokers []int32) (*
 	return c.compareBrokers(ctx, topics, brokers), nil
 }
 
-// compareBrokers asks each broker itself: only it knows its file, and which of its dynamic settings are in force.
+// compareBrokers reads and compares the brokers' settings. It queries each broker directly, because
+// only that broker knows its properties file and its effective settings.
 func (c Client) compareBrokers(ctx context.Context, topics map[string]differ.Topic, brokers []int32) *comparison {
 	result := &comparison{topics: topics, brokers: map[int32]differ.Broker{}, failures: map[int32]error{}}
 	ask := func(broker int32) (differ.Broker, error) { return c.describeBroker(ctx, broker, topics) }
@@ -57,7 +59,8 @@ func (c Client) compareBrokers(ctx context.Context, topics map[string]differ.Top
 	return result
 }
 
-// describeBroker learns as much about a broker as its program and the user's permissions allow.
+// describeBroker reads a broker's retention settings. It tries gregor's tagged field first, then
+// the broker's configuration, and finally the topic defaults if the user lacks permission.
 func (c Client) describeBroker(ctx context.Context, broker int32, topics map[string]differ.Topic) (differ.Broker, error) {
 	resp, err := differ.Ask().RequestWith(ctx, c.to(broker))
 	if err != nil {
@@ -78,7 +81,7 @@ func (c Client) describeBroker(ctx context.Context, broker int32, topics map[str
 	return differ.ReadBroker(answers[0]), nil
 }
 
-// describeAt returns an error unless a broker answers all questions.
+// describeAt sends DescribeConfigs to a broker. It fails unless all resources are described.
 func (c Client) describeAt(ctx context.Context, broker int32, questions ...kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResource, error) {
 	req := kmsg.DescribeConfigsRequest{Resources: questions}
 	resp, err := req.RequestWith(ctx, c.to(broker))
@@ -105,7 +108,8 @@ func (c *comparison) failure() error {
 	return fmt.Errorf("cannot read for how long broker %d keeps records: %w", first, c.failures[first])
 }
 
-// harm says why one of some brokers would not keep a topic as well as another broker; "" if nothing of the kind is known.
+// harm explains why moving topic from a broker to one of the targets would change how its records
+// are retained. It returns "" if no such difference is known.
 func (c *comparison) harm(topic string, from int32, targets ...int32) string {
 	for _, to := range targets {
 		if harm := c.differences[topic].Between(from, to); harm != nil {
@@ -115,7 +119,7 @@ func (c *comparison) harm(topic string, from int32, targets ...int32) string {
 	return ""
 }
 
-// objection is harm, except that a broker whose settings are not known counts too.
+// objection is like harm, but also objects if the settings of any of the brokers are unknown.
 func (c *comparison) objection(topic string, from int32, targets ...int32) string {
 	if len(targets) == 0 {
 		return ""
@@ -128,7 +132,8 @@ func (c *comparison) objection(topic string, from int32, targets ...int32) strin
 	return c.harm(topic, from, targets...)
 }
 
-// source returns the broker whose settings a move must preserve: the leader, or if that is a new replica by now, an old one that runs.
+// source returns the broker whose retention settings a move must preserve. That is the leader, or a
+// running old replica if a new replica has already become leader.
 func (m *move) source(f *facts) int32 {
 	leader := f.partitions[m.TopicPartition].leader
 	i := slices.IndexFunc(m.from, func(id int32) bool { return f.up[id] })
@@ -138,7 +143,7 @@ func (m *move) source(f *facts) int32 {
 	return m.from[i]
 }
 
-// gainers returns the brokers to which a move gives a replica, or the place of the preferred leader.
+// gainers returns the brokers that gain a replica or the preferred leadership through the move.
 func (m *move) gainers() []int32 {
 	if m.to[0] == m.from[0] {
 		return m.adding()
@@ -146,13 +151,15 @@ func (m *move) gainers() []int32 {
 	return append(m.adding(), m.to[0])
 }
 
-// compareFor compares the brokers of some moves. The plan has done that, but a broker may have got other settings since.
+// compareFor compares the settings of the brokers involved in moves. The planner has already
+// compared them, but settings may have changed since.
 func (c Client) compareFor(ctx context.Context, moves []*move, f *facts) (*comparison, error) {
 	asked := f.logsOfInterest(moves)
 	brokers := map[int32]bool{}
 	for _, m := range moves {
 		for _, id := range append(m.adding(), m.to[0], m.source(f)) {
-			isSilent := asked[id] != nil && f.disks[id] == nil // nobody waits for it twice
+			// Skip a broker that just failed to describe its logs, to avoid a second timeout.
+			isSilent := asked[id] != nil && f.disks[id] == nil
 			if f.up[id] && !isSilent {
 				brokers[id] = true
 			}
@@ -161,7 +168,7 @@ func (c Client) compareFor(ctx context.Context, moves []*move, f *facts) (*compa
 	return c.compare(ctx, topicsOf(moves), sortedKeys(brokers))
 }
 
-// takeBackHarmful takes back the running moves to a broker whose settings have changed for the worse.
+// takeBackHarmful cancels running moves whose target broker now has harmful retention settings.
 func (r *runner) takeBackHarmful(ctx context.Context, f *facts) error {
 	var harmful []*move
 	for _, m := range r.running {
@@ -176,7 +183,8 @@ func (r *runner) takeBackHarmful(ctx context.Context, f *facts) error {
 	return r.takeBack(ctx, harmful)
 }
 
-// mayElect reports whether the preferred leader of a complete move may lead. It notes a change of settings that was seen too late.
+// mayElect reports whether it is safe to elect the preferred leader of a completed move. It adds a
+// warning to the result if a harmful setting was detected too late to cancel the move.
 func (r *runner) mayElect(m *move, f *facts) bool {
 	if f.settings == nil {
 		return false // the run is ending
@@ -187,7 +195,8 @@ func (r *runner) mayElect(m *move, f *facts) bool {
 	return f.settings.objection(m.Topic, m.source(f), m.to[0]) == ""
 }
 
-// uncomparedWarnings is about the brokers of a plan that do not tell all that matters for their moves.
+// uncomparedWarnings warns about brokers in the plan whose settings could not be compared
+// completely.
 func uncomparedWarnings(c *plan.Cluster, p *plan.Plan) (warnings []string) {
 	const (
 		ofSettings = "Only the defaults of topics can be compared for %s. The store, the cleaner and the expiry of offsets and transactions " +

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// makeFirstPlan plans, and checks that the user may do all that.
+// makeFirstPlan surveys the cluster, makes a plan, and checks that the user has the permissions to
+// execute it.
 func (r *runner) makeFirstPlan(ctx context.Context) error {
 	s, err := r.client.patientSurvey(ctx)
 	if err != nil {
@@ -37,7 +38,7 @@ func (r *runner) sayWarnings(next *plan.Plan) {
 	}
 }
 
-// plan fills the queue.
+// plan makes a plan from a survey, and queues its moves.
 func (r *runner) plan(s *survey) (*plan.Plan, error) {
 	r.result.Cluster = s.cluster()
 	r.up = brokersUp(s.metadata)
@@ -67,7 +68,8 @@ func (r *runner) hasWork() bool {
 	return len(r.queue)+len(r.awaited)+len(ready) > 0
 }
 
-// conclude is the step of a run that has no move left. It looks at the whole cluster, and finds more to do or the end.
+// conclude runs when no moves are left. It surveys the whole cluster, and then plans further moves,
+// elects preferred leaders, or reports that the run is done.
 func (r *runner) conclude(ctx context.Context) (done bool, err error) {
 	if r.stop != nil || r.unfinished != nil {
 		return true, nil
@@ -76,6 +78,7 @@ func (r *runner) conclude(ctx context.Context) (done bool, err error) {
 		r.waiting = "the cluster to allow the remaining moves"
 		return false, nil
 	}
+	// Wait until the broker has applied all completed moves. A stale survey would plan them again.
 	err = r.marker.write(ctx)
 	if err != nil {
 		return false, err

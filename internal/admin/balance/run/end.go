@@ -14,11 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leaveTimeout bounds each of the two things that a run still does after its context has ended.
+// leaveTimeout limits the cleanup, and separately the release of the claim, after a run's context
+// has ended.
 const leaveTimeout = 2 * time.Second
 
-// Cancel stops the moves that Execute has started, in any process, and removes their throttles. A run that is alive ends with
-// ErrCancelled. Moves that are complete stay, and so do those of other tools. say may be nil.
+// Cancel cancels the moves that Execute has started in any process, and removes their throttles. A
+// live run ends with ErrCancelled. Completed moves and the moves of other tools are not affected.
+// say may be nil.
 func Cancel(ctx context.Context, client Client, say func(string)) (Result, error) {
 	r := newRunner(client, plan.Goal{}, Options{Say: say}, cancelling)
 	err := r.cancel(ctx)
@@ -39,7 +41,8 @@ func (r *runner) cancel(ctx context.Context) error {
 		return err
 	}
 	if len(found.claims) > 0 {
-		// That run may be alive, and start moves until it notices. Its marks stay meanwhile, and end adopts them again.
+		// The displaced run may be alive, and start more moves before it notices. So keep its
+		// marks, wait, and let r.end adopt and cancel the marked moves a second time.
 		err = request.Retry(ctx, r.o.Patience, func() error { return r.takeBackAll(ctx) })
 		if err == nil {
 			err = sleep(ctx, r.o.Interval)
@@ -49,7 +52,8 @@ func (r *runner) cancel(ctx context.Context) error {
 	return r.end(ctx, err)
 }
 
-// end leaves the cluster in order after work has returned cause, and returns the error of the run.
+// end cancels the remaining moves and cleans up, unless ctx has ended or another run has taken
+// over. cause is the result of work. end returns the run's final error.
 func (r *runner) end(ctx context.Context, cause error) error {
 	r.queue = nil
 	r.awaited = nil
@@ -63,7 +67,7 @@ func (r *runner) end(ctx context.Context, cause error) error {
 	}
 	patience := r.o.Patience
 	if request.IsTransient(cause) {
-		patience = 0 // it has been used up
+		patience = 0 // The caller has already retried for the full timeout.
 	}
 	err := request.Retry(ctx, patience, func() error {
 		err := r.takeBackAll(ctx)
@@ -83,8 +87,8 @@ func (r *runner) end(ctx context.Context, cause error) error {
 	return errors.Join(cause, fmt.Errorf("%s: %w", advice, err))
 }
 
-// leave ends a run whose moves go on. It removes what they do not need, if that is quick, and the claim, so that the next run need
-// not wait.
+// leave ends a run without cancelling its moves. It makes a brief attempt to remove throttles that
+// are no longer needed, and releases the claim so that the next run need not wait.
 func (r *runner) leave(ctx context.Context) {
 	r.queue = nil
 	r.awaited = nil
@@ -95,19 +99,21 @@ func (r *runner) leave(ctx context.Context) {
 		return
 	}
 	if err == nil {
-		_ = r.unthrottleEnded(brief, f) // their marks stay, so the next run does it otherwise
+		_ = r.unthrottleEnded(brief, f) // On failure the marks remain, so the next run retries.
 	}
 	r.release(ctx)
 }
 
-// release gives up the claim, also if ctx has ended. If that fails, the next run takes this one for crashed.
+// release deletes the run's claim, even if ctx has ended. If that fails, the next run treats this
+// run as crashed.
 func (r *runner) release(ctx context.Context) {
 	brief, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	_ = r.marker.release(brief)
 }
 
-// settleAll retires all marked moves that are over. It fails with ErrBusy if they belong to another run by now.
+// settleAll adopts all marked moves, and retires the moves that have ended. It returns ErrBusy if
+// another run now holds the cluster.
 func (r *runner) settleAll(ctx context.Context) (*facts, error) {
 	found, err := r.marker.read(ctx)
 	if err != nil {
@@ -126,7 +132,7 @@ func (r *runner) settleAll(ctx context.Context) (*facts, error) {
 	return f, nil
 }
 
-// takeBackAll takes back all moves that are under way.
+// takeBackAll cancels all running moves, and removes their throttle entries.
 func (r *runner) takeBackAll(ctx context.Context) error {
 	f, err := r.settleAll(ctx)
 	if err != nil {
@@ -139,8 +145,9 @@ func (r *runner) takeBackAll(ctx context.Context) error {
 	return r.unthrottleEnded(ctx, f)
 }
 
-// takeBack cancels moves and retires them. It looks again first, because a cancellation names only the partition: it would also hit
-// the reassignment of somebody who has replaced ours. A move that cannot be taken back without harm goes on by itself.
+// takeBack cancels and retires moves. It first rereads their state, because a cancellation names
+// only the partition, and would also cancel another tool's reassignment that has replaced ours. A
+// move that cannot be cancelled safely is left running.
 func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 	if len(moves) == 0 {
 		return nil
@@ -168,7 +175,9 @@ func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 	refused, err := r.client.reassign(ctx, changes, true)
 	if err != nil {
 		for _, m := range moves {
-			m.confirmed = false // if the request has arrived, the next look must not blame somebody else
+			// The failed request may have taken effect. The next poll must not mistake that for
+			// another user's cancellation.
+			m.confirmed = false
 		}
 		return err
 	}
@@ -194,14 +203,16 @@ func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 		}
 		r.retire(m)
 	}
-	// A cancellation puts the replicas that were to leave last, which changes the preferred leader. If the old order cannot be
-	// restored, the next plan evens that out.
+	// Restore the original replica order. A cancellation leaves the replicas that were to be
+	// removed at the end of the list, which can change the preferred leader. If this fails, the
+	// next plan rebalances the leaders.
 	_, _ = r.client.reassign(ctx, oldOrders, false)
 	return failure
 }
 
-// stopBetweenDirs ends the copies of a move to other directories, and reports whether there were any. A broker drops the copy when it
-// is asked for the directory that the replica is in.
+// stopBetweenDirs cancels a move's copies between the directories of a broker, and reports whether
+// it cancelled any. A broker drops such a copy when it is told to move the replica to its current
+// directory.
 func (r *runner) stopBetweenDirs(ctx context.Context, m *move, f *facts) (stopped bool, err error) {
 	for _, broker := range m.betweenDirs {
 		if !f.hasFuture(broker, m.TopicPartition) {
@@ -263,6 +274,8 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Delete the move marks last. Until the throttles are gone, a run that takes over after a crash
+	// needs the marks to find them.
 	for _, name := range sortedKeys(r.marked) {
 		edits = append(edits, request.DeleteConfig(name))
 	}
@@ -273,8 +286,8 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	return err
 }
 
-// forgetUnregistered returns the edits that remove the rate marks of brokers that have left the cluster. Those of brokers that are
-// only down stay for the next run.
+// forgetUnregistered returns the edits that delete the rate marks of unregistered brokers. The
+// marks of brokers that are merely down are kept for the next run.
 func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down []int32) ([]request.ConfigEdit, error) {
 	if len(down) == 0 {
 		return nil, nil

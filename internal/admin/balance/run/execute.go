@@ -11,10 +11,11 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// shortestPause is the time between two looks right after something has happened. It doubles up to Options.Interval.
+// shortestPause is the polling interval right after a move starts or completes. The interval then
+// doubles up to Options.Interval.
 const shortestPause = 20 * time.Millisecond
 
-// runner is one call of Execute or Cancel. Only its caller's goroutine uses it.
+// runner holds the state of one call of Execute or Cancel. Only the calling goroutine uses it.
 type runner struct {
 	client  Client
 	o       Options
@@ -23,23 +24,25 @@ type runner struct {
 	planner *planner
 	result  Result
 
-	queue       []*move          // not requested yet, in the order of the plan
-	running     []*move          // requested, or adopted
-	ended       []*move          // their throttle entries may still be in the lists
-	unthrottled []*move          // whose entries have been removed
-	awaited     []*move          // other people's, on which the goal depends
-	marked      map[string]*move // by the names of their marks
+	queue       []*move          // queue holds the moves not yet started, in plan order.
+	running     []*move          // running holds the started and adopted moves.
+	ended       []*move          // ended holds finished moves that may still have throttle entries.
+	unthrottled []*move          // unthrottled holds finished moves whose entries were removed.
+	awaited     []*move          // awaited holds other tools' moves that the goal depends on.
+	marked      map[string]*move // marked maps mark names to their moves.
 
 	up        map[int32]bool
-	downSince map[int32]time.Time // of the brokers that were up when the plan was made
+	downSince map[int32]time.Time // downSince tracks brokers that went down after the last plan.
 	pace      pace
 	waiting   string
 	said      map[string]bool
-	// stop is the error with which the run ends when its running moves have. No move starts once it is set.
+	// stop, once set, prevents new moves. The run returns this error after its running moves have
+	// ended.
 	stop error
-	// unfinished is the error with which it ends after the rest of its plan.
-	unfinished   error
-	movesAtStall int // that were complete when it last gave up stalled moves; -1 before
+	// unfinished is the error to return after the rest of the plan has been executed.
+	unfinished error
+	// movesAtStall is the number of completed moves when stalled moves were last cancelled, or -1.
+	movesAtStall int
 }
 
 func newRunner(client Client, goal plan.Goal, o Options, role role) *runner {
@@ -57,10 +60,12 @@ func newRunner(client Client, goal plan.Goal, o Options, role role) *runner {
 	return r
 }
 
-// Execute carries a goal out, and returns when that is done. It also finishes the moves that an earlier run has left, and removes
-// their throttles; with the zero Goal that is all it does.
+// Execute moves replicas until goal is reached. It also finishes the moves left by an earlier run,
+// and removes their throttles. With the zero Goal it does nothing else.
 //
-// If ctx ends it returns soon, and the running moves go on, throttled. After other errors it takes them back, and leaves no throttle.
+// If ctx ends, Execute returns promptly, and the running moves continue with their throttle. After
+// ErrBusy the other run takes over the moves. After other errors Execute cancels the moves and
+// removes the throttle.
 func Execute(ctx context.Context, client Client, goal plan.Goal, o Options) (Result, error) {
 	role := ordinary
 	if o.Yield {
@@ -83,7 +88,8 @@ func (r *runner) execute(ctx context.Context) error {
 		return err
 	}
 
-	// What another run is doing would spoil a plan. Otherwise the plan comes first, so that a refusal changes nothing.
+	// If another run has left marks, claim the cluster first, because that run's moves would
+	// invalidate the plan. Otherwise plan first, so that a refused goal changes nothing.
 	claimed := !found.isEmpty()
 	if claimed {
 		err = r.claim(ctx, found)
@@ -110,7 +116,8 @@ func (r *runner) execute(ctx context.Context) error {
 	return r.end(ctx, r.work(ctx))
 }
 
-// claim makes this the only run.
+// claim acquires the exclusive right to move replicas. An unthrottled run may continue without a
+// claim if it cannot write marks.
 func (r *runner) claim(ctx context.Context, found *marks) error {
 	if r.marker.off {
 		return nil
@@ -125,7 +132,8 @@ func (r *runner) claim(ctx context.Context, found *marks) error {
 		return nil
 	}
 	if err == nil && displaced && r.marker.claim.role != cancelling {
-		err = sleep(ctx, r.o.Interval) // the other run may be starting moves, which the plan should know
+		// Wait for moves that the displaced run may be starting, so that the plan sees them.
+		err = sleep(ctx, r.o.Interval)
 	}
 	if err != nil {
 		r.release(ctx)
@@ -194,7 +202,7 @@ func (r *runner) step(ctx context.Context) (done bool, err error) {
 	return false, r.start(ctx)
 }
 
-// report tells the caller how far the run has come.
+// report passes the current progress to Options.Progress.
 func (r *runner) report() {
 	if r.o.Progress == nil {
 		return
@@ -245,7 +253,7 @@ func (r *runner) sayOnce(format string, args ...any) {
 	}
 }
 
-// note keeps a sentence about what stays as it is for the result.
+// note adds a sentence to Result.Notes, unless the sentence was already reported.
 func (r *runner) note(format string, args ...any) {
 	sentence := fmt.Sprintf(format, args...)
 	if !r.said[sentence] {

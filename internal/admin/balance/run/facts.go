@@ -9,14 +9,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// facts are what one look has shown about the partitions of some moves.
+// facts is the result of one poll of the partitions and brokers involved in some moves.
 type facts struct {
 	up            map[int32]bool
-	reassignments map[ident.TopicPartition]reassignment // all of the cluster
+	reassignments map[ident.TopicPartition]reassignment // reassignments covers the whole cluster.
 	partitions    map[ident.TopicPartition]partitionState
-	disks         map[int32]*disks // of the brokers that were asked and have answered
-	settings      *comparison      // nil unless moves may begin or leaders be elected after this look
-	// current says that partitions is no older than reassignments. Otherwise it may be, because a broker follows the controller.
+	disks         map[int32]*disks // disks covers the brokers that responded.
+	// settings is set only in polls that may start moves or elect leaders.
+	settings *comparison
+	// current is set if partitions is known to be at least as recent as reassignments.
+	// Reassignments come from the controller, but partitions come from a broker, which may lag
+	// behind.
 	current bool
 }
 
@@ -49,7 +52,8 @@ func newFacts(moves []*move, reassignments map[ident.TopicPartition]reassignment
 	return f
 }
 
-// logsOfInterest returns for each broker that is up the partitions of which it sends or receives a copy.
+// logsOfInterest maps each running broker to the partitions that it sends or receives for the given
+// moves.
 func (f *facts) logsOfInterest(moves []*move) map[int32][]ident.TopicPartition {
 	wanted := map[int32][]ident.TopicPartition{}
 	for _, m := range moves {
@@ -86,7 +90,7 @@ func (f *facts) silence(broker int32) string {
 	return fmt.Sprintf("broker %d is down", broker)
 }
 
-// isMoving reports whether the partition of a move is still on its way, to whatever place.
+// isMoving reports whether the partition of m is still being moved, even if to a different target.
 func (f *facts) isMoving(m *move) bool {
 	_, reassigning := f.reassignments[m.TopicPartition]
 	return reassigning || slices.ContainsFunc(m.betweenDirs, func(broker int32) bool { return f.hasFuture(broker, m.TopicPartition) })

@@ -11,10 +11,12 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// unclearPatience is how long a run waits for a broker to show the end of a move, before it makes sure that the broker is current.
+// unclearPatience is how long a run waits for a broker's metadata to show a change, before it
+// forces the broker to catch up with marker.write.
 const unclearPatience = time.Second
 
-// adopt takes the marked moves of other runs for running. The next look shows whether they are.
+// adopt adds the moves marked by other runs to r.running. The next poll shows whether they are
+// really in progress.
 func (r *runner) adopt(found *marks) {
 	for _, m := range found.moves {
 		name := m.markName()
@@ -22,13 +24,15 @@ func (r *runner) adopt(found *marks) {
 			continue
 		}
 		r.marked[name] = m
-		if len(m.from) > 0 && len(m.to) > 0 { // else somebody has edited the mark, which is only removed
+		// A mark without replicas was edited by hand. It is not followed, only deleted later.
+		if len(m.from) > 0 && len(m.to) > 0 {
 			r.running = append(r.running, m)
 		}
 	}
 }
 
-// follow looks at the running moves, and deals with what has happened to them.
+// follow polls the running moves. It retires finished moves, cancels harmful or stalled moves, and
+// maintains the throttle.
 func (r *runner) follow(ctx context.Context) error {
 	f, err := r.observeRunning(ctx, r.needsCurrentFacts())
 	if err != nil {
@@ -45,7 +49,7 @@ func (r *runner) follow(ctx context.Context) error {
 		return cancelled
 	}
 	if len(elections) > 0 && r.stop == nil && r.isAllowed() {
-		elected, _ := r.client.elect(ctx, elections) // conclude repeats those that fail
+		elected, _ := r.client.elect(ctx, elections) // conclude retries failed elections.
 		r.result.Elections += elected
 	}
 	r.followAwaited(f)
@@ -70,8 +74,9 @@ func (r *runner) needsCurrentFacts() bool {
 	})
 }
 
-// observeRunning looks at the running and the awaited moves. With current it reads the reassignments, waits until the broker has
-// caught up with the controller, and only then reads the metadata. That costs a write.
+// observeRunning polls the running and awaited moves. If current is set, it reads the
+// reassignments, waits until the broker has caught up with the controller, and only then reads the
+// metadata. That costs a metadata write.
 func (r *runner) observeRunning(ctx context.Context, current bool) (*facts, error) {
 	moves := slices.Concat(r.running, r.awaited)
 	if !current {
@@ -93,8 +98,9 @@ func (r *runner) observeRunning(ctx context.Context, current bool) (*facts, erro
 	return f, nil
 }
 
-// followBrokers drops the rest of the plan if it was made for other brokers. One that goes down gets time to come back: a plan
-// without it would have to be undone.
+// followBrokers discards the queued moves if the set of running brokers has changed since the plan.
+// A broker that goes down first gets Options.Patience to return, because a plan made without it
+// would later have to be undone.
 func (r *runner) followBrokers(f *facts, now time.Time) {
 	r.up = f.up
 	outdated := false
@@ -122,8 +128,8 @@ func (r *runner) followBrokers(f *facts, now time.Time) {
 	}
 }
 
-// settle retires the moves that are over. It returns the partitions that can get their preferred leader now, and an error if
-// somebody has taken a move back.
+// settle retires the moves that have ended. It returns the partitions that are ready for a
+// preferred leader election, and an error if another user has cancelled a move.
 func (r *runner) settle(f *facts, now time.Time) (elections []ident.TopicPartition, cancelled error) {
 	for _, m := range slices.Clone(r.running) {
 		result := m.outcome(f)
@@ -160,7 +166,8 @@ func (r *runner) settle(f *facts, now time.Time) (elections []ident.TopicPartiti
 	return elections, cancelled
 }
 
-// count adds a complete move to the result, unless an earlier run has seen it to its end.
+// count adds a completed move to the result, unless the move had already completed when it was
+// adopted.
 func (r *runner) count(m *move, now time.Time) {
 	r.planner.moved[m.TopicPartition] = m.to
 	if m.adopted && !m.confirmed {
@@ -172,7 +179,8 @@ func (r *runner) count(m *move, now time.Time) {
 	r.result.Bytes += m.total
 }
 
-// followAwaited forgets the moves of others that have ended.
+// followAwaited updates the progress of other tools' moves that the run waits for, and drops the
+// moves that have ended.
 func (r *runner) followAwaited(f *facts) {
 	r.awaited = slices.DeleteFunc(r.awaited, func(m *move) bool {
 		ours := slices.ContainsFunc(r.running, func(own *move) bool { return own.TopicPartition == m.TopicPartition })
@@ -188,7 +196,8 @@ func (r *runner) followAwaited(f *facts) {
 	r.sayOnce("Somebody else moves partitions that this run depends on. It waits for those moves to finish, and does not change them.")
 }
 
-// followCopies measures the moves under way, and takes back those that wait for too long.
+// followCopies measures the progress of the running moves, and cancels moves that have been blocked
+// for too long.
 func (r *runner) followCopies(ctx context.Context, f *facts, now time.Time) error {
 	var copying, overdue []*move
 	for _, m := range r.running {
@@ -203,7 +212,7 @@ func (r *runner) followCopies(ctx context.Context, f *facts, now time.Time) erro
 			}
 			total, copied := m.measure(f)
 			if m.adopted && !m.measured {
-				m.copied = copied // an earlier run has copied that
+				m.copied = copied // Exclude an earlier run's bytes from the copy rate.
 			}
 			r.pace.update(&m.amount, total, copied, now)
 			copying = append(copying, m)
@@ -228,7 +237,8 @@ func (r *runner) followCopies(ctx context.Context, f *facts, now time.Time) erro
 	return r.followStall(ctx, copying, f, now)
 }
 
-// followStall acts when no copy comes nearer to its end.
+// followStall reacts when no copy makes progress. It first warns or raises the throttle, then
+// continues with a single move, and finally gives up.
 func (r *runner) followStall(ctx context.Context, copying []*move, f *facts, now time.Time) error {
 	stage := r.pace.escalate(copying, now, r.o.StallPatience)
 	if r.pace.stage == flowing {
@@ -250,7 +260,8 @@ func (r *runner) followStall(ctx context.Context, copying []*move, f *facts, now
 		advice = r.stallCause(ctx, copying, f)
 	}
 	if throttled && stage == hopeless {
-		advice = strings.TrimSpace(r.client.reportedCause(ctx, copying, f) + " " + advice) // the throttle may only seem to be the cause
+		// Add any problem that the brokers report, because the throttle may not be the real cause.
+		advice = strings.TrimSpace(r.client.reportedCause(ctx, copying, f) + " " + advice)
 	}
 	r.waiting = "the copies to catch up: " + diagnosis
 
@@ -269,12 +280,13 @@ func (r *runner) followStall(ctx context.Context, copying []*move, f *facts, now
 	return nil
 }
 
-// keepOnlyNearest goes on with one move at a time. A throttle that is too low for several partitions may do for each alone.
+// keepOnlyNearest cancels all copying moves except the move closest to completion, and continues
+// with one move at a time. A throttle that is too low for several partitions may suffice for one.
 func (r *runner) keepOnlyNearest(ctx context.Context, copying []*move) error {
 	slices.SortStableFunc(copying, func(a, b *move) int { return cmp.Compare(a.remaining(), b.remaining()) })
 	r.say("From now on one partition moves at a time, so that it has the whole throttle.")
 	r.o.Parallel = 1
-	r.planner.disturbed = true // the next plan has the moves that are taken back
+	r.planner.disturbed = true // The next plan includes the cancelled moves again.
 	return r.takeBack(ctx, copying[1:])
 }
 
@@ -289,8 +301,8 @@ func (r *runner) unthrottleEnded(ctx context.Context, f *facts) error {
 	return nil
 }
 
-// unthrottleAgain looks once more at the entries of all moves of this run. A request that a stalled broker has passed on late may have
-// added them again, or a broker that was behind may not have shown them.
+// unthrottleAgain removes the throttle entries of all finished moves a second time. A delayed
+// request may have added the entries again, or a stale broker may have hidden them the first time.
 func (r *runner) unthrottleAgain(ctx context.Context) error {
 	if len(r.unthrottled) == 0 {
 		return nil
@@ -302,7 +314,8 @@ func (r *runner) unthrottleAgain(ctx context.Context) error {
 	return r.limiter.removeEntries(ctx, atRest(r.unthrottled, reassignments), nil, nil)
 }
 
-// atRest leaves out the moves whose partitions are being reassigned. Somebody else may need the same entries for that.
+// atRest returns the moves whose partitions are not being reassigned. Another tool's reassignment
+// may need the same throttle entries.
 func atRest(moves []*move, reassignments map[ident.TopicPartition]reassignment) []*move {
 	return slices.DeleteFunc(slices.Clone(moves), func(m *move) bool {
 		_, reassigning := reassignments[m.TopicPartition]

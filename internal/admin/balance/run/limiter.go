@@ -10,24 +10,25 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// limiter sets and removes the throttle of a run. throttle.go decides how.
+// limiter sets and removes the throttle of a run. The edits are computed in throttle.go.
 //
-// It sets the rates for all brokers at once, so a broker that dies keeps none. A single broker is changed only if it has a higher
-// rate of its own, has a lower one in its properties file, or is too old to follow the rate of all brokers.
+// The limiter sets the rates cluster-wide, so that no rate is left behind on a broker that dies. It
+// sets a per-broker rate only if the broker has a higher dynamic rate, has a lower rate in its
+// properties file, or is too old to apply the cluster-wide rate.
 type limiter struct {
 	client   Client
 	marker   *marker
 	say      func(format string, args ...any)
 	interval time.Duration
-	throttle int64 // 0 is none
+	throttle int64 // throttle is in bytes per second. 0 means unlimited.
 
 	kinds    map[rateKind]bool   // the rates that moves have needed so far
-	checked  map[int32]time.Time // when the rates of a broker, or of allBrokers, were last found right
-	inherits map[int32]bool      // whether a broker follows the rate of all brokers
+	checked  map[int32]time.Time // checked is when each broker's rates were last verified.
+	inherits map[int32]bool      // inherits caches the results of followsSharedRate.
 	lower    map[int32]int64     // the operator's rates that are below the throttle
 
 	entriesChecked time.Time
-	// listsUnsure says that the broker may not show the last edit of a list yet.
+	// listsUnsure is set if the broker may not yet show the last edit of a throttled-replicas list.
 	listsUnsure bool
 }
 
@@ -51,7 +52,8 @@ func (l *limiter) raise(throttle int64) {
 	clear(l.checked)
 }
 
-// lowest returns the lowest rate that a broker of the moves has; 0 if there is none.
+// lowest returns the lowest effective rate among the brokers involved, or 0 if the run is
+// unthrottled.
 func (l *limiter) lowest() int64 {
 	lowest := l.throttle
 	for _, rate := range l.lower {
@@ -60,8 +62,9 @@ func (l *limiter) lowest() int64 {
 	return lowest
 }
 
-// maintain keeps the running moves throttled. An earlier run may have had another throttle, and kafka-reassign-partitions replaces
-// and deletes whole lists, ours included.
+// maintain reapplies the throttle to the running moves. Adopted moves may have had a different
+// rate, and kafka-reassign-partitions overwrites or deletes whole throttled-replicas lists,
+// including our entries.
 func (l *limiter) maintain(ctx context.Context, running []*move, up map[int32]bool) error {
 	running = slices.DeleteFunc(slices.Clone(running), func(m *move) bool { return !m.confirmed || !m.unclearSince.IsZero() })
 	err := l.limitRates(ctx, running, up)
@@ -101,8 +104,8 @@ func (l *limiter) limitRates(ctx context.Context, moves []*move, up map[int32]bo
 			continue
 		}
 		err := l.setRates(ctx, id, l.throttle)
-		// A broker that has just died must not hold up the moves of the others. If it is alive, it follows the rate of all brokers
-		// until the next look.
+		// Ignore a transient error from a single broker, so that a dead broker does not block other
+		// moves. If the broker is alive, its rates are checked again after the next interval.
 		if err != nil && (id == allBrokers || !request.IsTransient(err)) {
 			return err
 		}
@@ -111,7 +114,8 @@ func (l *limiter) limitRates(ctx context.Context, moves []*move, up map[int32]bo
 	return nil
 }
 
-// setRates makes the rates of a broker, or of allBrokers, at most throttle. With 0 they become what the operator had.
+// setRates caps the rates of a broker, or of allBrokers, at throttle. A throttle of 0 restores the
+// operator's original rates.
 func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) error {
 	inherits, err := l.followsSharedRate(ctx, broker)
 	if err != nil {
@@ -145,6 +149,9 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	if broker == allBrokers {
 		return l.marker.write(ctx, edits...)
 	}
+	// Marks and per-broker rates are different resources, so they cannot change atomically. Write
+	// the new marks first and delete the old marks last. After a crash at any point, a mark then
+	// identifies the current rate as ours, and records the operator's rate to restore.
 	err = l.client.editBroker(ctx, allBrokers, all.newMarks)
 	if err != nil {
 		return err
@@ -157,12 +164,14 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	if err != nil {
 		return err
 	}
-	// The next decision must not rest on what this broker has shown before the change.
+	// Wait until this broker shows the change, so that the next call does not decide on stale
+	// rates.
 	return l.marker.await(ctx, broker, catchUpPatience, func(m *marks) bool { return slices.Contains(m.stamps, l.marker.stamp) })
 }
 
-// followsSharedRate reports whether a broker applies a rate that is set for all brokers. Old versions of Apache Kafka accept it and
-// ignore it. All that have version 2 of DescribeCluster, from 4.0 on, apply it.
+// followsSharedRate reports whether a broker applies a cluster-wide throttle rate. Old versions of
+// Apache Kafka accept such a rate but ignore it. Brokers that support DescribeCluster v2 (Kafka 4.0
+// and later) apply it.
 func (l *limiter) followsSharedRate(ctx context.Context, broker int32) (bool, error) {
 	inherits, known := l.inherits[broker]
 	if known || broker == allBrokers {
@@ -176,7 +185,8 @@ func (l *limiter) followsSharedRate(ctx context.Context, broker int32) (bool, er
 	return l.inherits[broker], nil
 }
 
-// restoreRates gives all rates the operator's values back. It returns the brokers that keep one of ours because they are down.
+// restoreRates restores the operator's original rates. It returns the brokers whose rates could not
+// be restored because they are down.
 func (l *limiter) restoreRates(ctx context.Context, marked []rateMark, up map[int32]bool) (down []int32, err error) {
 	brokers := map[int32]bool{}
 	for _, r := range marked {
@@ -195,7 +205,7 @@ func (l *limiter) restoreRates(ctx context.Context, marked []rateMark, up map[in
 	return down, nil
 }
 
-// addEntries puts the entries of moves into the lists of their topics.
+// addEntries adds the replicas of moves to their topics' throttled-replicas lists.
 func (l *limiter) addEntries(ctx context.Context, moves []*move) error {
 	moves = slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return len(m.adding()) == 0 })
 	if l.throttle == 0 || len(moves) == 0 {
@@ -204,18 +214,20 @@ func (l *limiter) addEntries(ctx context.Context, moves []*move) error {
 	return l.editLists(ctx, moves, func(lists map[string]settings) request.ConfigEdits { return addEntries(moves, lists) })
 }
 
-// removeEntries takes the entries of ended moves out of the lists of their topics.
+// removeEntries removes the replicas of ended moves from their topics' throttled-replicas lists.
 func (l *limiter) removeEntries(ctx context.Context, ended, running []*move, reassignments map[ident.TopicPartition]reassignment) error {
 	return l.editLists(ctx, ended, func(lists map[string]settings) request.ConfigEdits {
 		return removeEntries(ended, running, lists, reassignments)
 	})
 }
 
-// editLists reads the lists of the topics of some moves, and makes the edits that decide returns for them.
+// editLists reads the throttled-replicas lists of the moves' topics, and applies the edits that
+// decide returns.
 //
-// decide must see the run's own last edit. Otherwise it could miss an entry and leave it behind, or delete a list that has just
-// got one. So editLists waits until the broker shows an edit. If it does not, because somebody else has changed the list too or the
-// request has failed, the next call first makes sure that the broker is current.
+// decide must see the run's own last edit. Otherwise it could leave an entry behind, or delete a
+// list that has just gained an entry. So editLists waits until the broker shows the edit. If the
+// edit does not appear, because the request failed or another tool also changed the list, the next
+// call first forces the broker to catch up.
 func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[string]settings) request.ConfigEdits) error {
 	if len(moves) == 0 {
 		return nil

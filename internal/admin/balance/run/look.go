@@ -15,13 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// lookPatience is longer than the controller needs to find that a broker is dead, or to be replaced itself.
+// lookPatience is how long a survey or a claim is retried. It is long enough for a dead broker to
+// be fenced, or for a controller failover.
 const lookPatience = 30 * time.Second
 
 const minISRSetting = "min.insync.replicas"
 
-// Look returns the cluster with all its topics. It changes nothing. It fails rather than return a part: with a *Denied if the user
-// may not see a topic, and if a broker that the cluster takes for up does not answer for half a minute.
+// Look reads the state of the whole cluster, and changes nothing. It never returns a partial
+// result: it fails with a *Denied if a topic is hidden from the user, and also fails if an unfenced
+// broker does not respond for half a minute.
 func Look(ctx context.Context, client Client) (*plan.Cluster, error) {
 	s, err := client.patientSurvey(ctx)
 	if err != nil {
@@ -30,7 +32,8 @@ func Look(ctx context.Context, client Client) (*plan.Cluster, error) {
 	return s.cluster(), nil
 }
 
-// patientSurvey fails at once if no broker answers, because then the address or the login is probably wrong.
+// patientSurvey is like survey, but retries transient errors. It fails immediately if no broker
+// responds at all, because the address or the login is then probably wrong.
 func (c Client) patientSurvey(ctx context.Context) (*survey, error) {
 	_, err := c.someTopics(ctx, nil)
 	if err != nil {
@@ -44,7 +47,7 @@ func (c Client) patientSurvey(ctx context.Context) (*survey, error) {
 	return s, err
 }
 
-// survey asks for all that a plan needs.
+// survey collects all the information that the planner needs.
 func (c Client) survey(ctx context.Context) (*survey, error) {
 	registered, err := c.describeCluster(ctx, AnyBroker)
 	if err != nil {
@@ -120,10 +123,11 @@ func brokersUp(metadata *kmsg.MetadataResponse) map[int32]bool {
 	return up
 }
 
-// observe asks only about the partitions of some moves, so its cost does not grow with the cluster. A broker that does not describe
-// its logs is missing in the facts.
+// observe polls only the partitions of the given moves, so its cost does not grow with the cluster.
+// A broker that fails to describe its logs is omitted from facts.disks.
 func (c Client) observe(ctx context.Context, moves []*move) (*facts, error) {
-	// The controller comes first. If a move is not among its reassignments, the metadata shows how it ended, or is stale.
+	// Read the reassignments before the metadata. If a move is no longer listed, the metadata then
+	// either shows how the move ended, or is stale.
 	reassignments, err := c.reassignments(ctx)
 	if err != nil {
 		return nil, err
@@ -131,7 +135,7 @@ func (c Client) observe(ctx context.Context, moves []*move) (*facts, error) {
 	return c.observeAfter(ctx, reassignments, moves)
 }
 
-// observeAfter is observe for a caller that has read the reassignments.
+// observeAfter is like observe, but uses reassignments that the caller has already read.
 func (c Client) observeAfter(ctx context.Context, reassignments map[ident.TopicPartition]reassignment, moves []*move) (*facts, error) {
 	metadata, err := c.someTopics(ctx, topicsOf(moves))
 	if err != nil {

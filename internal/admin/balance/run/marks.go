@@ -10,26 +10,30 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// A mark is a dynamic setting of all brokers that no broker uses. Its name holds all that it says, because brokers show the names of
-// unknown settings, but not their values. One request reads all marks, and one changes any of them together.
+// markPrefix starts the name of every mark. A mark is a cluster-wide dynamic setting that brokers
+// ignore. All its data is in its name, because brokers hide the values of unknown settings. One
+// request can read all marks, or change several marks atomically.
 //
-//	gregor.balance.run.GENERATION.ID.ROLE               a run claims the cluster
-//	gregor.balance.stamp.ID.COUNT                       the last write of a run; a broker that shows it knows all that came before
-//	gregor.balance.rate.BROKER.KIND.EARLIER.SET         a run has replaced a rate
+//	gregor.balance.run.GENERATION.ID.ROLE
+//	    a run claims the cluster
+//	gregor.balance.stamp.ID.COUNT
+//	    a run's last write; a broker that shows it has applied all earlier changes
+//	gregor.balance.rate.BROKER.KIND.EARLIER.SET
+//	    a run has replaced the rate EARLIER with the rate SET
 //	gregor.balance.move.TOPIC.PARTITION.from-1-2.to-1-3.dirs.leader-1-2.follower-3
-//	                                                    a run has started this move or is about to, with these throttle entries
+//	    a run has started this move, or is about to, with these throttle entries
 //
-// A mark is written before the change that it describes, and removed after that change is undone. So after a crash at any point the
-// marks cover all that is left.
+// A mark is written before the change that it describes, and removed after that change is undone.
+// So after a crash at any point, the marks cover everything that needs cleaning up.
 const markPrefix = "gregor.balance."
 
-// IsMark reports whether a dynamic setting of all brokers is one that a run keeps while it lasts. If no run is alive, Execute with
-// the zero Goal finishes what it has left.
+// IsMark reports whether name is a cluster-wide setting in which a run stores its state. Execute
+// with the zero Goal cleans up the marks of a run that has died.
 func IsMark(name string) bool { return strings.HasPrefix(name, markPrefix) }
 
-// marks are the marks of a cluster.
+// marks contains the parsed marks of a cluster.
 type marks struct {
-	claims []claim // the first holds the cluster
+	claims []claim // claims is sorted. The first claim holds the cluster.
 	stamps []stamp
 	rates  []rateMark
 	moves  []*move
@@ -37,18 +41,18 @@ type marks struct {
 
 func (m *marks) isEmpty() bool { return len(m.claims)+len(m.stamps)+len(m.rates)+len(m.moves) == 0 }
 
-// role says how a claim treats others.
+// role determines how a claim competes with the claims of other runs.
 type role string
 
 const (
-	ordinary   role = "ordinary"   // it refuses later runs
-	yielding   role = "yielding"   // any run that does not yield removes it
-	cancelling role = "cancelling" // it removes all others
+	ordinary   role = "ordinary"   // An ordinary run refuses later runs.
+	yielding   role = "yielding"   // A yielding run is displaced by any non-yielding run.
+	cancelling role = "cancelling" // A cancelling run displaces all other runs.
 )
 
-// claim says that a run wants the cluster for itself.
+// claim is a run's request for the exclusive right to move replicas.
 type claim struct {
-	generation int64 // higher than that of all claims that the run has seen
+	generation int64 // generation exceeds the generations of all claims the run has seen.
 	id         string
 	role       role
 }
@@ -61,7 +65,8 @@ func (c claim) displaces(other claim) bool {
 	return c.role == cancelling || c.role == ordinary && other.role == yielding
 }
 
-// stamp counts the writes of a run.
+// stamp is a mark that numbers a run's writes, so that the run can tell whether a broker has
+// applied them.
 type stamp struct {
 	id    string
 	count int64
@@ -69,9 +74,9 @@ type stamp struct {
 
 func (s stamp) name() string { return fmt.Sprintf("%sstamp.%s.%d", markPrefix, s.id, s.count) }
 
-// rateMark says that a run has set a rate, and what it was before.
+// rateMark records that a run has set a throttle rate, and the rate's previous value.
 type rateMark struct {
-	broker       int32 // or allBrokers
+	broker       int32 // broker is a broker id or allBrokers.
 	kind         rateKind
 	earlier, set int64 // earlier may be noRate
 }
@@ -103,8 +108,9 @@ func formatBrokers(label string, brokers []int32) string {
 	return text.String()
 }
 
-// parseMarks finds the marks among the settings of all brokers. It takes a name only if it would write the same one, so it ignores
-// the marks of later versions, and whatever it takes it can remove.
+// parseMarks extracts the marks from the cluster-wide settings. It accepts a name only if
+// formatting the parsed mark gives the same name. So it ignores marks from later releases, and
+// every parsed mark can be deleted by name.
 func parseMarks(shared settings) *marks {
 	m := &marks{}
 	for _, name := range sortedKeys(shared) {
@@ -145,7 +151,8 @@ func (m *marks) add(name string) {
 	}
 }
 
-// parseMove counts from the end, because the name of a topic may have dots.
+// parseMove parses the fields of a move mark. It counts fields from the end, because a topic name
+// may contain dots.
 func parseMove(fields []string) *move {
 	topic := strings.Join(fields[:len(fields)-6], ".")
 	fields = fields[len(fields)-6:]
@@ -159,7 +166,8 @@ func parseMove(fields []string) *move {
 		adopted:         true,
 		marked:          true,
 	}
-	m.inSyncBefore = len(m.from) // it is not known, and the most is the safest
+	// The original ISR size is unknown. Assuming a full ISR makes canBeTakenBack most cautious.
+	m.inSyncBefore = len(m.from)
 	return m
 }
 
@@ -171,7 +179,7 @@ func parseBrokers(field string) []int32 {
 	return brokers
 }
 
-// number returns 0 for what is no number.
+// number parses a decimal integer, and returns 0 if text is not a number.
 func number(text string) int64 {
 	n, _ := strconv.ParseInt(text, 10, 64)
 	return n

@@ -9,33 +9,34 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// move is the change of one partition, from its plan to its end.
+// move tracks the change of one partition from planning to completion.
 type move struct {
 	ident.TopicPartition
-	topicID  [16]byte // zero if it is not known
+	topicID  [16]byte // topicID is zero if unknown.
 	from, to []int32
 	// betweenDirs are the brokers whose replica goes to another of their directories.
 	betweenDirs []int32
-	// places are the directories that brokers are asked to use: for betweenDirs, and for new replicas. An adopted move has none.
+	// places lists the target directories of new replicas and of moves within a broker. It is empty
+	// for an adopted move.
 	places []plan.Place
 	// leaderEntries and followerEntries are the brokers whose entries in the throttle lists belong to this move.
 	leaderEntries, followerEntries []int32
 
-	marked       bool // the cluster has its mark, or may have it
-	adopted      bool // it comes from a mark of another run
-	confirmed    bool // the cluster has certainly begun it
-	inSyncBefore int  // the size of the ISR when it began
+	marked       bool // marked is set once the move's mark has been written.
+	adopted      bool // adopted is set if the move was parsed from another run's mark.
+	confirmed    bool // confirmed is set if the move is known to have started.
+	inSyncBefore int  // inSyncBefore is the ISR size when the move started.
 
 	amount
-	hinderedSince time.Time // zero unless it has an obstacle
-	unclearSince  time.Time // zero unless the answers about it disagree
+	hinderedSince time.Time // hinderedSince is when the move became blocked, or zero.
+	unclearSince  time.Time // unclearSince is when its outcome became unclear, or zero.
 
 	tiered    bool
-	stuck     bool // it runs, but holds no place
-	likeStuck int  // how much it has in common with the moves that have got stuck
+	stuck     bool // A stuck move keeps running, but does not count towards Options.Parallel.
+	likeStuck int  // likeStuck scores the similarity to stuck moves; see postponeAlike.
 }
 
-// newMove prepares a move of a plan for a cluster.
+// newMove converts a planned move. c is the cluster for which the plan was made.
 func newMove(planned plan.Move, c *plan.Cluster) *move {
 	m := &move{
 		TopicPartition: ident.TopicPartition{Topic: planned.Topic, Partition: planned.Partition},
@@ -90,26 +91,26 @@ func (m *move) adding() []int32 {
 // receivers returns the brokers that write a copy. Without any, the move is complete as soon as the controller has accepted it.
 func (m *move) receivers() []int32 { return append(m.adding(), m.betweenDirs...) }
 
-// key is the same for the same move of different plans.
+// key identifies a move across plans.
 func (m *move) key() string { return fmt.Sprint(m.TopicPartition, m.to, m.places) }
 
 func (m *move) public(ours bool) Move {
 	return Move{Topic: m.Topic, Partition: m.Partition, From: m.from, To: m.to, Bytes: m.total, Copied: m.total - m.remaining(), Ours: ours}
 }
 
-// outcome is what has become of a move.
+// outcome is the observed state of a requested move.
 type outcome int
 
 const (
 	underWay   outcome = iota
-	unclear            // the controller has no such reassignment, and the broker may not know yet how it has ended
+	unclear            // The controller and the broker's possibly stale metadata disagree.
 	complete           // the replicas are where they should be
 	notBegun           // the request has not reached the cluster
-	undone             // somebody has cancelled it, or asked for the old replicas
-	superseded         // the topic is gone, or the partition has gone another way
+	undone             // Another user cancelled the move, or restored the old replicas.
+	superseded         // The topic was deleted, or the partition was moved elsewhere.
 )
 
-// outcome decides what has become of a move that was requested.
+// outcome determines the state of a requested move from a poll.
 func (m *move) outcome(f *facts) outcome {
 	state, exists := f.partitions[m.TopicPartition]
 	r, reassigning := f.reassignments[m.TopicPartition]
@@ -125,7 +126,8 @@ func (m *move) outcome(f *facts) outcome {
 	case reassigning:
 		return superseded
 	}
-	// While a move that only adds replicas runs, the metadata already has the final list. The ISR shows the end.
+	// If a move only adds replicas, stale metadata from during the move already shows the final
+	// list. So unless the metadata is current, also require the new replicas to be in the ISR.
 	arrived := slices.Equal(state.replicas, m.to) && (f.current || containsAll(state.isr, m.adding()))
 	switch {
 	case arrived:
@@ -146,7 +148,8 @@ func (m *move) isOfTopic(state partitionState) bool {
 	return m.topicID == [16]byte{} || m.topicID == state.topicID
 }
 
-// outcomeOfDirs needs no care for stale answers: each broker speaks of its own logs.
+// outcomeOfDirs determines the state of a move's copies between directories. Each broker reports
+// its own logs, so these facts cannot be stale.
 func (m *move) outcomeOfDirs(f *facts) outcome {
 	result := complete
 	for _, broker := range m.betweenDirs {
@@ -169,10 +172,12 @@ func (m *move) outcomeOfDirs(f *facts) outcome {
 	return result
 }
 
-// objection says why a move of an older plan must not begin now; "" if it may.
+// objection explains why a planned move must not start in the current state of the cluster, or
+// returns "".
 //
-// A move that begins cannot shrink the ISR. The controller removes the old replicas only when all new ones are in sync, and at
-// least as many are added as removed. If the number of replicas is lowered, all that stay must be in sync already.
+// A move that passes these checks cannot cost in-sync replicas. The controller removes the old
+// replicas only when all new replicas are in sync, and the move adds at least as many replicas as
+// it removes. If the replication factor is lowered, all remaining replicas must already be in sync.
 func (m *move) objection(f *facts) string {
 	state, exists := f.partitions[m.TopicPartition]
 	r, reassigning := f.reassignments[m.TopicPartition]
@@ -214,7 +219,7 @@ func (m *move) objectionOf(broker int32, f *facts) string {
 	return fmt.Sprintf("its log directory on broker %d is cordoned, offline or full", broker)
 }
 
-// obstacle says what a move under way waits for, other than copying; "" if nothing.
+// obstacle explains what blocks a running move, or returns "" if the move is free to copy.
 func (m *move) obstacle(f *facts) string {
 	state := f.partitions[m.TopicPartition]
 	for _, broker := range m.receivers() {
@@ -237,8 +242,9 @@ func (m *move) obstacle(f *facts) string {
 	return ""
 }
 
-// canBeTakenBack reports whether a reassignment can be cancelled without harm. That removes its new replicas, also from the ISR.
-// If an old replica has dropped out meanwhile, a new one may have taken its place there, and acks=all may depend on it.
+// canBeTakenBack reports whether a reassignment can be cancelled safely. Cancelling removes the new
+// replicas, even from the ISR. If an old replica has left the ISR since the move began, a new
+// replica may have taken its place, and acks=all may depend on it.
 func (m *move) canBeTakenBack(f *facts) bool {
 	isr := f.partitions[m.TopicPartition].isr
 	rest := without(isr, m.adding())

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/admin/balance/plan"
 )
 
-// The defaults of all callers.
+// These are the default values of Options.
 const (
 	DefaultThrottle = 50 << 20 // bytes per second
 	DefaultParallel = 10
@@ -19,32 +19,36 @@ const (
 // bytes that the value of a setting may have.
 const MaxParallel = 500
 
-// Options say how a goal is carried out. Execute calls the functions from one goroutine; each may be nil.
+// Options configures a run. Execute calls the callbacks from a single goroutine. Any callback may
+// be nil.
 type Options struct {
 	// Throttle is the bytes per second that each broker may send, and receive, for the moves. 0 means no limit.
 	Throttle int64
 	// RaiseThrottle lets the run raise Throttle while producers write faster than that. Set it if the user has not chosen a throttle.
 	RaiseThrottle bool
-	// Parallel is the number of partitions that are copied at a time. 0 means DefaultParallel, and more than MaxParallel means that.
+	// Parallel is the number of partitions copied at a time. 0 means DefaultParallel. The value is
+	// capped at MaxParallel.
 	Parallel int
-	// Interval is the longest time between two looks at the running moves. 0 means DefaultInterval.
+	// Interval is the longest time between two polls of the running moves. 0 means DefaultInterval.
 	Interval time.Duration
-	// Patience is how long the run waits for a broker that is down, or for moves that come no nearer to their end. 0 means
-	// DefaultPatience.
+	// Patience is how long the run waits for a broker that is down, or for a blocked move. It does
+	// not limit the run as a whole. 0 means DefaultPatience.
 	Patience time.Duration
-	// StallPatience takes the place of Patience for moves that come no nearer to their end. 0 means Patience.
+	// StallPatience is how long the run waits for copies that make no progress. 0 means Patience.
 	StallPatience time.Duration
-	// Yield lets any run without it take over at once. This one then ends with ErrBusy.
+	// Yield lets a non-yielding run take over immediately. The yielding run then ends with ErrBusy.
 	Yield bool
 
-	// Planned gets the first plan before anything is changed, and each later one that has moves.
+	// Planned is called with the first plan before any move starts, and with each later plan that
+	// has new moves.
 	Planned func(*plan.Cluster, *plan.Plan)
-	// Progress is called after each look.
+	// Progress is called after each poll.
 	Progress func(Progress)
-	// Say gets sentences for the operator.
+	// Say receives messages for the operator.
 	Say func(string)
-	// Allow is asked before new moves are started. The cluster has the brokers as they are now, and the topics as they were at the
-	// last plan. After an error nothing more is started; Execute returns it when the running moves have ended.
+	// Allow is called before new moves start. Its argument shows which brokers are down now, and
+	// the topics as of the last plan. If Allow returns an error, no further moves start, and
+	// Execute returns the error once the running moves have ended.
 	Allow func(*plan.Cluster) error
 }
 
@@ -79,46 +83,52 @@ func (o Options) withDefaults() Options {
 
 // Progress is the state of a run. The totals change when it plans again.
 type Progress struct {
-	Moves, MovesDone int           // partitions
-	Bytes, BytesDone int64         // to copy
-	Rate             int64         // bytes per second, lately, of all moves together
-	Left             time.Duration // negative if it is not known
-	Throttle         int64         // as it is now
+	Moves, MovesDone int           // Moves and MovesDone count partitions.
+	Bytes, BytesDone int64         // Bytes is the total to copy, and BytesDone the part copied.
+	Rate             int64         // Rate is the recent total copy rate in bytes per second.
+	Left             time.Duration // Left is the estimated remaining time, or negative if unknown.
+	Throttle         int64         // Throttle is the current limit, which may have been raised.
 	Running          []Move
-	Waiting          string // what the run waits for, such as "orders-3: broker 4 is down"; "" while it only copies
+	// Waiting describes what blocks the run, such as "orders-3: broker 4 is down". It is empty
+	// while copying proceeds normally.
+	Waiting string
 }
 
-// Move is a move that is running.
+// Move describes a partition move in progress.
 type Move struct {
 	Topic     string
 	Partition int32
-	From, To  []int32 // the replicas before and after; the same for a move between the directories of a broker
-	Bytes     int64   // to copy, for all new replicas together
-	Copied    int64
-	Ours      bool // Execute has started it, in any process
+	// From and To are the replicas before and after the move. They are equal for a move between the
+	// directories of a broker.
+	From, To []int32
+	Bytes    int64 // Bytes is the total size to copy to all new replicas.
+	Copied   int64
+	Ours     bool // Ours is set if Execute started the move, in any process.
 }
 
-// Result is what Execute or Cancel has done. It is also valid beside an error.
+// Result describes what Execute or Cancel has done. It is valid even if they return an error.
 type Result struct {
 	Moves     int   // partitions that have got their new replicas, order or directories
 	Copies    int   // replicas that were copied
-	Bytes     int64 // of those
+	Bytes     int64 // Bytes is the total size of the copied replicas.
 	Elections int   // partitions that have got their preferred leader
-	Cancelled int   // moves that were taken back
-	// Notes are sentences about what stays as it is, and why.
+	Cancelled int   // Cancelled counts the cancelled moves.
+	// Notes explains what the run left unchanged, and why.
 	Notes []string
-	// Withheld is that of the last plan for the whole goal.
+	// Withheld is Plan.Withheld of the last plan that covered the whole goal.
 	Withheld string
-	// Cluster is the last complete look; nil if there was none. When Execute succeeds, it is from after the last move.
+	// Cluster is the last complete survey, or nil if there was none. If Execute succeeds, the
+	// survey was taken after the last move.
 	Cluster *plan.Cluster
 }
 
-// The errors of Execute wrap these, a *plan.Refusal, a *Denied, the error of the context or that of Options.Allow.
+// An error from Execute may wrap one of these errors, a *plan.Refusal, a *Denied, the context's
+// error, or an error from Options.Allow.
 var (
 	// ErrCancelled says that somebody else has cancelled or changed a move of the run.
 	ErrCancelled = errors.New("somebody else has cancelled the moves")
 	// ErrBusy says that another run is alive, or has taken over. That run looks after the moves and the throttles.
 	ErrBusy = errors.New("another run is moving replicas in this cluster; wait for it to finish, or stop it with --cancel")
-	// ErrStalled says that moves came no nearer to their end, and were taken back.
+	// ErrStalled reports that moves made no progress, and were cancelled.
 	ErrStalled = errors.New("the moves make no progress")
 )

@@ -7,15 +7,16 @@ import (
 	"gregor/internal/base/words"
 )
 
-// amount is how far a move has come, in bytes, for all its copies together.
+// amount is the progress of a move in bytes, summed over all its copies.
 type amount struct {
-	total  int64 // what the copies must reach; it grows while producers write
+	total  int64 // total is the size to reach. It grows while producers write.
 	copied int64
-	// closest is the least that has remained so far. It counts only once the move is measured.
+	// closest is the smallest number of remaining bytes seen so far. It is valid only if measured
+	// is set.
 	closest  int64
 	measured bool
 	advanced time.Time // when closest was reached
-	// atHalfTime is what remained when half of the patience with a stall had passed.
+	// atHalfTime is the number of remaining bytes when half of the stall timeout had elapsed.
 	atHalfTime int64
 }
 
@@ -45,17 +46,21 @@ func (m *move) measure(f *facts) (total, copied int64) {
 	return total, copied
 }
 
-// rateWindow is longer than the 11 s over which a broker averages a throttled rate, and within which it copies in bursts.
+// rateWindow is the period over which copy rates are averaged. It must exceed the 11 s window of a
+// broker's throttle, within which the broker copies in bursts.
 const rateWindow = 20 * time.Second
 
-// pace follows how fast the moves of a run go, and finds when they come no nearer to their end.
+// pace measures the copy rate of a run, and detects stalls.
 type pace struct {
-	copied, written int64    // all bytes so far: to the copies, and by producers to what they must reach
-	finished        int      // moves so far
-	samples         []sample // of the last rateWindow, and one before
+	// copied is the total number of bytes copied. written is the total by which producers have
+	// increased the bytes to copy.
+	copied, written int64
+	finished        int      // finished counts the completed moves.
+	samples         []sample // samples covers the last rateWindow, plus one older sample.
 	advanced        time.Time
-	stage           stage // what was done about the present stall
-	// writtenAtHalfTime is the producers' rate before the run went on with one move. The next run will have several again.
+	stage           stage // stage is how far the current stall has escalated.
+	// writtenAtHalfTime is the producers' write rate before the run fell back to a single move. The
+	// suggested throttle must cover this rate, because the next run starts several moves again.
 	writtenAtHalfTime int64
 }
 
@@ -65,23 +70,25 @@ type sample struct {
 	finished        int
 }
 
-// stage is what a stall calls for.
+// stage is the escalation level of a stall.
 type stage int
 
 const (
 	flowing  stage = iota
-	noticed        // say so, or raise the throttle
+	noticed        // Warn the operator, or raise the throttle.
 	halfTime       // let one move have the whole throttle
 	hopeless       // give up
 )
 
-// advance notes that a move has begun, ended or come nearer to its end than ever.
+// advance ends the current stall, if any. It is called when a move starts, ends, or gets closer to
+// completion than ever before.
 func (p *pace) advance(now time.Time) {
 	p.advanced = now
 	p.stage = flowing
 }
 
-// update takes a new measurement of a move. A log also shrinks, by retention or compaction; that is no negative rate.
+// update records a new measurement of a move. Shrinkage through retention or compaction is ignored,
+// so that rates are never negative.
 func (p *pace) update(a *amount, total, copied int64, now time.Time) {
 	grown := copied > a.copied
 	p.copied += max(copied-a.copied, 0)
@@ -90,7 +97,8 @@ func (p *pace) update(a *amount, total, copied int64, now time.Time) {
 	}
 	a.total = total
 	a.copied = copied
-	// A copy can outgrow an original that was compacted meanwhile. Then its growth is the only sign.
+	// A copy can outgrow its source if the source was compacted meanwhile. The copy's growth is
+	// then the only sign of progress.
 	if !a.measured || a.remaining() < a.closest || copied > total && grown {
 		a.closest = a.remaining()
 		a.advanced = now
@@ -99,14 +107,14 @@ func (p *pace) update(a *amount, total, copied int64, now time.Time) {
 	a.measured = true
 }
 
-// finish counts the rest of a move that is complete.
+// finish records a completed move, and counts its remaining bytes as copied.
 func (p *pace) finish(a *amount, now time.Time) {
 	p.copied += a.remaining()
 	p.finished++
 	p.advance(now)
 }
 
-// record ends a round of updates.
+// record stores a sample of the totals after a poll, and drops samples that have left the window.
 func (p *pace) record(now time.Time) {
 	p.samples = append(p.samples, sample{now, p.copied, p.written, p.finished})
 	for len(p.samples) > 2 && now.Sub(p.samples[1].at) >= rateWindow {
@@ -125,7 +133,8 @@ func (p *pace) rates() (copied, written int64) {
 	return int64(float64(last.copied-first.copied) / seconds), int64(float64(last.written-first.written) / seconds)
 }
 
-// timeLeft returns how long so many bytes will take, or -1 if the copies do not gain on the producers.
+// timeLeft estimates the time to copy the given bytes. It returns -1 if producers write at least as
+// fast as the moves copy.
 func (p *pace) timeLeft(bytes int64) time.Duration {
 	const longest = 10 * 365 * 24 * time.Hour
 	copied, written := p.rates()
@@ -136,7 +145,8 @@ func (p *pace) timeLeft(bytes int64) time.Duration {
 	return time.Duration(min(seconds, longest.Seconds()) * float64(time.Second))
 }
 
-// timeForMoves returns how long so many moves will take that have nothing to copy, or -1 if none has ended lately.
+// timeForMoves estimates the time for a number of moves that copy no data. It returns -1 if no move
+// has completed recently.
 func (p *pace) timeForMoves(moves int) time.Duration {
 	if len(p.samples) == 0 {
 		return -1
@@ -149,7 +159,8 @@ func (p *pace) timeForMoves(moves int) time.Duration {
 	return last.at.Sub(first.at) / time.Duration(last.finished-first.finished) * time.Duration(moves)
 }
 
-// escalate returns the next stage of a stall when it is due, and otherwise flowing. moves are those that only copy.
+// escalate advances a stall to its next stage when that stage is due, and returns the new stage.
+// Otherwise it returns flowing. moves must exclude blocked moves.
 func (p *pace) escalate(moves []*move, now time.Time, patience time.Duration) stage {
 	if len(moves) == 0 {
 		p.advance(now)
@@ -169,14 +180,14 @@ func (p *pace) escalate(moves []*move, now time.Time, patience time.Duration) st
 			m.atHalfTime = m.remaining()
 		}
 		if p.stage == hopeless && m.remaining() < m.atHalfTime {
-			// It fell far behind, but it gains now.
+			// The move fell behind earlier, but has been catching up since half time.
 			p.startOver(moves, now)
 		}
 	}
 	return p.stage
 }
 
-// startOver forgets how near the moves have once been to their end.
+// startOver restarts stall detection, measuring progress from the moves' current positions.
 func (p *pace) startOver(moves []*move, now time.Time) {
 	for _, m := range moves {
 		m.closest = m.remaining()
@@ -185,15 +196,16 @@ func (p *pace) startOver(moves []*move, now time.Time) {
 	p.advance(now)
 }
 
-// isLimitedBy reports whether a throttle can be why the copies do not gain on the producers. A leader counts what it sends to the
-// followers that are in sync too, so it may use the whole throttle for those.
+// isLimitedBy reports whether throttle could be the reason that the copies do not catch up. A
+// leader also charges its traffic to in-sync followers against the throttle, so that traffic alone
+// can use it up.
 func (p *pace) isLimitedBy(throttle int64) bool {
 	const followers = 3
 	copied, written := p.rates()
 	return throttle > 0 && written > 0 && copied+followers*written >= throttle/2
 }
 
-// sufficientThrottle returns a throttle that is likely to let the copies gain.
+// sufficientThrottle returns a rate at which the copies are likely to catch up with the producers.
 func (p *pace) sufficientThrottle(throttle int64) int64 {
 	_, written := p.rates()
 	return max(2*throttle, 4*written, 4*p.writtenAtHalfTime)

@@ -44,8 +44,8 @@ func (d *Denied) Error() string {
 
 func isDenied(err error) bool { return errors.As(err, new(*Denied)) }
 
-// Check returns a *Denied for each permission that Execute would need for a plan, and that the user lacks. It changes nothing.
-// Execute checks this itself; Check is for a caller that changes something before.
+// Check returns a *Denied for each permission that the user lacks to execute a plan. It changes
+// nothing. Execute calls Check itself, so only callers that make changes before Execute need it.
 func Check(ctx context.Context, client Client, p *plan.Plan, o Options) error {
 	cluster, err := client.describeCluster(ctx, AnyBroker)
 	if err != nil {
@@ -74,15 +74,16 @@ func Check(ctx context.Context, client Client, p *plan.Plan, o Options) error {
 	return errors.Join(append(missing, client.editTopics(ctx, edits, true))...)
 }
 
-// unusedTopic is a name for which nobody has an ACL, except one for all topics.
+// unusedTopic is a topic name that only a wildcard ACL is expected to match.
 const unusedTopic = "-any-topic-at-all-"
 
-// checkSeesAll fails if the user may not see a topic. Metadata leaves such a topic out without a word, so a broker would seem to have
-// fewer replicas than it has.
+// checkSeesAll fails if any topic is hidden from the user. Metadata silently omits such topics, so
+// a broker could appear empty while it still has replicas.
 //
-// unlisted are the topics that brokers store but Metadata has left out. They may be hidden, or just created or deleted, and a
-// request that names them tells which. If a broker or a directory cannot say what it stores, only the ACLs are evidence: the user
-// must see a topic of any name, and no ACL may deny one.
+// unlisted contains the topics that brokers store but Metadata omitted. They may be hidden, or just
+// created or deleted; requesting them by name shows which. Unless allDescribed is set, some broker
+// or directory could not list its logs, and the ACLs are the only evidence: the user must be
+// allowed to describe an arbitrary topic name, and every name in a deny ACL.
 func (c Client) checkSeesAll(ctx context.Context, unlisted []string, allDescribed bool) error {
 	_, err := c.someTopics(ctx, unlisted)
 	if err != nil || allDescribed {
@@ -100,7 +101,7 @@ func (c Client) checkSeesAll(ctx context.Context, unlisted []string, allDescribe
 	return err
 }
 
-// topicsDeniedToSome returns a name for each ACL that denies something on topics.
+// topicsDeniedToSome returns the resource names of all deny ACLs on topics, for any principal.
 func (c Client) topicsDeniedToSome(ctx context.Context) ([]string, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType = kmsg.ACLResourceTypeTopic
@@ -116,7 +117,7 @@ func (c Client) topicsDeniedToSome(ctx context.Context) ([]string, error) {
 	}
 	var names []string
 	for _, r := range resp.Resources {
-		if r.ResourceName != "*" { // unusedTopic stands for that
+		if r.ResourceName != "*" { // The check of unusedTopic covers the wildcard.
 			names = append(names, r.ResourceName)
 		}
 	}

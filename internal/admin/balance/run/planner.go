@@ -10,26 +10,29 @@ import (
 )
 
 const (
-	// maxEvenPlans is how often a run plans for evenness. A cluster that changes all the time is never quite even.
+	// maxEvenPlans limits the plans of a run that aim at an even cluster. A constantly changing
+	// cluster is never quite even.
 	maxEvenPlans = 5
-	// maxPlans is how often it plans at all.
+	// maxPlans limits the total number of plans in a run.
 	maxPlans = 25
-	// maxElectionRounds is how often it asks for preferred leaders at the end.
+	// maxElectionRounds limits the rounds of preferred leader elections at the end of a run.
 	maxElectionRounds = 4
 )
 
-// planner decides what a run plans for, and remembers what that depends on. It asks nobody.
+// planner chooses the goal of each successive plan of a run, and keeps the history for that choice.
+// It sends no requests.
 type planner struct {
 	goal     plan.Goal
-	cluster  *plan.Cluster // of the last plan
-	plans    int           // that had new moves
-	notes    []string      // of the last plan for the whole goal
-	withheld string        // likewise
+	cluster  *plan.Cluster // cluster is the input of the last plan.
+	plans    int           // plans counts the plans that had new moves.
+	notes    []string      // notes comes from the last plan for the whole goal.
+	withheld string        // withheld comes from the same plan as notes.
 
-	moved     map[ident.TopicPartition][]int32 // the replicas that the run has left each partition with
-	pinned    map[ident.TopicPartition]bool    // others have reassigned them during the run
-	failed    map[string]failure               // by the key of the move
-	abandoned map[ident.TopicPartition]string  // moves that could neither end nor be taken back, and why
+	moved  map[ident.TopicPartition][]int32 // moved holds the assignments made by this run.
+	pinned map[ident.TopicPartition]bool    // pinned holds partitions that others reassigned.
+	failed map[string]failure               // failed is indexed by move.key.
+	// abandoned maps each move that could neither complete nor be cancelled to the reason.
+	abandoned map[ident.TopicPartition]string
 	// disturbed says that a move of the last plan was not carried out.
 	disturbed bool
 	// notBefore is the earliest time for the next plan.
@@ -62,8 +65,9 @@ func (p *planner) fail(m *move, since time.Time, reason string) {
 	p.failed[m.key()] = failure{since, reason}
 }
 
-// plan makes the next plan. If the last one was carried out and nothing else has happened, it does not ask for evenness again: the
-// sizes have changed under load, and the run would copy more than it has announced.
+// plan makes the next plan. If the last plan was executed and nothing else changed, only the
+// mandatory part of the goal is planned. Otherwise changing partition sizes would make the run copy
+// more than it announced.
 func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 	goal := p.goal
 	whole := true
@@ -96,8 +100,9 @@ func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 	return next, err
 }
 
-// queue returns the moves of a plan, without those that have failed for longer than patience. It fails if only such are left.
-// isNew says that one of them has not been tried before.
+// queue returns the moves of a plan, omitting moves that have been failing for longer than
+// patience. It returns an error if all moves are omitted. isNew reports whether any returned move
+// has not been tried before.
 func (p *planner) queue(next *plan.Plan, now time.Time, patience time.Duration) (moves []*move, isNew bool, err error) {
 	for _, planned := range next.Moves {
 		m := newMove(planned, p.cluster)
@@ -128,7 +133,7 @@ func (p *planner) queue(next *plan.Plan, now time.Time, patience time.Duration) 
 	return moves, isNew, nil
 }
 
-// awaited returns the moves under way without whose end the goal is not reached.
+// awaited returns the moves in underWay that must end before the goal can be reached.
 func (p *planner) awaited(underWay []*move) ([]*move, error) {
 	var moves []*move
 	for _, m := range underWay {

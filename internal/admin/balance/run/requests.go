@@ -16,7 +16,8 @@ import (
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// describeCluster returns the registered brokers. Before version 2 of the response it lacks those that are down.
+// describeCluster returns the registered brokers. Before version 2 the response omits fenced
+// brokers.
 func (c Client) describeCluster(ctx context.Context, broker int32) (*kmsg.DescribeClusterResponse, error) {
 	o := request.ClusterOptions{Fenced: true, Operations: true}
 	return request.DescribeCluster(ctx, c.to(broker), o, needing(toDescribe))
@@ -62,9 +63,9 @@ func (c Client) reassignments(ctx context.Context) (map[ident.TopicPartition]rea
 	return running, err
 }
 
-// disks is what a broker says about its log directories.
+// disks is a broker's parsed DescribeLogDirs response.
 type disks struct {
-	dirs    []plan.Dir // by path
+	dirs    []plan.Dir // dirs is sorted by path.
 	logs    map[ident.TopicPartition]storedLog
 	futures map[ident.TopicPartition]storedLog // copies on their way to another directory
 }
@@ -108,14 +109,14 @@ func (c Client) disks(ctx context.Context, broker int32, only []ident.TopicParti
 	return d, answer(resp.ErrorCode, nil, Denied{Operation: toDescribe})
 }
 
-// change asks for the replicas of a partition. nil takes its reassignment back.
+// change assigns replicas to a partition. A nil list cancels the partition's reassignment.
 type change struct {
 	ident.TopicPartition
 	replicas []int32
 }
 
-// reassign starts or takes back reassignments, and returns the errors of single partitions. Unless anyFactor is set, a controller of
-// Kafka 4.1 or later refuses to change the number of replicas.
+// reassign starts or cancels reassignments, and returns the result for each partition. Unless
+// anyFactor is set, a controller of Kafka 4.1 or later refuses to change the replication factor.
 func (c Client) reassign(ctx context.Context, changes []change, anyFactor bool) (map[ident.TopicPartition]error, error) {
 	refused := map[ident.TopicPartition]error{}
 	for batch := range slices.Chunk(changes, batchSize) {
@@ -153,8 +154,8 @@ func (c Client) chooseDir(ctx context.Context, p ident.TopicPartition, place pla
 	return nil
 }
 
-// elect gives partitions their preferred leaders, and returns how many have got a new one. The controller leaves a partition as it is
-// if that replica is not in sync.
+// elect runs preferred leader elections, and returns the number of leaders that changed. The
+// controller skips a partition whose preferred leader is not in sync.
 func (c Client) elect(ctx context.Context, partitions []ident.TopicPartition) (int, error) {
 	elected := 0
 	for batch := range slices.Chunk(partitions, batchSize) {
@@ -178,7 +179,7 @@ func (c Client) elect(ctx context.Context, partitions []ident.TopicPartition) (i
 	return elected, nil
 }
 
-// without returns the brokers of a that b lacks.
+// without returns the elements of a that are not in b.
 func without(a, b []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(a), func(id int32) bool { return slices.Contains(b, id) })
 }

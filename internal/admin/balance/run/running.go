@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// IsUnfinished reports whether a run is alive, or has been interrupted and left marks, and with them perhaps throttles. It is false
-// if that cannot be found out, as for a user who may not read the marks.
+// IsUnfinished reports whether the cluster has marks of a live or interrupted run, and so may have
+// throttles. It returns false if the marks cannot be read.
 func IsUnfinished(ctx context.Context, client Client) bool {
 	found, err := client.brokerSettings(ctx, allBrokers)
 	return err == nil && !parseMarks(found.shared).isEmpty()
 }
 
-// Running returns the moves that run now, by topic and partition. It changes nothing. It leaves out what a broker that does not
-// answer is doing, and takes no move for ours if the user may not read the marks.
+// Running returns the moves in progress, sorted by topic and partition. It omits moves within
+// brokers that do not respond. If the user may not read the marks, Move.Ours is always false.
 func Running(ctx context.Context, client Client) ([]Move, error) {
 	reassignments, err := client.reassignments(ctx)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 // allBrokers stands for the dynamic settings that all brokers share.
 const allBrokers int32 = -1
 
-// settings are values by their names. A value that the broker hides is empty.
+// settings maps setting names to values. A value that the broker hides is empty.
 type settings map[string]string
 
 func resourceName(broker int32) string {
@@ -26,7 +26,8 @@ func resourceName(broker int32) string {
 	return strconv.Itoa(int(broker))
 }
 
-// topicSettings returns some settings of those topics that exist, without the defaults and the values that the broker hides.
+// topicSettings returns the named settings of each existing topic, omitting defaults and hidden
+// values.
 func (c Client) topicSettings(ctx context.Context, topics []string, names ...string) (map[string]settings, error) {
 	all := make(map[string]settings, len(topics))
 	err := c.describeTopics(ctx, topics, names, func(r kmsg.DescribeConfigsResponseResource) {
@@ -46,7 +47,8 @@ func settingsIn(r kmsg.DescribeConfigsResponseResource) settings {
 	return values
 }
 
-// describeTopics calls use with some settings of each of the topics that exists.
+// describeTopics calls use with the named settings of each topic. It skips topics that do not
+// exist.
 func (c Client) describeTopics(ctx context.Context, topics, names []string, use func(kmsg.DescribeConfigsResponseResource)) error {
 	for batch := range slices.Chunk(topics, batchSize) {
 		req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeTopic, batch, names...)
@@ -68,14 +70,15 @@ func (c Client) describeTopics(ctx context.Context, topics, names []string, use 
 	return nil
 }
 
-// layers are the settings of a broker. Each overrides those after it.
+// layers contains a broker's settings by source, in order of decreasing precedence.
 type layers struct {
-	own    settings // the dynamic rates of this broker alone; for allBrokers the same as shared
+	own    settings // own holds the per-broker dynamic rates. For allBrokers it equals shared.
 	shared settings // the dynamic settings of all brokers
-	file   settings // the rates in its properties file
+	file   settings // file holds the rates in the broker's properties file.
 }
 
-// brokerSettings asks a broker for its settings, or any broker for those of allBrokers.
+// brokerSettings reads the cluster-wide settings and, unless broker is allBrokers, that broker's
+// own throttle rates.
 func (c Client) brokerSettings(ctx context.Context, broker int32) (layers, error) {
 	req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeBroker, []string{resourceName(allBrokers)})
 	target := AnyBroker
@@ -127,7 +130,8 @@ func valueOf(setting kmsg.DescribeConfigsResponseResourceConfig) string {
 	return *setting.Value
 }
 
-// editTopics changes the settings of those topics that exist. With onlyCheck it changes nothing, but fails as it would.
+// editTopics changes topic settings, ignoring topics that do not exist. If onlyCheck is set, the
+// edits are only validated.
 func (c Client) editTopics(ctx context.Context, edits request.ConfigEdits, onlyCheck bool) error {
 	all := request.NewAlterConfigs(kmsg.ConfigResourceTypeTopic, edits)
 	all.ValidateOnly = onlyCheck
@@ -148,7 +152,8 @@ func (c Client) editTopics(ctx context.Context, edits request.ConfigEdits, onlyC
 	return nil
 }
 
-// editBroker changes the settings of a broker, or of allBrokers, all at once. A broker takes its own only from itself.
+// editBroker atomically changes the settings of a broker, or of allBrokers. Per-broker edits must
+// be sent to that broker.
 func (c Client) editBroker(ctx context.Context, broker int32, edits []request.ConfigEdit) error {
 	if len(edits) == 0 {
 		return nil

@@ -14,10 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// marksAhead is how many moves get their marks together. Every broker reads its configuration again when the marks change.
+// marksAhead is the number of queued moves that are marked in advance. Marks are batched because
+// every change makes all brokers reload their configuration.
 const marksAhead = 100
 
-// start begins the next moves. The order is what makes a crash harmless: the marks, then the throttle, then the moves.
+// start begins the next moves. It writes the marks, then the throttle, and then the reassignments.
+// So after a crash at any point no move runs unthrottled, and every throttle and move has a mark
+// through which the next run finds it.
 func (r *runner) start(ctx context.Context) error {
 	next, rest := pick(r.queue, r.running, r.o.Parallel, r.up)
 	if len(next) == 0 || !r.isAllowed() {
@@ -42,7 +45,8 @@ func (r *runner) start(ctx context.Context) error {
 	r.queue = rest
 	next = r.admit(next, f)
 
-	// From here on a request may have its effect although it fails, so the next look must ask about these moves.
+	// Track the moves before sending any request. A request that fails may still take effect, so
+	// the next poll must check them.
 	r.running = append(r.running, next...)
 	err = r.limiter.addEntries(ctx, next)
 	if err != nil {
@@ -55,7 +59,8 @@ func (r *runner) start(ctx context.Context) error {
 	return r.reassign(ctx, next)
 }
 
-// isAllowed asks the caller whether the run may act. If not, the run only sees its running moves to their end.
+// isAllowed calls Options.Allow. After an error it discards the queue, so that the run only
+// finishes its running moves.
 func (r *runner) isAllowed() bool {
 	if r.o.Allow == nil {
 		return true
@@ -72,7 +77,8 @@ func (r *runner) isAllowed() bool {
 	return r.stop == nil
 }
 
-// mark writes the marks of the next moves that copy, and of some that follow. It removes those of the moves that are over.
+// mark writes the marks for the copying moves in next and at the front of later. It also deletes
+// the marks of finished moves.
 func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	needsMark := func(m *move) bool { return !m.marked && len(m.receivers()) > 0 }
 	if r.marker.off || !slices.ContainsFunc(next, needsMark) {
@@ -132,12 +138,14 @@ func (r *runner) obsoleteMarks(needed []*move) []string {
 	return slices.DeleteFunc(sortedKeys(r.marked), func(name string) bool { return isNeeded[r.marked[name]] })
 }
 
-// admit returns the moves that still fit the cluster. The others are left to the next plan.
+// admit returns the moves that are still safe to start. The other moves are left to the next plan.
 func (r *runner) admit(moves []*move, f *facts) []*move {
 	var admitted []*move
 	for _, m := range moves {
 		if f.settings.harm(m.Topic, m.source(f), m.gainers()...) != "" {
-			r.planner.disturbed = true // the next plan names the setting, or has the move again if that was corrected
+			// The next plan either reports the harmful setting, or repeats the move if the setting
+			// was corrected.
+			r.planner.disturbed = true
 			continue
 		}
 		reason := cmp.Or(m.objection(f), f.settings.objection(m.Topic, m.source(f), m.gainers()...))
@@ -182,8 +190,9 @@ func (r *runner) chooseDirs(ctx context.Context, moves []*move) ([]*move, error)
 	return agreed, nil
 }
 
-// reassign asks the controller for the new replicas. Only a move that is meant to change their number may do so. That protects a
-// partition whose number somebody has changed since the last look.
+// reassign sends the reassignments to the controller. Only moves that intend to change the
+// replication factor are allowed to. This protects a partition whose factor another user has
+// changed since the last poll.
 func (r *runner) reassign(ctx context.Context, moves []*move) error {
 	for _, anyFactor := range []bool{false, true} {
 		var group []*move
@@ -207,7 +216,7 @@ func (r *runner) reassign(ctx context.Context, moves []*move) error {
 			switch {
 			case err == nil:
 				m.confirmed = true
-			case errors.Is(err, kerr.PolicyViolation): // it is about this topic, so the other moves go on
+			case errors.Is(err, kerr.PolicyViolation): // This concerns one topic, so other moves continue.
 				r.unfinished = &plan.Refusal{Reason: fmt.Sprintf("The controller refuses to move %s: %v", m.TopicPartition, err)}
 				r.retire(m)
 			case isOutdated(err):
@@ -230,13 +239,13 @@ func isOutdated(err error) bool {
 		errors.Is(err, kerr.InvalidReplicationFactor)
 }
 
-// giveUp leaves a running move to the next plan.
+// giveUp records a move as failed and stops tracking it. The next plan may retry the move.
 func (r *runner) giveUp(m *move, since time.Time, reason string) {
 	r.planner.fail(m, since, reason)
 	r.retire(m)
 }
 
-// retire takes a move out of the running ones.
+// retire removes a move from r.running, and queues its throttle entries for removal.
 func (r *runner) retire(m *move) {
 	r.running = slices.DeleteFunc(r.running, func(other *move) bool { return other == m })
 	if len(m.leaderEntries)+len(m.followerEntries) > 0 {

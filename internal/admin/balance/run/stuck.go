@@ -12,11 +12,12 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// movesPerPlace limits the running moves, with those that are stuck, to a multiple of Options.Parallel. All of them copy at once when
-// their obstacle goes.
+// movesPerPlace limits the running moves, including stuck moves, to this multiple of
+// Options.Parallel. The limit matters because all stuck moves may resume at once.
 const movesPerPlace = 4
 
-// giveWay frees the places of the moves that have come no nearer to their end for a while. They go on, and keep what they have copied.
+// giveWay flags moves without recent progress as stuck, so that queued moves can start. Stuck moves
+// keep running, and keep the data that they have copied.
 func (r *runner) giveWay(now time.Time) {
 	// While the throttle is used up a move may only be waiting for its turn, and more moves would gain nothing.
 	limit := r.limiter.lowest()
@@ -39,8 +40,9 @@ func (r *runner) giveWay(now time.Time) {
 	}
 }
 
-// postponeAlike sorts a queue so that the moves come first which have least in common with those that are stuck. Otherwise a thousand
-// moves that wait for the same store would each have to get stuck before another has its turn.
+// postponeAlike reorders queue so that moves resembling the stuck moves come last. Otherwise a
+// thousand moves that depend on the same unreachable remote store would each have to get stuck
+// before an unaffected move could start.
 func postponeAlike(queue, stuck []*move) {
 	topics := map[string]bool{}
 	senders := map[int32]bool{}
@@ -65,8 +67,9 @@ func postponeAlike(queue, stuck []*move) {
 	slices.SortStableFunc(queue, func(a, b *move) int { return cmp.Compare(a.likeStuck, b.likeStuck) })
 }
 
-// giveUpStalled takes back moves that are hopeless, so that the rest of the plan has its turn. The run then ends with cause. It ends at
-// once if no move is left, or if none has been completed since the last time.
+// giveUpStalled cancels stalled moves so that the rest of the plan can proceed, after which the run
+// fails with cause. It returns cause immediately if the queue is empty, or if no move has completed
+// since the previous stall.
 func (r *runner) giveUpStalled(ctx context.Context, hopeless []*move, cause error) error {
 	if len(r.queue) == 0 || r.result.Moves == r.movesAtStall {
 		return cause
@@ -93,7 +96,8 @@ func (r *runner) stallCause(ctx context.Context, stuck []*move, f *facts) string
 		someOf(partitionsOf(tiered)), cause)
 }
 
-// reportedCause asks the brokers of some moves for their problems, and returns the one that says most about them; "" if none does.
+// reportedCause queries the health problems of the brokers involved in moves, and describes the
+// most relevant problem. It returns "" if none is relevant.
 func (c Client) reportedCause(ctx context.Context, moves []*move, f *facts) string {
 	subjects := map[string]bool{}
 	for _, m := range moves {

@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// survey holds the answers about a whole cluster.
+// survey holds the responses from which a plan.Cluster is built.
 type survey struct {
 	registered    []kmsg.DescribeClusterResponseBroker
 	metadata      *kmsg.MetadataResponse
 	reassignments map[ident.TopicPartition]reassignment
-	disks         map[int32]*disks // of the brokers that are up
-	minISR        map[string]int   // by topic
+	disks         map[int32]*disks // disks has an entry for each running broker.
+	minISR        map[string]int   // minISR maps topics to min.insync.replicas.
 	settings      *comparison
 }
 
@@ -37,7 +37,8 @@ func (s *survey) unlistedTopics() []string {
 	return sortedKeys(unlisted)
 }
 
-// allDescribed reports whether every broker and every directory has said what it stores.
+// allDescribed reports whether all brokers are up and all directories online, so that the survey
+// lists every log.
 func (s *survey) allDescribed() bool {
 	for _, b := range s.brokers() {
 		if b.Down || slices.ContainsFunc(b.Dirs, func(d plan.Dir) bool { return d.Offline }) {
@@ -93,7 +94,7 @@ func (s *survey) cluster() *plan.Cluster {
 	for _, t := range s.metadata.Topics {
 		minISR, exists := s.minISR[*t.Topic]
 		if !exists {
-			continue // it was deleted during the survey
+			continue // The topic was deleted during the survey.
 		}
 		topic := plan.Topic{Name: *t.Topic, ID: t.TopicID, MinISR: max(minISR, 1), Partitions: make([]plan.Partition, len(t.Partitions))}
 		topic.Tiered = s.settings.topics[topic.Name].IsTiered()
@@ -141,7 +142,8 @@ func (s *survey) partition(name ident.TopicPartition, state *kmsg.MetadataRespon
 	return p
 }
 
-// movesUnderWay returns the reassignments and the moves between directories, whoever has started them, by topic and partition.
+// movesUnderWay returns all reassignments and moves between directories, including those of other
+// tools, sorted by topic and partition.
 func movesUnderWay(reassignments map[ident.TopicPartition]reassignment, all map[int32]*disks) []*move {
 	byName := map[ident.TopicPartition]*move{}
 	for name, r := range reassignments {

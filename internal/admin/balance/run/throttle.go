@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A throttle has two parts (KIP-73): two lists of each topic say which replicas it is for, and settings of the brokers say how fast.
-// This file decides how both change. Other people use the same settings, and what they have set must survive.
+// A replication throttle has two parts (KIP-73). Two lists per topic name the throttled replicas as
+// PARTITION:BROKER entries, and broker settings give the rates. This file computes the edits to
+// both. Operators and other tools use the same settings, and their values must be preserved.
 
 const (
 	leaderList   = "leader.replication.throttled.replicas"
@@ -27,7 +28,7 @@ func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// entriesOf returns the entries that the moves of a topic own in one of its lists.
+// entriesOf returns the entries that moves own in the given throttled-replicas list of a topic.
 func entriesOf(moves []*move, topic, list string) []string {
 	var entries []string
 	for _, m := range moves {
@@ -49,8 +50,10 @@ func withoutEntries(entries, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(entries), func(e string) bool { return slices.Contains(others, e) })
 }
 
-// chooseEntries decides which entries a move owns: those that it needs, and that nobody else has put there. marked are the moves
-// whose entries may still be in the lists. Any old replica may lead while the move lasts, and so may a new one that is in sync first.
+// chooseEntries decides which throttle entries a move owns: the entries that it needs, except those
+// that another tool has added. marked contains our moves whose entries may still be in the lists.
+// The leader list covers old and new replicas, because any of them may become leader during the
+// move.
 func (m *move) chooseEntries(lists settings, marked []*move) {
 	if len(m.adding()) == 0 {
 		return
@@ -63,7 +66,7 @@ func (m *move) chooseEntries(lists settings, marked []*move) {
 	m.followerEntries = missing(followerList, m.adding())
 }
 
-// addEntries returns the edits that put the entries of moves into the lists of their topics.
+// addEntries returns the edits that add the moves' missing entries to the throttled-replicas lists.
 func addEntries(moves []*move, topics map[string]settings) request.ConfigEdits {
 	edits := request.ConfigEdits{}
 	for topic, lists := range topics {
@@ -79,8 +82,9 @@ func addEntries(moves []*move, topics map[string]settings) request.ConfigEdits {
 	return edits
 }
 
-// removeEntries returns the edits that take the entries of ended moves out of the lists. topics must be from after the last edit.
-// A list that becomes empty is deleted, so that the topic has no such setting any more.
+// removeEntries returns the edits that remove the entries of ended moves from the
+// throttled-replicas lists. topics must reflect the run's last edit. A list that would become empty
+// is deleted instead.
 func removeEntries(ended, running []*move, topics map[string]settings, reassignments map[ident.TopicPartition]reassignment) request.ConfigEdits {
 	edits := request.ConfigEdits{}
 	for topic, lists := range topics {
@@ -93,7 +97,8 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 			_, isSet := lists[list]
 			switch {
 			case isSet && len(present) == 0 && len(obsolete) > 0 && len(needed) == 0:
-				// A subtraction has emptied the list: it came late, or a broker that was behind showed more entries than were left.
+				// An earlier subtraction left the list empty, because it arrived late or was based
+				// on stale metadata.
 				edits[topic] = append(edits[topic], request.DeleteConfig(list))
 			case len(rest) == len(present):
 			case len(rest) == 0:
@@ -108,9 +113,10 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 	return edits
 }
 
-// sharedEntries returns, for each list, the entries that somebody else needs who has replaced one of our moves with a throttled
-// reassignment. It is throttled if its new replicas have entries, and those of the partition are not just ours. That person's tool
-// removes them.
+// sharedEntries returns, by list, the entries that must be kept because another tool has replaced
+// one of our moves with its own throttled reassignment. That tool removes the entries later. A
+// reassignment counts as throttled if one of its new replicas has a follower entry, and the
+// partition's entries differ from ours.
 func sharedEntries(ended []*move, topic string, lists settings, reassignments map[ident.TopicPartition]reassignment) map[string][]string {
 	var theirs []*move
 	present := splitList(lists[followerList])
@@ -133,7 +139,7 @@ func sharedEntries(ended []*move, topic string, lists settings, reassignments ma
 	}
 }
 
-// rateKind is one of the three rates of a broker.
+// rateKind identifies one of a broker's three throttle rates.
 type rateKind string
 
 const (
@@ -157,16 +163,17 @@ func (k rateKind) setting() string {
 // noRate stands for a rate that is not set.
 const noRate int64 = -1
 
-// rateChange is the way from a rate to the wanted one. Its edits are made in the order of the fields, or all at once.
+// rateChange contains the edits that change one throttle rate. They must be applied in field order,
+// or atomically.
 type rateChange struct {
 	newMarks []request.ConfigEdit
 	rates    []request.ConfigEdit
 	oldMarks []request.ConfigEdit
-	// lower is the operator's own rate if that is below the wanted one, else noRate.
+	// lower is the operator's own rate if it is below the run's throttle, and otherwise noRate.
 	lower int64
 }
 
-// in returns the rate among some settings, or noRate.
+// in returns the rate of kind k in values, or noRate.
 func (k rateKind) in(values settings) int64 {
 	rate, err := strconv.ParseInt(strings.TrimSpace(values[k.setting()]), 10, 64)
 	if err != nil {
@@ -175,10 +182,12 @@ func (k rateKind) in(values settings) int64 {
 	return rate
 }
 
-// operatorsRate returns what a dynamic rate of a broker, or of allBrokers, would be without the runs.
+// operatorsRate returns the dynamic rate that a broker, or allBrokers, would have if no run had
+// changed it.
 //
-// The present value is ours only if a mark says that we have set this very value. Otherwise somebody has changed or deleted it since,
-// and that is the operator's wish now. So an operator's rate is never raised, and one that was deleted does not come back.
+// The present value counts as ours only if a mark records exactly this value. Otherwise the
+// operator has since changed or deleted the rate, and that choice wins. So an operator's rate is
+// never raised, and a deleted rate is never restored.
 func operatorsRate(broker int32, kind rateKind, present int64, marked []rateMark) int64 {
 	for _, r := range slices.Backward(marked) {
 		if r.broker == broker && r.kind == kind && r.set == present {
@@ -188,8 +197,9 @@ func operatorsRate(broker int32, kind rateKind, present int64, marked []rateMark
 	return present
 }
 
-// changeRate decides how one rate of a broker, or of allBrokers, becomes at most limit. With noRate it becomes what the operator had.
-// inherits says that the broker follows the rate of all brokers unless it has its own.
+// changeRate returns the edits that cap one rate of a broker, or of allBrokers, at limit. If limit
+// is noRate, the edits restore the operator's rate. inherits is true if the broker applies the
+// cluster-wide rate when it has none of its own.
 func changeRate(broker int32, kind rateKind, found layers, marked []rateMark, limit int64, inherits bool) rateChange {
 	present := kind.in(found.own)
 	operators := operatorsRate(broker, kind, present, marked)
@@ -204,7 +214,8 @@ func changeRate(broker int32, kind rateKind, found layers, marked []rateMark, li
 	switch {
 	case limit == noRate:
 	case operators == noRate && inFile != noRate && inFile < limit:
-		// Our rate for all brokers overrides the file, so the broker needs that of the file as its own.
+		// Our cluster-wide rate would override the lower rate in the properties file. Preserve that
+		// rate as a per-broker setting.
 		wanted = inFile
 		c.lower = inFile
 	case operators == noRate && inherits:

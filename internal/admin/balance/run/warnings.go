@@ -7,17 +7,18 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Warnings returns sentences about what clients will notice while a plan is carried out, and about what could not be checked. Execute
-// says them too.
+// Warnings describes the effects that clients will notice while a plan executes, and the settings
+// that could not be checked. Execute also passes these warnings to Options.Say.
 func Warnings(c *plan.Cluster, p *plan.Plan) []string {
 	return append(minISRWarnings(c, p), uncomparedWarnings(c, p)...)
 }
 
-// minISRWarnings is about the partitions that refuse writes while they move.
+// minISRWarnings warns about partitions that will refuse writes while they move.
 //
-// A partition with fewer replicas than min.insync.replicas accepts acks=all when all of them are in sync. A new replica counts from
-// the start of its move, so until it has caught up the partition has too few. Only a lower min.insync.replicas avoids that. A run
-// does not lower it: after a crash the topic would stay less protected than its owner thinks.
+// A partition with fewer replicas than min.insync.replicas accepts acks=all only if all its
+// replicas are in sync. A new replica counts from the start of its move, so writes fail until it
+// has caught up. Only lowering min.insync.replicas avoids that. A run never lowers the setting,
+// because after a crash the topic would remain less protected than its owner expects.
 func minISRWarnings(c *plan.Cluster, p *plan.Plan) []string {
 	var affected []ident.TopicPartition
 	var first plan.Move

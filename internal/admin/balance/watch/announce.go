@@ -14,13 +14,15 @@ import (
 	"gregor/internal/tiered/setup"
 )
 
-// maxShownBytes is the length of the longest value that is announced and shown. A feature's name has at most maxFeatureBytes.
+// Announced values longer than maxShownBytes are replaced by a digest. maxFeatureBytes limits the
+// description of the remote store.
 const (
 	maxShownBytes   = 200
 	maxFeatureBytes = 30_000
 )
 
-// form turns a value into what is compared and shown. The metadata log has the result, so it must have no secret.
+// form converts a setting's value to the text that is compared and shown. The result is stored in
+// the metadata log, so it must not contain secrets.
 type form func(text string) string
 
 func asText(text string) string {
@@ -36,7 +38,8 @@ func asUsers(text string) string {
 	return asDigest(differ.SortedList(text, ";"))
 }
 
-// asDigest is for values that are no secrets, but that not everybody who sees a problem should read.
+// asDigest shows only a hash. It is for values that are not secret, but should not be visible to
+// everyone who can read health problems.
 func asDigest(text string) string {
 	if text == "" {
 		return ""
@@ -45,7 +48,8 @@ func asDigest(text string) string {
 	return fmt.Sprintf("(a value with the digest %x)", sum[:4])
 }
 
-// asPresence is for paths, which may differ, and for secrets, which could be guessed from a digest.
+// asPresence shows only whether a value is set. It is for paths, which may legitimately differ, and
+// for secrets, which could be guessed from a digest.
 func asPresence(text string) string {
 	if text == "" {
 		return ""
@@ -53,7 +57,8 @@ func asPresence(text string) string {
 	return "(set)"
 }
 
-// The settings that should be the same on all brokers, beside those of the cleanup and the store.
+// These settings should be equal on all brokers. The settings for log cleanup and the remote store
+// are compared separately.
 var (
 	brokerForms = map[string]form{
 		"allow.everyone.if.no.acl.found": asWord,
@@ -68,7 +73,7 @@ var (
 		config.OffsetsRetentionKey:       asText,
 		config.TransactionRetentionKey:   asText,
 	}
-	// Not every broker needs a registry or a console. These count among the brokers that have one.
+	// These settings are compared only among the brokers that run a registry or a console.
 	registryForms = map[string]form{
 		registryKey:                                asPresence,
 		"schema.registry.allow.plaintext.logins":   asWord,
@@ -104,7 +109,8 @@ const (
 	consoleKey     = "web.console"
 )
 
-// IsSecuritySetting reports whether a setting is among those of security and audit that brokers compare.
+// IsSecuritySetting reports whether name is a security or audit setting that brokers compare with
+// each other.
 func IsSecuritySetting(name string) bool {
 	others := slices.Concat(config.BrokerCleanupKeys(), config.BrokerOnlyCleanupKeys(), []string{metadata.TrashRetentionKey, registryKey})
 	return formOf(name) != nil && !slices.Contains(others, name)
@@ -130,7 +136,8 @@ func formOf(name string) form {
 	return nil
 }
 
-// Features returns the names of the features with which a broker announces the settings of its file and its store.
+// Features encodes a broker's static settings and its remote store as feature names for its
+// registration.
 func Features(file map[string]string, store *setup.Identity) []string {
 	shown := map[string]string{}
 	for name, text := range file {
@@ -140,25 +147,25 @@ func Features(file map[string]string, store *setup.Identity) []string {
 	}
 	names := metadata.NodeFeatures(shown)
 	if store != nil {
-		text, _ := json.Marshal(store) // texts cannot fail
+		text, _ := json.Marshal(store) // Encoding these plain fields cannot fail.
 		if len(text) > maxFeatureBytes {
-			text = []byte("{}") // a store of which nothing is known
+			text = []byte("{}") // Announce only that a store exists.
 		}
 		names = append(names, metadata.StoreFeaturePrefix+string(text))
 	}
 	return names
 }
 
-// profile is what the metadata says about the settings of a broker.
+// profile contains a broker's effective settings, as derived from the metadata.
 type profile struct {
 	broker int32
-	traits map[string]trait // by the name of a setting; without those that do not apply to the broker
+	traits map[string]trait // traits holds the applicable settings by name.
 	store  *setup.Identity
 }
 
 // trait is the effective value of a setting.
 type trait struct {
-	value string // the same if it means the same
+	value string // value is the canonical form used for comparison.
 	shown string
 }
 
@@ -168,7 +175,7 @@ func profileOf(image *metadata.Image, b *metadata.Broker) profile {
 	for feature := range b.Features {
 		if text, ok := strings.CutPrefix(feature, metadata.StoreFeaturePrefix); ok {
 			p.store = &setup.Identity{}
-			_ = json.Unmarshal([]byte(text), p.store) // what cannot be read is not known
+			_ = json.Unmarshal([]byte(text), p.store) // A malformed description counts as unknown.
 		}
 	}
 	for _, resource := range []string{"", fmt.Sprint(b.ID)} {
@@ -190,12 +197,13 @@ func profileOf(image *metadata.Image, b *metadata.Broker) profile {
 		p.add(consoleForms, settings, "")
 	}
 	p.addListeners(b.Endpoints, settings)
-	// Only the broker itself knows what a reference stands for.
+	// Skip values with ${...} references, which only the broker itself can resolve.
 	maps.DeleteFunc(p.traits, func(_ string, t trait) bool { return strings.Contains(t.value, "${") })
 	return p
 }
 
-// addListeners adds the traits of each listener. They count only among the brokers that have a listener of that name.
+// addListeners adds the security settings of each listener. They are compared only among brokers
+// that have a listener of the same name.
 func (p profile) addListeners(endpoints []metadata.Endpoint, settings map[string]string) {
 	p.traits["listeners"] = trait{"closed", "only listeners with TLS or logins"}
 	for _, e := range endpoints {
@@ -209,7 +217,7 @@ func (p profile) addListeners(endpoints []metadata.Endpoint, settings map[string
 			p.add(tlsForms, settings, prefix, "")
 		case metadata.SASLSSL:
 			own := maps.Clone(settings)
-			delete(own, "ssl.client.auth") // such a listener does not inherit it
+			delete(own, "ssl.client.auth") // A SASL_SSL listener ignores the unprefixed setting.
 			p.add(tlsForms, own, prefix, "")
 		}
 		if strings.HasPrefix(protocol, "SASL") {
@@ -218,7 +226,8 @@ func (p profile) addListeners(endpoints []metadata.Endpoint, settings map[string
 	}
 }
 
-// add adds some settings, each from the first of the prefixes under which it is set.
+// add adds the settings named in forms to the profile. Each value comes from the first prefix under
+// which the setting is set, or else from its default.
 func (p profile) add(forms map[string]form, settings map[string]string, prefixes ...string) {
 	for name, f := range forms {
 		value := ""

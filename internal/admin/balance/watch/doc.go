@@ -1,8 +1,8 @@
-// Package watch finds the problems of a cluster that gregor balance solves or meets. It runs in every broker, also without the
-// automatic mode, so it only counts, and leaves planning to package plan.
+// Package watch detects two health problems from the metadata alone: brokers with far less load
+// than others, and brokers whose retention or security settings differ. It runs in every broker,
+// even without automatic balancing, so it only counts and never plans.
 //
-//	watcher.go    keeps the problems until the metadata changes
-//	announce.go   the settings that a broker puts into its registration, and how others read them
-//	settings.go   the settings in which a broker differs from the others
-//	imbalance.go  brokers with far less to do than others
+// The metadata does not normally contain a broker's properties file. Each broker therefore
+// announces the relevant settings as feature names in its registration (see Features). Announced
+// values must never reveal a secret.
 package watch

@@ -8,22 +8,25 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A broker has too little to do if it has nothing while each of the others has minIdleGap replicas on average, or if a broker of its
-// rack has more than twice as many replicas or leaders, and at least minGap more. The margins are wide, because the planner may leave
-// counts uneven to make bytes even. Racks are not compared: a small rack must carry more on each broker.
+// A broker counts as underloaded in two cases: it has no replicas while the other brokers average
+// at least minIdleGap, or a broker in its rack has more than twice as many replicas or leaders, and
+// at least minGap more. The margins are wide because the planner may leave counts uneven to even
+// out bytes. Racks are not compared with each other, because brokers in a small rack must carry
+// more.
 const (
 	minIdleGap = 3
 	minGap     = 10
 )
 
-// share is what a broker will have when the running reassignments are complete.
+// share is a broker's load once the running reassignments complete.
 type share struct {
 	broker            int32
 	rack              string
 	replicas, leaders int
 }
 
-// imbalance returns the brokers that have too little to do. The result is the same on all brokers, so only the first that runs has it.
+// imbalance returns a problem for each underloaded broker. All brokers would compute the same
+// result, so only the eligible broker with the lowest id reports it.
 func imbalance(image *metadata.Image, self int32) (found []health.Problem) {
 	if shares := eligible(image); len(shares) > 1 && shares[0].broker == self {
 		count(image, shares)

@@ -9,8 +9,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// differences returns the settings in which a broker differs from the others that run. Of two sides the smaller one differs, and both
-// do if they are equal. Brokers of Apache Kafka and of older releases announce no settings, and do not count.
+// differences returns a problem for each setting in which broker self differs from other running
+// brokers. Only the minority reports a difference; in a tie both sides do. Apache Kafka and older
+// releases announce no settings, and are ignored.
 func differences(image *metadata.Image, self int32) (found []health.Problem) {
 	var own profile
 	var all []profile
@@ -47,7 +48,8 @@ func differences(image *metadata.Image, self int32) (found []health.Problem) {
 	return found
 }
 
-// storeDifference returns the beginning of a sentence that ends with the other broker, or "".
+// storeDifference describes how the remote stores of two brokers differ, or returns "". The caller
+// completes the sentence with the other broker's name.
 func storeDifference(own, other profile) string {
 	if lack := own.store.Lacks(other.store); lack != "" {
 		return "it has " + lack + ", unlike"
@@ -58,7 +60,8 @@ func storeDifference(own, other profile) string {
 	return ""
 }
 
-// largestOtherSide returns the largest side with its brokers, unless the own side, which is "", is larger than all others.
+// largestOtherSide groups brokers by sideOf, where "" is this broker's own group. It returns the
+// largest other group, or "" if this broker's group is strictly the largest.
 func largestOtherSide(all []profile, sideOf func(profile) (side string, counts bool)) (string, []profile) {
 	sides := map[string][]profile{}
 	largest := ""

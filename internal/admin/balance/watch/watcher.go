@@ -8,15 +8,17 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Watcher finds the problems of this package. That takes a walk over all partitions and brokers of the cluster, so it keeps its result
-// until the metadata changes. The zero value is ready for use.
+// Watcher detects imbalance and differing broker settings. Detection reads all partitions and
+// brokers, so the result is cached until the metadata changes. The zero value is ready for use.
 type Watcher struct {
-	mu    sync.Mutex
-	image weak.Pointer[metadata.Image] // weak, so that an old image does not stay in memory until the next question
+	mu sync.Mutex
+	// image is the image for which found was computed. The pointer is weak, so that the cache does
+	// not keep an old image in memory.
+	image weak.Pointer[metadata.Image]
 	found []health.Problem
 }
 
-// Report reports the problems that the broker self has to report.
+// Report calls report for each problem that broker self is responsible for reporting.
 func (w *Watcher) Report(image *metadata.Image, self int32, report health.Report) {
 	for _, p := range w.find(image, self) {
 		report(p)

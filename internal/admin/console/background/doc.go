@@ -1,5 +1,4 @@
-// Package background has the work of a console that outlasts the request which begins it.
-//
-//	runner.go  one balancing or decommission at a time
-//	doctor.go  the doctor's checks, for each user
+// Package background runs the console's work that outlives an HTTP request. Runner executes one
+// balancing or decommission at a time, and Doctor runs the health checks for each session. Both act
+// with the user's own credentials, over connections that are independent of the session.
 package background

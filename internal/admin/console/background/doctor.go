@@ -17,11 +17,15 @@ import (
 )
 
 const (
-	maxCheckups     = 2 // that run at one time
-	checkInterval   = 10 * time.Second
-	checkTimeout    = 5 * time.Second
-	restartsInPause = 20 // at most, while the symptoms keep changing
-	keptReports     = 4  // so that the links of a page still work after the next checks
+	maxCheckups   = 2 // maxCheckups limits concurrent checkups across all sessions.
+	checkInterval = 10 * time.Second
+	checkTimeout  = 5 * time.Second
+	// restartsInPause limits how often changing symptoms can restart a checkup within one regular
+	// pause between checkups.
+	restartsInPause = 20
+	// keptReports is the number of reports kept per session, so that links to findings still work
+	// after the next checkup.
+	keptReports = 4
 )
 
 // Doctor runs the checks of gregor doctor for the sessions of a console.
@@ -32,7 +36,8 @@ type Doctor struct {
 	running sync.WaitGroup
 }
 
-// NewDoctor returns a doctor that begins at a broker's address. Its checks end with ctx. trust must have no certificate of its own.
+// NewDoctor returns a Doctor that bootstraps from the broker at addr. Its checks stop when ctx
+// ends. trust must not include a client certificate.
 func NewDoctor(ctx context.Context, addr string, trust func() (*tls.Client, error)) *Doctor {
 	options := doctor.Options{Seeds: []string{addr}, TLS: trust, Explain: explain, Interval: checkInterval, Timeout: checkTimeout, Progress: io.Discard}
 	return &Doctor{ctx: ctx, options: options, slots: make(chan struct{}, maxCheckups)}
@@ -46,29 +51,30 @@ func explain(err error) string {
 		return "you lack a permission (" + e.Message + ")"
 	}
 	if network, ok := errors.AsType[*net.OpError](err); ok {
-		return network.Err.Error() // the findings have the address
+		return network.Err.Error() // Omit the address, which the finding already names.
 	}
 	return strings.TrimSuffix(err.Error(), ".")
 }
 
-// Checkup is one outcome of the checks.
+// Checkup is the result of one run of the doctor's checks.
 type Checkup struct {
 	doctor.Report
 	At      time.Time
-	Partial bool // the checks that compare two samples have not ended
+	Partial bool // Partial is set until the checks that need two samples have finished.
 	Err     error
 }
 
-// Checkups are those of one user. The zero value is ready for use.
+// Checkups holds the recent checkups of one session. The zero value is ready for use.
 type Checkups struct {
 	mu       sync.Mutex
-	kept     []Checkup          // the newest first
-	stop     context.CancelFunc // nil unless one is running
+	kept     []Checkup          // kept is ordered newest first.
+	stop     context.CancelFunc // stop cancels the running checkup, or is nil.
 	began    time.Time
-	symptoms symptoms // when the last one began
+	symptoms symptoms // symptoms were taken when the last checkup began.
 }
 
-// symptoms are what every page knows of the cluster's health. When they change, findings are stale.
+// symptoms is a cheap summary of the cluster's health. A change in the symptoms makes earlier
+// findings stale.
 type symptoms struct{ up, offline, underReplicated int }
 
 func symptomsOf(s *cluster.State) symptoms {
@@ -80,7 +86,8 @@ func symptomsOf(s *cluster.State) symptoms {
 	return found
 }
 
-// Recent returns a user's last checkups, the newest first, and never waits. It begins the next one if that is due and a slot is free.
+// Recent returns a session's recent checkups, newest first, without blocking. It starts a new
+// checkup if one is due and a slot is free.
 func (d *Doctor) Recent(own *Checkups, kafka *cluster.Client, s *cluster.State) []Checkup {
 	own.mu.Lock()
 	defer own.mu.Unlock()
@@ -88,7 +95,7 @@ func (d *Doctor) Recent(own *Checkups, kafka *cluster.Client, s *cluster.State) 
 	pause := time.Minute + time.Duration(s.Partitions)*10*time.Millisecond
 	stale := len(own.kept) == 0 || now != own.symptoms || time.Since(own.kept[0].At) > 2*pause
 	if own.stop != nil && now != own.symptoms && time.Since(own.began) > pause/restartsInPause {
-		own.stop() // the next call begins anew
+		own.stop() // A later call starts a new checkup.
 	}
 	if own.stop != nil || !stale && time.Since(own.kept[0].At) < pause {
 		return own.kept
@@ -105,7 +112,9 @@ func (d *Doctor) Recent(own *Checkups, kafka *cluster.Client, s *cluster.State) 
 	return own.kept
 }
 
-// check has connections of its own, so the session may end meanwhile. Partial findings replace only stale ones, or some would come and go.
+// check runs one checkup, over its own connections so that the session may end meanwhile. It
+// publishes early, partial results only if the previous results are stale; otherwise findings would
+// flicker.
 func (d *Doctor) check(ctx context.Context, own *Checkups, kafka *cluster.Client, stale bool) {
 	defer func() { <-d.slots }()
 	options := d.options
@@ -133,6 +142,8 @@ func (own *Checkups) end(stopped bool) {
 	own.stop()
 	own.stop = nil
 	if stopped {
-		own.symptoms = symptoms{up: -1} // the next is due even if the symptoms have changed back
+		// Store impossible symptoms, so that a new checkup is due even if the real symptoms have
+		// changed back.
+		own.symptoms = symptoms{up: -1}
 	}
 }

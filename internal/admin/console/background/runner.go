@@ -13,20 +13,20 @@ import (
 	"gregor/internal/admin/balance/run"
 )
 
-// keptMessages is how many of its last sentences a run keeps.
+// keptMessages is the number of recent messages kept for a run.
 const keptMessages = 50
 
 // ErrBusy says that the console has a run already.
 var ErrBusy = errors.New("this console is running a balancing or a decommission; wait for it to finish, or cancel it")
 
-// Job is what a run does.
+// Job describes a balancing or decommission to run in the background.
 type Job struct {
 	Title string // such as "Decommission of node 4"
-	User  string // who has started it; "" in a console without login
+	User  string // User started the job. It is empty in a console without login.
 
 	// Execute does the work, with options that report to the runner. It returns sentences about the result.
 	Execute func(context.Context, run.Options) ([]string, error)
-	// Cancel takes back what Execute has begun, as the user of the client.
+	// Cancel cancels the changes that Execute has begun, with the permissions of the given client.
 	Cancel func(context.Context, run.Client) error
 }
 
@@ -37,13 +37,14 @@ type Status struct {
 	Running   bool
 	Cancelled bool
 	Progress  run.Progress
-	Messages  []string // the oldest first
-	Err       error    // why it has failed
+	Messages  []string // Messages is ordered oldest first.
+	Err       error    // Err is set if the run failed.
 }
 
-// Runner has at most one run at a time, so that a broker spends bounded memory and time on plans. It may be used by many goroutines.
+// Runner executes at most one job at a time, which bounds the broker's memory and CPU time spent on
+// plans. It is safe for concurrent use.
 type Runner struct {
-	ctx    context.Context // ends all runs
+	ctx    context.Context // Cancelling ctx stops all runs.
 	logger *slog.Logger
 
 	mu     sync.Mutex
@@ -95,7 +96,8 @@ func (r *Runner) Start(job Job, options run.Options) error {
 	return nil
 }
 
-// execute turns a panic into an error, as the HTTP server does for a page. What a user asks for must not end the broker.
+// execute runs a job and converts a panic into an error, as net/http does for handlers. A user's
+// request must never crash the broker.
 func execute(ctx context.Context, job Job, options run.Options) (conclusions []string, err error) {
 	defer func() {
 		p := recover()
@@ -139,7 +141,8 @@ func (r *Runner) finish(err error) {
 	r.logger.Info("console run ended", "run", status.Title, "user", status.User, "result", result)
 }
 
-// Stop ends the run, if there is one, and waits for that. Its moves go on.
+// Stop interrupts the current run, if any, and waits for it to end. Reassignments in progress
+// continue.
 func (r *Runner) Stop() {
 	r.mu.Lock()
 	stop := r.stop

@@ -19,19 +19,20 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 )
 
-// brokerPatience is how long one of many brokers may hold up a page.
+// brokerPatience limits how long a page waits for an unresponsive broker.
 const brokerPatience = 3 * time.Second
 
 // Dialer connects to a broker, with TLS if the listener has it.
 type Dialer = func(ctx context.Context, addr string) (net.Conn, error)
 
-// Client is the connections of one user. It may be used by many goroutines.
+// Client holds one session's connections and cached state. It is safe for concurrent use.
 type Client struct {
 	kafka    *kgo.Client
 	options  []kgo.Opt
 	forMoves run.Client
 
-	stateMu sync.Mutex // held while the state is read, so that all who wait share one reading
+	// stateMu is held while the state is fetched, so that concurrent callers share one fetch.
+	stateMu sync.Mutex
 	state   *State
 	stale   bool
 
@@ -69,13 +70,14 @@ func (c *Client) Probe(addr string, options ...kgo.Opt) (*kgo.Client, error) {
 // Close ends the connections.
 func (c *Client) Close() { c.kafka.Close() }
 
-// Request sends a request to the console's own broker, once. That broker forwards a change to the controller, and answers when it
-// knows of the change itself, so the next page shows it.
+// Request sends a request to the console's own broker, without retries. That broker forwards
+// changes to the controller, and responds only after applying them, so the next page shows the
+// change.
 func (c *Client) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return c.kafka.SeedBrokers()[0].Request(ctx, req)
 }
 
-// At is one broker, for requests that may be repeated.
+// At returns a requestor for one broker. It may retry, so requests must be safe to repeat.
 func (c *Client) At(id int32) kmsg.Requestor {
 	return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		resp, err := c.kafka.Broker(int(id)).RetriableRequest(ctx, req)
@@ -105,13 +107,15 @@ func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, build 
 	return answered, errors.Join(errs...)
 }
 
-// Produce writes a record, and sets its partition and offset. With a negative partition the key decides, as in Java.
+// Produce writes a record, and sets its partition and offset. If r.Partition is negative, the
+// partition is chosen from the key, as by Kafka's Java producer.
 func (c *Client) Produce(ctx context.Context, r *kgo.Record) error {
 	options := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordRetries(10), kgo.MetadataMinAge(200 * time.Millisecond)}
 	if r.Partition >= 0 {
 		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
-	// A producer of its own: one that is kept would not know of new partitions, or of a new topic with an old name.
+	// Use a fresh producer. A cached producer could miss new partitions, or a topic that was
+	// recreated under the same name.
 	producer, err := kgo.NewClient(append(options, c.options...)...)
 	if err != nil {
 		return err
@@ -120,7 +124,8 @@ func (c *Client) Produce(ctx context.Context, r *kgo.Record) error {
 	return producer.ProduceSync(ctx, r).FirstErr()
 }
 
-// Refusal is the error of a response, in the broker's words if it has any. It is nil for code 0.
+// Refusal converts an error code into an error that includes the broker's message, if any. It
+// returns nil for code 0.
 func Refusal(code int16, message *string) error {
 	if code == 0 || message == nil || *message == "" {
 		return kerr.ErrorForCode(code)

@@ -29,10 +29,10 @@ func (c *Client) Disks(ctx context.Context, s *State) (all []Disk, err error) {
 	return all, err
 }
 
-// Sizes has the bytes of partitions on the disks, with all their replicas.
+// Sizes maps partitions to their size on disk, summed over their replicas.
 type Sizes map[*Partition]int64
 
-// Of is the sum for some partitions, or -1 if none of them is known.
+// Of returns the total size of the partitions, or -1 if none of their sizes is known.
 func (sizes Sizes) Of(partitions ...*Partition) int64 {
 	sum := int64(-1)
 	for _, p := range partitions {
@@ -43,7 +43,7 @@ func (sizes Sizes) Of(partitions ...*Partition) int64 {
 	return sum
 }
 
-// SizesOn returns what some disks have.
+// SizesOn returns the sizes of the partitions on the given disks.
 func (s *State) SizesOn(disks []Disk) Sizes {
 	sizes := Sizes{}
 	for _, d := range disks {
@@ -57,7 +57,8 @@ func (s *State) SizesOn(disks []Disk) Sizes {
 	return sizes
 }
 
-// Sizes asks once for each state. It does not ask in vain, which would fill the audit log with denials.
+// Sizes returns the partition sizes, which are fetched once per State. If the user lacks permission
+// it sends no request, to avoid filling the audit log with denials.
 func (c *Client) Sizes(ctx context.Context, s *State) (Sizes, error) {
 	if !s.May(kmsg.ACLOperationDescribe) {
 		return nil, nil

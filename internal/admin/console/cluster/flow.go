@@ -11,19 +11,23 @@ import (
 const (
 	// ActiveWindow is how long a partition counts as written to after its last record.
 	ActiveWindow = time.Minute
-	// A rate is that of the last one to two rateWindows, or since the state before if that is longer ago.
+	// Rates are averaged over one to two rateWindows, or over the time since the previous State if
+	// that is longer.
 	rateWindow = 4 * time.Second
-	firstLook  = 250 * time.Millisecond // between the two samples of a state that has none before it
-	maxGap     = 2 * time.Minute        // after which a state says nothing about the present flow
+	// firstLook is the pause between the two offset samples taken when there is no previous State.
+	firstLook = 250 * time.Millisecond
+	// maxGap is the age at which the previous State is too old for computing rates.
+	maxGap = 2 * time.Minute
 )
 
-// mark is an end offset at a time.
+// mark is a timestamped sample of a partition's end offset.
 type mark struct {
 	end int64
 	at  time.Time
 }
 
-// Watched is for how long every record would have been noticed, up to ActiveWindow. It is 0 if the state is not recent.
+// Watched returns how long end offsets have been tracked, up to ActiveWindow. Any record written in
+// that period has been noticed. Watched returns 0 if the state is not recent.
 func (s *State) Watched() time.Duration {
 	watched := min(s.at.Sub(s.watchedSince), ActiveWindow)
 	if time.Since(s.at) > watched/2 {
@@ -32,8 +36,8 @@ func (s *State) Watched() time.Duration {
 	return watched
 }
 
-// readFlow adds the end offsets, and how they have moved since the state before, which may be nil. They show the records of every
-// producer, whatever its settings and timestamps are.
+// readFlow reads the end offsets into s, and derives rates from their growth since before, which
+// may be nil. End offsets reveal every producer, regardless of its settings and timestamps.
 func (c *Client) readFlow(ctx context.Context, s, before *State) {
 	all := s.AllPartitions()
 	if before == nil || time.Since(before.at) > maxGap {
@@ -45,7 +49,8 @@ func (c *Client) readFlow(ctx context.Context, s, before *State) {
 	s.sumFlow(all)
 }
 
-// beginWatching takes a first sample, which shows fast producers. Timestamps show most of the slow ones.
+// beginWatching takes the first sample of the end offsets, and pauses so that the second sample
+// reveals fast producers. It detects most slow producers from recent record timestamps.
 func (c *Client) beginWatching(ctx context.Context, s *State, all []*Partition) {
 	c.sampleEnds(ctx, s, all)
 	s.watchedSince = s.at
@@ -67,7 +72,7 @@ func (s *State) continueFrom(before *State, all []*Partition) {
 	for _, p := range all {
 		old := before.byID[p.Topic.ID].Partition(p.Partition)
 		if old == nil {
-			p.End = 0 // it is new, and so are its records
+			p.End = 0 // The partition is new, so all its records are recent.
 			continue
 		}
 		p.End = old.End
@@ -84,7 +89,8 @@ func (c *Client) sampleEnds(ctx context.Context, s *State, all []*Partition) {
 	}
 }
 
-// observe moves the partition on to a later end offset, which is -1 if the leader has not answered.
+// observe updates the partition's rate and activity from a new sample. now.end is -1 if the leader
+// did not respond.
 func (p *Partition) observe(now mark) {
 	if p.End >= 0 && now.end > p.End {
 		p.writtenAt = now.at

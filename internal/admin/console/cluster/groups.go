@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Listing is a group as ListGroups has it.
+// Listing is a group's entry in a ListGroups response.
 type Listing struct {
 	Name, State string
 	Type        string // classic, consumer, share or streams
@@ -35,7 +35,8 @@ func Compare(a, b *Partition) int {
 	return cmp.Or(cmp.Compare(a.Topic.Name, b.Topic.Name), cmp.Compare(a.Partition, b.Partition))
 }
 
-// listGroups asks every broker, so it also finds those that have died and are not fenced yet.
+// listGroups reads the groups from all brokers into s. It flags unresponsive brokers as down, which
+// catches dead brokers that are not yet fenced.
 func (c *Client) listGroups(ctx context.Context, s *State) {
 	responses, _ := AskAll[*kmsg.ListGroupsResponse](ctx, c, s.Up(), func(int32) kmsg.Request { return new(kmsg.ListGroupsRequest) })
 	for i, b := range s.Brokers {
@@ -51,7 +52,7 @@ func (c *Client) listGroups(ctx context.Context, s *State) {
 	slices.SortFunc(s.Groups, func(a, b Listing) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// Members returns the members of a group, by client id.
+// Members returns the members of a group, sorted by client id.
 func (c *Client) Members(ctx context.Context, s *State, g Listing) ([]Member, error) {
 	byGroup, err := c.members(ctx, s, batchOf(g))
 	members := byGroup[g.Name]
@@ -136,7 +137,8 @@ func shareMembers(ctx context.Context, at kmsg.Requestor, s *State, names []stri
 	return members, err
 }
 
-// streamsMembers gives each member the partitions that its active tasks read.
+// streamsMembers describes the members of streams groups. A member's partitions are the inputs of
+// its active tasks.
 func streamsMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Member, error) {
 	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: names}).RequestWith(ctx, at)
 	if err != nil {

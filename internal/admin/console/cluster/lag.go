@@ -10,11 +10,13 @@ import (
 )
 
 const (
-	maxTrends   = 5000 // of the list of groups; as many again are kept for single groups, and for those that are gone
+	// maxTrends is the number of groups in the group list whose lag history is kept. The cache
+	// holds twice as many, to leave room for individually viewed and deleted groups.
+	maxTrends   = 5000
 	trendPoints = 60
 )
 
-// Position is where a group is in a partition. -1 stands for unknown.
+// Position is a group's offset and lag in one partition. -1 means unknown.
 type Position struct {
 	Partition   *Partition
 	Offset, Lag int64
@@ -24,7 +26,7 @@ type Position struct {
 type Progress struct {
 	Positions []Position
 	Lag       int64   // the sum of the known lags; -1 if none is known
-	Trend     []int64 // the lag in the last states in which the user has looked at it
+	Trend     []int64 // Trend holds the lags seen in this session's recent views.
 }
 
 type trend struct {
@@ -68,7 +70,7 @@ func (c *Client) remember(group string, at time.Time, lag int64) []int64 {
 		t = trend{at, append(t.lags[max(0, len(t.lags)+1-trendPoints):], lag)}
 		c.trends[group] = t
 	}
-	return slices.Clip(t.lags) // values are only appended
+	return slices.Clip(t.lags) // Sharing is safe, because existing elements never change.
 }
 
 func (c *Client) positions(ctx context.Context, s *State, b batch) (map[string][]Position, error) {
@@ -132,7 +134,8 @@ func sharePositions(ctx context.Context, at kmsg.Requestor, s *State, names []st
 	return positions, err
 }
 
-// Reset sets offsets of a group without members, by partition of one topic.
+// Reset sets a group's offsets in one topic. offsets is indexed by partition. The group must have
+// no members.
 func (c *Client) Reset(ctx context.Context, g Listing, topic *Topic, offsets map[int32]int64) error {
 	if g.Type == "share" {
 		return c.resetShare(ctx, g, topic, offsets)

@@ -7,10 +7,12 @@ import (
 	"gregor/internal/admin/balance/run"
 )
 
-// ForMoves is the way to the cluster for a plan, or for a look at the running moves.
+// ForMoves returns a client for planning and for listing moves. It shares the session's
+// connections.
 func (c *Client) ForMoves() run.Client { return c.forMoves }
 
-// ForRun is ForMoves with connections of its own, which outlive the session. The caller must call hangUp.
+// ForRun is like ForMoves, but opens separate connections that can outlive the session. The caller
+// must call hangUp to close them.
 func (c *Client) ForRun() (client run.Client, hangUp func(), err error) {
 	kafka, err := kgo.NewClient(c.options...)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Offsets has an offset for some partitions of one state.
+// Offsets maps partitions of one State to offsets.
 type Offsets map[*Partition]int64
 
 // Of is the offset of a partition, or -1.
@@ -31,7 +31,8 @@ func (s *State) byLeader(partitions []*Partition) (ids []int32, led map[int32][]
 	return slices.DeleteFunc(s.Up(), func(id int32) bool { return led[id] == nil }), led
 }
 
-// Offsets finds the first record at or after a time; -1 if there is none. Partitions whose leader does not tell are left out.
+// Offsets returns each partition's first offset at or after timestampMs, or -1 if there is no such
+// record. It omits partitions whose leader fails to respond.
 func (c *Client) Offsets(ctx context.Context, s *State, partitions []*Partition, timestampMs int64) Offsets {
 	ids, led := s.byLeader(partitions)
 	responses, _ := AskAll[*kmsg.ListOffsetsResponse](ctx, c, ids, func(id int32) kmsg.Request {
@@ -51,8 +52,9 @@ func (c *Client) Offsets(ctx context.Context, s *State, partitions []*Partition,
 	return offsets
 }
 
-// CopyLags returns how many offsets of each partition are not copied to the remote store. It is empty for a topic without tiered
-// storage, and leaves out the partitions whose leader does not tell.
+// CopyLags returns, for each partition, the number of offsets not yet copied to the remote store.
+// The result is empty for a topic without tiered storage, and omits partitions whose leader fails
+// to respond.
 func (c *Client) CopyLags(ctx context.Context, s *State, t *Topic) Offsets {
 	lags := Offsets{}
 	for p, offset := range c.Offsets(ctx, s, t.Partitions, request.EarliestPendingUpload) {
@@ -63,8 +65,8 @@ func (c *Client) CopyLags(ctx context.Context, s *State, t *Topic) Offsets {
 	return lags
 }
 
-// Producers returns the partitions that each producer id has written to since a time. Brokers know only idempotent producers, and
-// tell only users who may read the topic.
+// Producers maps each producer id to the partitions that it has written to since the given time.
+// Brokers track only idempotent producers, and report them only to users who may read the topic.
 func (c *Client) Producers(ctx context.Context, s *State, partitions []*Partition, since time.Time) map[int64][]*Partition {
 	ids, led := s.byLeader(partitions)
 	responses, _ := AskAll[*kmsg.DescribeProducersResponse](ctx, c, ids, func(id int32) kmsg.Request {

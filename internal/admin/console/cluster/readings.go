@@ -10,7 +10,7 @@ import (
 // batchGroups is how many groups one request asks about.
 const batchGroups = 200
 
-// batch is groups that can share a request.
+// batch lists groups with the same coordinator and type, which one request can describe together.
 type batch struct {
 	coordinator int32
 	groupType   string
@@ -19,7 +19,8 @@ type batch struct {
 
 func batchOf(g Listing) batch { return batch{g.Coordinator, g.Type, []string{g.Name}} }
 
-// askGroups asks about many groups with few requests. It returns what it has got in time, and the first error.
+// askGroups calls ask for batches of groups. It returns the results received before the timeout,
+// and the first error.
 func askGroups[T any](ctx context.Context, s *State, groups []Listing, ask func(context.Context, *State, batch) (map[string]T, error)) (map[string]T, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerPatience)
 	defer cancel()
@@ -45,22 +46,23 @@ func (c *Client) Positions(ctx context.Context, s *State, groups []Listing) (map
 	return askGroups(ctx, s, groups, c.positions)
 }
 
-// Reading is a group in a list.
+// Reading summarizes a group's consumption for the list of groups.
 type Reading struct {
 	Listing
 	Members int
-	Topics  []string // in which it has offsets or assigned partitions, in order
-	Lag     int64    // as in Progress
+	Topics  []string // Topics lists, sorted, the topics with offsets or assignments.
+	Lag     int64    // Lag is the sum of the known lags, or -1 if none is known.
 	Trend   []int64
 }
 
-// Readings says which group reads what. All its lists are by name.
+// Readings records which groups read which topics. All lists are sorted by group name.
 type Readings struct {
 	Groups  []*Reading
 	ByTopic map[string][]*Reading
 }
 
-// Readings asks once for each state. With an error it still has all groups, but lacks the figures of some.
+// Readings returns a summary of all groups, which is fetched once per State. After an error the
+// result still lists every group, but some figures are missing.
 func (c *Client) Readings(ctx context.Context, s *State) (Readings, error) {
 	return s.readings.get(func() (Readings, error) {
 		positions, positionsErr := c.Positions(ctx, s, s.Groups)

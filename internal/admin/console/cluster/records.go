@@ -16,7 +16,7 @@ const (
 	scanBytes     = 32 << 20
 	scanTime      = 2 * time.Second
 	fetchBytes    = 256 << 10
-	maxBatchBytes = 16 << 20 // after decompression
+	maxBatchBytes = 16 << 20 // maxBatchBytes limits the decompressed size of a batch.
 )
 
 // Scan reads records until its budget of bytes or time is spent. It joins no group, and reads as read_uncommitted does.
@@ -26,17 +26,18 @@ type Scan struct {
 	until     time.Time
 }
 
-// NewScan starts a budget.
+// NewScan returns a Scan with a full budget of bytes and time.
 func (c *Client) NewScan() *Scan { return &Scan{c, scanBytes, time.Now().Add(scanTime)} }
 
-// Spent reports whether Read would read no more.
+// Spent reports whether the scan's budget is exhausted.
 func (s *Scan) Spent() bool { return s.bytesLeft <= 0 || time.Now().After(s.until) }
 
-// Charge takes bytes from the budget that a visit has made, such as decoded text.
+// Charge deducts bytes that the caller has produced, such as decoded text, from the scan's budget.
 func (s *Scan) Charge(bytes int) { s.bytesLeft -= bytes }
 
-// Read visits the records from an offset up to end, while visit returns true. It returns the offset to go on from. The bytes of a
-// record are valid only during its visit.
+// Read calls visit for each record in [offset, end), until visit returns false or the budget is
+// spent. It returns the offset at which to resume. A record's bytes are valid only during the call
+// of visit.
 func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit func(record.Batch, record.Record) bool) (int64, error) {
 	failed := func(err error) (int64, error) {
 		return offset, fmt.Errorf("cannot read partition %d at offset %d: %w", p.Partition, offset, err)
@@ -91,7 +92,8 @@ func (s *Scan) fetch(ctx context.Context, p *Partition, offset int64) ([]byte, e
 	return got.RecordBatches, Refusal(got.ErrorCode, nil)
 }
 
-// DeleteRecords deletes the records before some offsets, by partition of one topic. It goes on if a partition refuses.
+// DeleteRecords deletes a topic's records before the given offsets, which are indexed by partition.
+// An error in one partition does not stop the others.
 func (c *Client) DeleteRecords(ctx context.Context, topic *Topic, offsets map[int32]int64, timeoutMs int32) error {
 	led := map[int32][]kmsg.DeleteRecordsRequestTopicPartition{}
 	for i, offset := range offsets {

@@ -12,18 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// State is what a user may see of the cluster at one time. It does not change.
+// State is an immutable snapshot of the cluster, limited to what the user may see.
 type State struct {
 	ClusterID  string
-	Controller int32     // the active one on ZooKeeper; otherwise just some broker
-	Brokers    []Broker  // by id
-	Topics     []*Topic  // by name
-	Groups     []Listing // by name
+	Controller int32     // Controller is the active controller with ZooKeeper, else any broker.
+	Brokers    []Broker  // Brokers is sorted by id.
+	Topics     []*Topic  // Topics is sorted by name.
+	Groups     []Listing // Groups is sorted by name.
 	Partitions int
 
 	at           time.Time
-	watchedSince time.Time // the first of the states that have led to this one
-	operations   int32     // a bit for each that the user may do on the cluster
+	watchedSince time.Time // watchedSince is when tracking of the end offsets began.
+	operations   int32     // operations is the bit set of the user's cluster permissions.
 	sizes        lazy[Sizes]
 	readings     lazy[Readings]
 	byID         map[[16]byte]*Topic
@@ -32,9 +32,9 @@ type State struct {
 // Broker is a registered broker.
 type Broker struct {
 	kmsg.DescribeClusterResponseBroker
-	Down            bool // it is fenced, or does not answer
+	Down            bool // Down is set if the broker is fenced or unresponsive.
 	Leads, Replicas int
-	Rate            float64 // records per second into the partitions that it leads
+	Rate            float64 // Rate is records per second into the partitions this broker leads.
 }
 
 // Topic is a topic with its partitions, in order.
@@ -44,20 +44,20 @@ type Topic struct {
 	Internal                 bool
 	Partitions               []*Partition
 	Rate                     float64
-	Active                   bool // one of its partitions is
+	Active                   bool // Active is set if any partition is active.
 	UnderReplicated, Offline int
 }
 
-// Partition is a partition and its flow.
+// Partition contains a partition's metadata and its write rate.
 type Partition struct {
 	kmsg.MetadataResponseTopicPartition
 	Topic  *Topic
-	End    int64   // the high watermark; -1: unknown
+	End    int64   // End is the high watermark, or -1 if unknown.
 	Rate   float64 // records per second; see rateWindow
-	Active bool    // it has got a record within ActiveWindow
+	Active bool    // Active is set if a record arrived within ActiveWindow.
 
 	writtenAt time.Time
-	marks     [2]mark // the rate counts from the first, which is the older
+	marks     [2]mark // marks holds two samples. Rate is measured from the older, marks[0].
 }
 
 // IsOffline reports whether the partition has no leader.
@@ -116,15 +116,16 @@ func (s *State) Up() (ids []int32) {
 	return ids
 }
 
-// Forget has the next call of State ask the cluster.
+// Forget invalidates the cached state, so that the next call of State queries the cluster.
 func (c *Client) Forget() {
 	c.stateMu.Lock()
 	defer c.stateMu.Unlock()
 	c.stale = true
 }
 
-// State returns a recent state. A larger cluster is asked less often: every five seconds with 10,000 partitions. With quick, the
-// state of such a cluster may be a minute old. That is for a page which is updated as soon as it is shown.
+// State returns a recent snapshot of the cluster. Larger clusters are cached for longer: about five
+// seconds with 10,000 partitions. If quick is set, a large cluster's snapshot may be a minute old,
+// which suits a page that gets a live update right after loading.
 func (c *Client) State(ctx context.Context, quick bool) (*State, error) {
 	c.stateMu.Lock()
 	defer c.stateMu.Unlock()

@@ -21,13 +21,14 @@ import (
 	"gregor/internal/registry/serde"
 )
 
-// registryPatience is how long one Decoder may fetch schemas. It is longer than a step of a search.
+// registryPatience is the total time that one Decoder may spend fetching schemas. It is longer than
+// the time budget of a cluster.Scan.
 const registryPatience = 2500 * time.Millisecond
 
-// Auto is the decoder that guesses.
+// Auto names the decoder that guesses the format.
 const Auto = "auto"
 
-// ErrNoRegistry says how to get one.
+// ErrNoRegistry reports that no schema registry is configured.
 var ErrNoRegistry = errors.New("this console has no schema registry; set schema.registry.listener on its broker, or web.console.schema.registry.url")
 
 // Choices are the names of the decoders.
@@ -35,30 +36,32 @@ func Choices() []string {
 	return slices.Concat([]string{Auto, "text", "schema"}, Numbers(), []string{"UUID", "hex", "base64", "internal"})
 }
 
-// Part is a key or a value.
+// Part is a decoded record key or value.
 type Part struct {
 	Raw  []byte
-	Text []byte // Raw, if Used is ""
-	Used string // the decoder, for people
-	Err  error  // why the decoder failed that was chosen, or that the bytes seemed to ask for
-	// Subject and Version are a place of the schema, if the registry names one.
+	Text []byte // Text is the decoded text, or Raw if no decoder was used.
+	Used string // Used is the display name of the decoder, or empty.
+	Err  error  // Err is set if the chosen or guessed decoder failed.
+	// Subject and Version identify where the schema is registered, if the registry reports that.
 	Subject string
 	Version int
 }
 
-// Decoder is for one page of one topic, in one goroutine. The caller must call Close.
+// Decoder decodes the records of one topic for one page. It is not safe for concurrent use. The
+// caller must call Close.
 type Decoder struct {
 	topic          string
 	keyAs, valueAs string
 	types          recordjson.Types
-	schemas        *serde.Serde // nil: no registry
+	schemas        *serde.Serde // schemas is nil without a registry.
 
-	fetching    context.Context // after its end only cached schemas are used
+	fetching    context.Context // Once fetching ends, only cached schemas are used.
 	stop        context.CancelFunc
 	unavailable error
 }
 
-// NewDecoder takes two of Choices; "" is Auto.
+// NewDecoder returns a Decoder for a topic. keyAs and valueAs must each be one of Choices, or empty
+// for Auto.
 func NewDecoder(ctx context.Context, schemas *serde.Serde, topic, keyAs, valueAs string) (*Decoder, error) {
 	d := &Decoder{topic: topic, keyAs: cmp.Or(keyAs, Auto), valueAs: cmp.Or(valueAs, Auto), types: recordjson.TypesOf(topic), schemas: schemas}
 	for _, choice := range []string{d.keyAs, d.valueAs} {
@@ -76,7 +79,7 @@ func (d *Decoder) Close() { d.stop() }
 // GaveUp reports whether the registry was dead or slow, so that a later Decoder may decode more.
 func (d *Decoder) GaveUp() bool { return d.unavailable != nil }
 
-// Decode returns parts that may share the bytes of the record.
+// Decode decodes the key and value of a record. The results may alias the record's bytes.
 func (d *Decoder) Decode(r record.Record) (key, value Part) {
 	if len(d.types) > 0 || d.topic == ident.RemoteLogTopic {
 		key, value = d.internal(r)
@@ -84,7 +87,8 @@ func (d *Decoder) Decode(r record.Record) (key, value Part) {
 	return d.part(d.keyAs, serde.Key(d.topic, r.Key, r.Headers), key), d.part(d.valueAs, serde.Value(d.topic, r.Value, r.Headers), value)
 }
 
-// part decodes a key or value. asInternal is the zero Part outside of Kafka's own topics.
+// part decodes a key or value with the chosen decoder. asInternal is the result of d.internal, or
+// the zero Part if the topic is not internal.
 func (d *Decoder) part(choice string, in serde.Part, asInternal Part) (p Part) {
 	isInternal := asInternal.Used != "" || asInternal.Err != nil
 	switch {
@@ -105,7 +109,7 @@ func (d *Decoder) part(choice string, in serde.Part, asInternal Part) (p Part) {
 	return p
 }
 
-// plain has the decoders that need only the bytes.
+// plain decodes data in a format that needs no schema.
 func plain(choice string, data []byte) Part {
 	var text string
 	var err error
@@ -129,8 +133,9 @@ func plain(choice string, data []byte) Part {
 	return Part{Text: []byte(text), Used: choice}
 }
 
-// guess tries a schema, text, and then what the length suggests. Most longs begin like the id of a schema, so for them it is no error
-// that there is no such schema.
+// guess tries a schema, then text, and then the number or UUID format suggested by the length. Most
+// longs start with a zero byte, like a schema id prefix, so a missing schema is not reported for
+// them.
 func (d *Decoder) guess(in serde.Part) Part {
 	var failed error
 	name, _, framed := framing.Cut(in.Data)
@@ -154,7 +159,8 @@ func (d *Decoder) guess(in serde.Part) Part {
 	return p
 }
 
-// bySchema does not ask the registry again after it has been unavailable once.
+// bySchema decodes data with its registry schema. Once the registry has been unavailable, only
+// cached schemas are used.
 func (d *Decoder) bySchema(in serde.Part) Part {
 	if d.schemas == nil {
 		return Part{Err: ErrNoRegistry}
@@ -175,7 +181,7 @@ func (d *Decoder) bySchema(in serde.Part) Part {
 	return Part{Err: d.unavailable}
 }
 
-// FormatName is the type of a schema as people write it.
+// FormatName returns the display name of a schema type.
 func FormatName(t schema.Type) string {
 	switch t {
 	case schema.Avro:

@@ -1,6 +1,5 @@
-// Package codec turns the keys and values of records into text that people can read and search.
-//
-//	decoder.go   the choice of a decoder, and the guess; schemas of a registry
-//	numbers.go   Kafka's serializers for numbers, in both directions; UUIDs
-//	internal.go  the records of Kafka's own topics
+// Package codec turns the keys and values of records into text that people can read and search. It
+// decodes registry schemas, the formats of Kafka's standard serializers, and the records of
+// internal topics. Unless the user chooses a format, a Decoder guesses it. Data that cannot be
+// decoded is returned unchanged, together with the reason.
 package codec

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// internal decodes both parts at once, because the key has the type of the value.
+// internal decodes a record of an internal topic. Key and value are decoded together, because the
+// key determines the value's type.
 func (d *Decoder) internal(r record.Record) (key, value Part) {
 	if d.topic == ident.RemoteLogTopic {
 		decoded, err := catalog.Decode(r.Value)

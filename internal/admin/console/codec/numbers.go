@@ -42,7 +42,7 @@ func decodeNumber(format string, data []byte) (string, error) {
 	return strconv.FormatFloat(f, notation, -1, 8*len(data)), nil
 }
 
-// floatOf reads 4 or 8 bytes.
+// floatOf decodes a big-endian float of 4 or 8 bytes.
 func floatOf(data []byte) float64 {
 	if len(data) == 4 {
 		return float64(math.Float32frombits(binary.BigEndian.Uint32(data)))
@@ -50,7 +50,8 @@ func floatOf(data []byte) float64 {
 	return math.Float64frombits(binary.BigEndian.Uint64(data))
 }
 
-// isOrdinary is false for the tiny and huge fractions that the bytes of most whole numbers make.
+// isOrdinary reports whether f has a plausible magnitude. Most integers look tiny or huge when
+// their bytes are read as a float.
 func isOrdinary(f float64) bool { return math.Abs(f) >= 1e-6 && math.Abs(f) < 1e15 }
 
 // EncodeNumber writes a number in one of the formats of Numbers.
@@ -70,7 +71,7 @@ func EncodeNumber(format, text string) ([]byte, error) {
 // decodeUUID reads 16 bytes, or the text that Kafka's UUIDSerializer writes.
 func decodeUUID(data []byte) (string, error) {
 	if len(data) == 36 {
-		data, _ = hex.DecodeString(strings.ReplaceAll(string(data), "-", "")) // after an error it is too short
+		data, _ = hex.DecodeString(strings.ReplaceAll(string(data), "-", "")) // Invalid hex fails the length check below.
 	}
 	if len(data) != 16 {
 		return "", errors.New("the decoder UUID needs 16 bytes, or a UUID as text")
@@ -78,9 +79,12 @@ func decodeUUID(data []byte) (string, error) {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", data[:4], data[4:6], data[6:8], data[8:10], data[10:]), nil
 }
 
-// guessByLength returns a decoder, or "". Two bytes may be anything, so it never guesses a short.
+// guessByLength returns the name of a decoder that fits the length of data, or "". It never guesses
+// a short, because two bytes could be anything.
 func guessByLength(data []byte) string {
-	const shortFloat = len("1.23456e+00") // integers around a billion are ordinary floats too, but have more digits as such
+	// Integers around a billion also decode to plausible floats, but those floats have more digits
+	// than this.
+	const shortFloat = len("1.23456e+00")
 	switch {
 	case len(data) == 4 && isOrdinary(floatOf(data)) && len(strconv.FormatFloat(math.Abs(floatOf(data)), 'e', -1, 32)) <= shortFloat:
 		return "float"

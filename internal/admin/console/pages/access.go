@@ -16,14 +16,14 @@ import (
 	"gregor/internal/auth/acl"
 )
 
-// question is one operation on one resource.
+// question asks whether one operation on one resource is allowed.
 type question struct {
 	kind kmsg.ACLResourceType
 	name string
 	op   kmsg.ACLOperation
 }
 
-// questions returns the operations that mean something for a resource.
+// questions returns a question for each operation that applies to a resource.
 func questions(kind kmsg.ACLResourceType, name string) (all []question) {
 	ops := []kmsg.ACLOperation{kmsg.ACLOperationDescribe}
 	configs := []kmsg.ACLOperation{kmsg.ACLOperationDescribe, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs}
@@ -47,7 +47,7 @@ func questions(kind kmsg.ACLResourceType, name string) (all []question) {
 	return all
 }
 
-// judge decides as the broker's authorizer does, with the same index.
+// judge evaluates ACLs for one client, using the same acl.Index logic as the broker's authorizer.
 type judge struct {
 	node   Node
 	index  *acl.Index
@@ -119,7 +119,8 @@ func access(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// relevant returns what is allowed, or denied by an ACL.
+// relevant returns the operations on the cluster and on existing topics and groups that are either
+// allowed, or explicitly denied by an ACL.
 func (j judge) relevant(s *cluster.State) []question {
 	all := questions(kmsg.ACLResourceTypeCluster, "")
 	for _, t := range s.Topics {

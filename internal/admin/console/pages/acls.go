@@ -23,7 +23,8 @@ const noAuthorizer = "This cluster has no authorizer, so everybody may do everyt
 
 type entry = metadata.AccessControlEntryRecord
 
-// entries returns all ACLs. The protocol has no ids for them, so each gets one from its content.
+// entries returns all ACLs. The protocol does not expose ACL ids, so each id is a hash of the ACL's
+// content.
 func entries(ctx context.Context, r *Request) (all []*entry, err error) {
 	req := kmsg.DescribeACLsRequest{
 		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
@@ -118,7 +119,7 @@ func acls(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// operationNames are in the order of their numbers, from ALL.
+// operationNames returns the names of the ACL operations in numeric order, starting at ALL.
 func operationNames() (names []string) {
 	for op := kmsg.ACLOperationAll; op <= acl.TwoPhaseCommit; op++ {
 		names = append(names, acl.OperationName(op))

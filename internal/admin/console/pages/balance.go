@@ -14,7 +14,7 @@ import (
 // balanceWord is what a user types to confirm.
 const balanceWord = "balance"
 
-// balancing is what the query asks for, with its plan.
+// balancing contains the goal and options parsed from the URL query, and the resulting plan.
 type balancing struct {
 	goal    plan.Goal
 	options run.Options

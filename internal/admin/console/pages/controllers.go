@@ -53,7 +53,8 @@ func quorum(ctx context.Context, r *Request) (s view.Section, err error) {
 	return s, nil
 }
 
-// zooKeeper shows the session of the console's broker to those who may read its settings.
+// zooKeeper shows the state of this broker's ZooKeeper session, if the user may read the broker's
+// settings.
 func zooKeeper(ctx context.Context, r *Request) view.Section {
 	all, err := brokerSettings.describe(ctx, r, fmt.Sprint(r.Node.ID))
 	s := view.Section{Live: "zookeeper", Title: "ZooKeeper", Problem: problem(err)}

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// departure is what the query asks to decommission, with its steps.
+// departure contains the decommission task parsed from the URL query, and its preview.
 type departure struct {
 	task    leave.Task
 	options run.Options
@@ -97,7 +97,8 @@ func cancelDeparture(task leave.Task) func(context.Context, run.Client) error {
 	}
 }
 
-// keepNode takes a decommission back that is no longer the console's run: it has ended, or was started elsewhere.
+// keepNode cancels a decommission that this console is not running, because it has ended or was
+// started elsewhere.
 func keepNode(ctx context.Context, r *Request) error {
 	task, err := r.leaveTask()
 	if err != nil {

@@ -15,13 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// deletion takes the records from starts up to places out of some partitions of a topic.
+// deletion is a planned deletion of records. In each partition it removes the offsets in [starts,
+// places).
 type deletion struct {
 	partitions           []*cluster.Partition
 	starts, places, ends cluster.Offsets
 }
 
-// countFrom is how many of the deleted offsets are at or after those given. A partition without one counts in full.
+// countFrom counts the deleted offsets at or after the given offsets. If a partition has no entry
+// in offsets, all its deleted offsets count.
 func (d deletion) countFrom(offsets cluster.Offsets) (n int64) {
 	for _, p := range d.partitions {
 		n += max(0, d.places[p]-max(d.starts[p], offsets[p]))

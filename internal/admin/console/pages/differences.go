@@ -17,7 +17,8 @@ import (
 	"gregor/internal/registry/client"
 )
 
-// maxComparedLines bounds the memory of a comparison. Its time is O(n log n) in the lines, whatever they are.
+// maxComparedLines bounds the memory needed to diff two schemas. The diff takes O(n log n) time for
+// any input.
 const maxComparedLines = 200_000
 
 func differences(ctx context.Context, r *Request, p *view.Page) error {
@@ -53,7 +54,7 @@ func differences(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// comparedText has all that can make two versions differ.
+// comparedText renders a schema for diffing, including its format, references, metadata and rules.
 func comparedText(s client.Schema) []byte {
 	text := fmt.Appendf(nil, "format: %s\n", codec.FormatName(s.Type))
 	for _, ref := range s.References {

@@ -20,16 +20,17 @@ import (
 // overviewFindings is how many findings the first page shows.
 const overviewFindings = 4
 
-// maxCheckedTopics bounds the memory that the settings of all topics take from the broker.
+// maxCheckedTopics is the topic limit for running the doctor inside the broker. The doctor holds
+// the settings of all topics in memory.
 const maxCheckedTopics = 10_000
 
-// finding is one of the doctor's, with the name of its check.
+// finding is a doctor.Finding with the name of the check that produced it.
 type finding struct {
 	doctor.Finding
 	check string
 }
 
-// id is the same in each checkup that has the finding.
+// id returns an identifier for the finding that is stable across checkups.
 func (f finding) id() string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(f.check+f.Problem))) }
 
 func (f finding) severity() view.Cell {
@@ -47,12 +48,12 @@ func (f finding) row() view.Row {
 	return view.Row{f.severity(), view.Text(f.Problem).To("/finding", "key", f.id()), affected}
 }
 
-// more counts the rest of a list.
+// more formats the number of omitted items, as in "3 more".
 func more(n int) string { return view.Digits(int64(n)) + " more" }
 
 const findingColumns = "Severity, Finding, Affects"
 
-// findingsOf returns the most urgent first.
+// findingsOf returns the findings of all checks, most severe first.
 func findingsOf(c background.Checkup) (all []finding) {
 	for _, check := range c.Checks {
 		for _, f := range check.Findings {
@@ -63,7 +64,8 @@ func findingsOf(c background.Checkup) (all []finding) {
 	return all
 }
 
-// checkups are the user's last ones, the newest first. There is at least one, which may be empty.
+// checkups returns the session's recent checkups, newest first. If there are none, it returns a
+// single placeholder.
 func (r *Request) checkups() []background.Checkup {
 	if r.state.Partitions > maxPlannedPartitions || len(r.state.Topics) > maxCheckedTopics {
 		return []background.Checkup{{Err: invalid("this cluster is too large to be checked by a broker; run gregor doctor")}}
@@ -74,7 +76,8 @@ func (r *Request) checkups() []background.Checkup {
 	return []background.Checkup{{Partial: true}}
 }
 
-// checkupSection never calls a cluster sound before all checks have ended.
+// checkupSection summarizes a checkup. It never reports a healthy cluster before all checks have
+// finished.
 func checkupSection(c background.Checkup) view.Section {
 	section := view.Section{Live: "findings", Problem: problem(c.Err)}
 	if c.Err != nil {
@@ -142,7 +145,8 @@ func oneFinding(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// showTargets lists exactly what a finding means, with the present figures.
+// showTargets adds tables with the current state of the groups, topics, partitions and transactions
+// that a finding affects.
 func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 	before := len(page.Sections)
 	if meant := setOf(f.Targets.Groups); len(meant) > 0 {
@@ -164,7 +168,8 @@ func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 	if len(page.Sections) == before {
 		details.Links = []view.Link{{Text: "Brokers and disks", URL: "/brokers"}, {Text: "Controllers", URL: "/controllers"}}
 	}
-	if slices.ContainsFunc(f.Affected, func(line string) bool { return strings.Contains(line, " ") }) { // more than the names above
+	// Show the doctor's own lines only if they contain more than the bare names listed above.
+	if slices.ContainsFunc(f.Affected, func(line string) bool { return strings.Contains(line, " ") }) {
 		details.Table = view.Paged(r.Query, "details", "What the doctor saw", f.Affected, func(line string) view.Row {
 			return view.Row{view.Cell{Text: view.Line(line, 1000)}.FoundBy(line)}
 		})

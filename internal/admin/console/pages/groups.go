@@ -13,7 +13,8 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// group finds the group of the page, also one that is newer than the state.
+// group returns the group named in the URL. If the cached state lacks the group, it refreshes the
+// state, except during a live update.
 func (r *Request) group(ctx context.Context) (cluster.Listing, error) {
 	named := func(g cluster.Listing) bool { return g.Name == r.name() }
 	if !slices.ContainsFunc(r.state.Groups, named) && !r.Live {
@@ -27,7 +28,7 @@ func (r *Request) group(ctx context.Context) (cluster.Listing, error) {
 	return cluster.Listing{}, missing("group", r.name())
 }
 
-// groupPage begins a page about a group.
+// groupPage sets the title and tabs of a group's page, and returns the group.
 func groupPage(ctx context.Context, r *Request, p *view.Page) (cluster.Listing, error) {
 	g, err := r.group(ctx)
 	if err == nil {
@@ -102,7 +103,7 @@ func group(ctx context.Context, r *Request, p *view.Page) error {
 // assignment writes sorted partitions as "orders: 0, 1; payments: 2".
 func assignment(partitions []*cluster.Partition) view.Cell {
 	var b strings.Builder
-	for i, p := range first(partitions, 150) { // more than a cell shows
+	for i, p := range first(partitions, 150) { // 150 partitions already overflow a cell.
 		if i == 0 || p.Topic != partitions[i-1].Topic {
 			fmt.Fprintf(&b, "; %s: %d", p.Topic.Name, p.Partition)
 		} else {

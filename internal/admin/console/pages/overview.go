@@ -39,7 +39,8 @@ func overview(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// idleWords stands in place of the producers. It says no more than the end offsets of all the topics have shown.
+// idleWords returns the text shown when the picture has no producers. The text claims inactivity
+// only for the time and the partitions that were actually observed.
 func idleWords(s *cluster.State, topics []*cluster.Topic) string {
 	const leastWatched = 5 * time.Second
 	watched := s.Watched()

@@ -13,13 +13,14 @@ import (
 	"gregor/internal/base/words"
 )
 
-// selection narrows the partitions of the cluster down to those that a warning means.
+// selection is a filtered list of partitions, with descriptions of the filters applied.
 type selection struct {
 	partitions []*cluster.Partition
 	conditions []string
 }
 
-// narrow applies a condition if the query has a value for it.
+// narrow filters the partitions with keep, unless value is empty. words and value describe the
+// filter in the title.
 func (s *selection) narrow(value, words string, keep func(*cluster.Partition) bool) {
 	if value != "" {
 		s.partitions = only(s.partitions, keep)
@@ -96,8 +97,8 @@ func partitionList(ctx context.Context, r *Request, listed []*cluster.Partition)
 	return view.Section{Live: "partitions", Problem: incomplete("sizes", err), Table: table}
 }
 
-// replicaCells are the columns Partition, Leader, Replicas and In sync. Here a warning has reached its partition, so it leads on to
-// the brokers.
+// replicaCells returns the columns Partition, Leader, Replicas and In sync. Their warnings link to
+// the brokers page, where the cause can be found.
 func replicaCells(p *cluster.Partition) view.Row {
 	leader, isr := view.Label(fmt.Sprint(p.Leader)), view.Label(view.IDs(p.ISR))
 	if p.IsOffline() {
@@ -113,7 +114,8 @@ func silent(p *cluster.Partition) string {
 	return fmt.Sprintf("Partition %d of %s has no leader that answers. Try again when it has one.", p.Partition, p.Topic.Name)
 }
 
-// warnOfSilence says that a section lacks a partition, and leads to all such partitions of the topic.
+// warnOfSilence adds a warning that the leader of p does not respond. The warning links to all
+// unreachable partitions of the topic.
 func warnOfSilence(section *view.Section, p *cluster.Partition) {
 	section.Problem = silent(p)
 	section.ProblemURL = view.URL("/partitions", "topic", p.Topic.Name, "state", "unreachable")

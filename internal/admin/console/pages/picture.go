@@ -12,23 +12,23 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// What fits into the picture.
+// These constants limit how many items the overview picture shows.
 const (
 	drawnTopics     = 6
-	drawnPartitions = 12 // of a topic
+	drawnPartitions = 12 // partitions per topic
 	drawnBrokers    = 12
 	drawnProducers  = 6
 	drawnGroups     = 5
-	drawnMembers    = 4 // of a group
-	drawnLanes      = 3 // of a member
+	drawnMembers    = 4 // members per group
+	drawnLanes      = 3 // topics per member
 )
 
-// drawing is the choice of what the picture shows.
+// drawing holds the topics and partitions selected for the overview picture.
 type drawing struct {
 	*Request
 	topics     []*cluster.Topic
 	partitions []*cluster.Partition
-	cut        bool // something did not fit
+	cut        bool // cut is set if any item was omitted for lack of space.
 }
 
 func fitting[T any](d *drawing, items []T, n int) []T {
@@ -44,7 +44,9 @@ func busiest[T comparable](d *drawing, items []T, n int, load func(T) float64) [
 	return only(items, func(item T) bool { return slices.Contains(ranked, item) })
 }
 
-// loadOf is the rate of some partitions. Without a rate, active ones come first, then those in trouble, then those with records.
+// loadOf returns the total record rate of partitions, for ranking them. If the rate is zero, small
+// substitute values rank recently active partitions first, then unhealthy partitions, and then
+// non-empty partitions.
 func loadOf(partitions ...*cluster.Partition) float64 {
 	const active, troubled, notEmpty = 1e-2, 1e-3, 1e-4
 	var rate, least float64
@@ -62,9 +64,11 @@ func loadOf(partitions ...*cluster.Partition) float64 {
 	return max(rate, least)
 }
 
-// choose takes the busiest topics and partitions. So if any partition is active, one in the picture is.
+// choose selects the busiest topics and partitions. If any partition is active, the picture
+// therefore shows an active partition.
 func (d *drawing) choose(topics []*cluster.Topic) {
-	const headStart = 1.5 // of a topic that is drawn already, so that equally busy ones do not take turns
+	// Favour topics that are already drawn, so that equally busy topics do not alternate.
+	const headStart = 1.5
 	d.topics = busiest(d, topics, drawnTopics, func(t *cluster.Topic) float64 {
 		if slices.Contains(d.drawn, t.Name) {
 			return headStart * loadOf(t.Partitions...)
@@ -75,7 +79,8 @@ func (d *drawing) choose(topics []*cluster.Topic) {
 	for _, t := range d.topics {
 		d.drawn = append(d.drawn, t.Name)
 		d.partitions = append(d.partitions, busiest(d, t.Partitions, drawnPartitions, func(p *cluster.Partition) float64 {
-			return min(loadOf(p), 1) // likewise, all that get a record each second are equal
+			// Cap the rate, so that busy partitions tie and do not alternate between updates.
+			return min(loadOf(p), 1)
 		})...)
 	}
 }
@@ -88,7 +93,7 @@ func chip(p *cluster.Partition, role string) view.Chip {
 	return c
 }
 
-// lanes draws the partitions for which role returns true.
+// lanes returns one row per drawn topic, containing the partitions for which role returns true.
 func (d *drawing) lanes(role func(*cluster.Partition) (string, bool)) (lanes []view.Lane) {
 	for colour, t := range d.topics {
 		lane := view.Lane{Topic: view.Text(view.Line(t.Name, 30)).To("/topic", "name", t.Name), Colour: colour}
@@ -140,7 +145,8 @@ func (d *drawing) client(name string, partitions []*cluster.Partition) view.Box 
 	return box
 }
 
-// producers has a box for every active partition. Brokers name a producer only if it is idempotent and its timestamps are recent.
+// producers returns the producer boxes, which together cover every active partition. Brokers
+// identify only idempotent producers with recent timestamps, so all other producers share one box.
 func (d *drawing) producers(ctx context.Context) (boxes []view.Box) {
 	active := only(d.partitions, func(p *cluster.Partition) bool { return p.Active })
 	producers := d.Kafka.Producers(ctx, d.state, active, time.Now().Add(-cluster.ActiveWindow))
@@ -155,7 +161,8 @@ func (d *drawing) producers(ctx context.Context) (boxes []view.Box) {
 	return boxes
 }
 
-// groups draws the groups that read the drawn topics, preferring those with members. The pages of the groups have the errors.
+// groups draws the groups that read the drawn topics, preferring groups with members. Errors are
+// ignored here, and shown on each group's own page.
 func (d *drawing) groups(ctx context.Context) (frames []view.Group) {
 	readings, _ := d.Kafka.Readings(ctx, d.state)
 	readers := only(readings.Groups, func(g *cluster.Reading) bool {

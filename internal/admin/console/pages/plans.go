@@ -12,10 +12,11 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// maxPlannedPartitions bounds the memory and the time that a plan takes from the broker.
+// maxPlannedPartitions bounds the broker's memory and CPU time spent on one plan.
 const maxPlannedPartitions = 100_000
 
-// mayPlan refuses a cluster that is too large for the console. command is the tool that does the same.
+// mayPlan returns an error if the cluster is too large to plan in the console. The error recommends
+// command instead.
 func (r *Request) mayPlan(command string) error {
 	if r.state.Partitions > maxPlannedPartitions {
 		return invalid("the console plans for up to %s partitions; use %s for this cluster", view.Digits(maxPlannedPartitions), command)
@@ -31,8 +32,9 @@ func (r *Request) paceFields() []view.Field {
 	}
 }
 
-// queried is a value of the query, without spaces around it. The settings of a plan are there also for its action, so a run has
-// those of its preview, and the audit log has them with the page.
+// queried returns a URL query parameter with surrounding spaces trimmed. Actions also read a plan's
+// settings from the query, so that a run uses the settings of its preview, and the audit log
+// records them as part of the URL.
 func (r *Request) queried(name string) string { return strings.TrimSpace(r.Query.Get(name)) }
 
 func (r *Request) runOptions() (run.Options, error) {
@@ -58,7 +60,8 @@ func (r *Request) runOptions() (run.Options, error) {
 	return options, nil
 }
 
-// showPlan adds what a plan costs, the cluster before and after, and the moves.
+// showPlan adds a section with a plan's summary, its warnings, and each broker's load before and
+// after.
 func showPlan(r *Request, page *view.Page, c *plan.Cluster, p *plan.Plan, goal plan.Goal, throttle int64) {
 	sentences := report.Summary(p, throttle)
 	pending := report.PendingIn(c, goal)

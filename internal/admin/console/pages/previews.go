@@ -14,8 +14,9 @@ const (
 	previewNote  = "Nothing is changed yet. The change is for all rows, also those that a filter hides."
 )
 
-// Previews has the last offset resets and deletions of records that a user has looked at. The action applies exactly these offsets,
-// even if records have arrived since. The zero value is ready for use.
+// Previews stores the offset resets and record deletions that a session has recently previewed. The
+// confirmed action applies exactly the previewed offsets, even if records have arrived since. The
+// zero value is ready for use.
 type Previews struct {
 	mu   sync.Mutex
 	kept []preview
@@ -24,12 +25,13 @@ type Previews struct {
 type preview struct {
 	id      string
 	action  string
-	name    string // of the group or topic whose page has shown it
+	name    string // name is the group or topic whose page showed the preview.
 	topicID [16]byte
 	offsets map[int32]int64
 }
 
-// keepPreview remembers a place in each of some partitions of a topic. It returns the field that the action's form needs.
+// keepPreview stores the target offset of each partition for a later action. It returns the hidden
+// form field that identifies the preview.
 func (r *Request) keepPreview(action string, partitions []*cluster.Partition, places cluster.Offsets) (view.Field, error) {
 	planned := preview{rand.Text(), action, r.name(), partitions[0].Topic.ID, map[int32]int64{}}
 	for _, p := range partitions {
@@ -45,7 +47,8 @@ func (r *Request) keepPreview(action string, partitions []*cluster.Partition, pl
 	return view.Hidden("preview", planned.id), nil
 }
 
-// previewed returns the offsets of the form's preview. A new topic with the old name has another id, and is refused. t may be nil.
+// previewed returns the offsets of the preview that the form refers to. It fails if t is nil, or if
+// the topic has been recreated since the preview.
 func (r *Request) previewed(t *cluster.Topic) (map[int32]int64, error) {
 	all := r.Previews
 	all.mu.Lock()

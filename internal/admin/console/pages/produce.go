@@ -46,7 +46,8 @@ func produceForm(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// latestSchemaOf returns the schema of the topic's keys or values. It has no text if there is none, or the registry does not tell soon.
+// latestSchemaOf returns the latest schema of the topic's keys or values. Its Text is empty if
+// there is no schema, or if the registry does not respond within a second.
 func latestSchemaOf(ctx context.Context, r *Request, part string) client.Version {
 	if r.Schemas == nil {
 		return client.Version{}
@@ -57,7 +58,8 @@ func latestSchemaOf(ctx context.Context, r *Request, part string) client.Version
 	return v
 }
 
-// formatFields say how the key or the value is encoded. A schema is chosen if the topic has one.
+// formatFields returns the form fields that select the encoding of the key or value. The format
+// "schema" is preselected if the topic has a schema.
 func formatFields(r *Request, label string, latest client.Version, formats []string) []view.Field {
 	part := strings.ToLower(label)
 	format := view.Choice(part+"-format", label+" is", "", formats...)
@@ -73,7 +75,8 @@ func formatFields(r *Request, label string, latest client.Version, formats []str
 	}
 }
 
-// encodeWithSchema registers nothing.
+// encodeWithSchema encodes a JSON document with the existing schema selected in the form. It never
+// registers a schema.
 func encodeWithSchema(ctx context.Context, r *Request, part string, document []byte) ([]byte, error) {
 	if r.Schemas == nil {
 		return nil, invalid("%v", codec.ErrNoRegistry)

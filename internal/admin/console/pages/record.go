@@ -64,7 +64,8 @@ func recordFacts(p *cluster.Partition, b record.Batch, r record.Record) view.Sec
 	return s
 }
 
-// recordPart shows the key or the value, or has it downloaded.
+// recordPart returns the section for a record's key or value. If the query requests this part as a
+// download, it also sets r.Download.
 func recordPart(r *Request, name string, part codec.Part) view.Section {
 	s := view.Section{Title: name}
 	s.Note, s.Code = view.Dump(part.Text)

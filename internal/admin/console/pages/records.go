@@ -44,8 +44,9 @@ func records(ctx context.Context, r *Request, p *view.Page) error {
 	return scanForward(ctx, r, p, partitions, from, wanted)
 }
 
-// locate finds a place in each partition, and its end. where is oldest, newest (or "the end"), offset or time. A place outside of a partition
-// becomes its nearest end. Partitions that do not answer are left out.
+// locate resolves a position to an offset in each partition, and also returns the end offsets.
+// where is "oldest", "newest", "the end", "offset" or "time". Offsets are clamped to the
+// partition's range. Partitions whose leader does not respond are omitted.
 func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, where string) (places, ends cluster.Offsets, err error) {
 	timestamp, least := int64(request.Earliest), int64(0)
 	switch where {
@@ -80,7 +81,8 @@ func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, wh
 	return places, ends, nil
 }
 
-// scanForward reads one partition after the other, so one partition and one offset say where the next page begins.
+// scanForward adds one page of matching records. It reads the partitions in order, so that a single
+// partition and offset identify where the next page begins.
 func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []*cluster.Partition, from string, wanted *search) error {
 	const scannedPartitions = 1000
 	var resumePartition int32

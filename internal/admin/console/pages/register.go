@@ -28,7 +28,8 @@ func parseReference(line string) (client.Reference, error) {
 	return client.Reference{Name: name, Subject: place[:colon], Version: version}, nil
 }
 
-// schemaForm is filled in with a schema, unless that is too long for a page.
+// schemaForm returns the form for registering a schema. The form is prefilled with s, unless s is
+// too long.
 func schemaForm(s client.Schema, fields ...view.Field) view.Section {
 	text := view.Area("schema", "Schema", `{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}`)
 	text.Rows = 12
@@ -54,7 +55,7 @@ func subjectForms(ctx context.Context, r *Request, p *view.Page) error {
 	if err != nil {
 		return err
 	}
-	level, _ := r.Schemas.Level(ctx, r.name()) // the action says whether the user may change it
+	level, _ := r.Schemas.Level(ctx, r.name()) // The level only preselects a choice, so ignore errors.
 	levels := view.Choice("level", "Level", level, "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE")
 	how := view.Choice("how", "Delete", "", "softly", permanently)
 	const loss = "After a soft deletion, records can still be decoded. After a permanent one they may be unreadable."
@@ -104,7 +105,7 @@ func registerSchema(ctx context.Context, r *Request) error {
 	}
 	v, err := r.Schemas.Register(ctx, subject, s, false)
 	r.next = view.URL("/subject", "name", subject)
-	if v.Version > 0 { // it may be an old one
+	if v.Version > 0 { // Show this version, which may have existed already.
 		r.next = view.URL("/subject", "name", subject, "version", strconv.Itoa(v.Version))
 	}
 	return err
@@ -129,7 +130,8 @@ func deleteSubject(ctx context.Context, r *Request) error {
 	return deleteSchemas(ctx, r, client.AllVersions)
 }
 
-// deleteSchemas begins with the soft deletion that a registry wants before a permanent one.
+// deleteSchemas deletes one version or all versions of a subject. It always soft-deletes first,
+// because a registry requires that before a permanent deletion.
 func deleteSchemas(ctx context.Context, r *Request, version int) error {
 	if err := cmp.Or(r.mayChangeSchemas(), r.confirmed(r.name())); err != nil {
 		return err

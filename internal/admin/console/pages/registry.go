@@ -20,7 +20,8 @@ import (
 	"gregor/internal/registry/serde"
 )
 
-// Schemas is one user's way to the registry. Its cache has only what that user was allowed to read.
+// Schemas is one session's schema registry client. Its cache contains only schemas that this
+// session was allowed to read.
 type Schemas struct {
 	*client.Client
 	Serde       *serde.Serde
@@ -37,7 +38,8 @@ func (r *Request) mayChangeSchemas() error {
 	return nil
 }
 
-// explainRegistry is Explain for the errors of a registry. The status is 0 for others.
+// explainRegistry is like Explain, but handles only schema registry errors. It returns status 0 for
+// other errors.
 func explainRegistry(err error) (int, string) {
 	switch status := client.Status(err); {
 	case errors.Is(err, ErrSharedLogin):
@@ -55,7 +57,8 @@ func explainRegistry(err error) (int, string) {
 	}
 }
 
-// askEach asks the registry about each row of a list, for a bounded time. The first failure ends it; what is gone meanwhile is left out.
+// askEach calls ask for each key, concurrently and with an overall timeout. It stops at the first
+// error, but skips keys that are not found or forbidden.
 func askEach[K comparable](ctx context.Context, keys []K, ask func(context.Context, K) (client.Version, error)) (map[K]client.Version, error) {
 	const parallel, patience = 4, 3 * time.Second
 	ctx, stop := context.WithTimeoutCause(ctx, patience, invalid("The list is too long to ask the registry about every row. Filter it."))
@@ -70,7 +73,7 @@ func askEach[K comparable](ctx context.Context, keys []K, ask func(context.Conte
 			for i := worker; i < len(keys) && ctx.Err() == nil; i += parallel {
 				v, err := ask(ctx, keys[i])
 				if err == nil {
-					v.Schema = client.Schema{Type: v.Type} // a list needs no texts, and they may be large
+					v.Schema = client.Schema{Type: v.Type} // Drop the schema text, which lists do not need.
 					mu.Lock()
 					answers[keys[i]] = v
 					mu.Unlock()
@@ -96,7 +99,7 @@ func versionLink(text any, subject string, version int) view.Cell {
 	return view.Text(text).To("/subject", "name", subject, "version", fmt.Sprint(version))
 }
 
-// markDeleted adds a badge to the name of what is soft-deleted.
+// markDeleted adds a "deleted" badge to name if v is soft-deleted.
 func markDeleted(name view.Cell, v client.Version) view.Cell {
 	if v.Deleted {
 		return name.And(view.Label("deleted").As("badge muted"))
@@ -104,7 +107,8 @@ func markDeleted(name view.Cell, v client.Version) view.Cell {
 	return name
 }
 
-// topicOfSubject knows the names TOPIC-key, TOPIC-value and TOPIC-RECORD. It returns "" if the user sees no such topic.
+// topicOfSubject returns the topic of a subject named TOPIC-key, TOPIC-value or TOPIC-RECORD. It
+// returns "" if the user sees no such topic.
 func topicOfSubject(s *cluster.State, subject string) string {
 	_, bare := client.SplitContext(subject)
 	if dash := strings.LastIndex(bare, "-"); dash > 0 && s.Topic(bare[:dash]) != nil {

@@ -21,11 +21,12 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// changeTimeoutMs is how long the cluster has for a change.
+// changeTimeoutMs is the timeout sent in requests that change the cluster.
 const changeTimeoutMs = 8000
 
-// Node is the few facts about the console's broker that Kafka's protocol does not tell. A page shows one only after the broker has
-// answered a request of the user about the same subject.
+// Node contains facts about the console's broker that Kafka's protocol does not expose. No ACL
+// protects them, so a page may show a fact only after the broker has authorized a related request
+// by the user.
 type Node struct {
 	ID             int32
 	SuperUsers     []string
@@ -34,7 +35,8 @@ type Node struct {
 	ZooKeeperContact func() time.Duration
 }
 
-// Request is a user's request for a page or an action. A stream uses one for all its updates.
+// Request is a user's request for a page or an action. A live stream reuses the same Request for
+// all its updates.
 type Request struct {
 	Kafka        *cluster.Client
 	Schemas      *Schemas // nil without a registry
@@ -45,24 +47,24 @@ type Request struct {
 	Checkups     *background.Checkups
 	Node         Node
 	Query, Form  url.Values
-	Live         bool   // it is for an update, not for a whole page
-	Download     []byte // set by a page that wants a file to be sent in its place
-	DownloadName string // a constant
-	Answer       string // set by an action that only checks; its form is shown again with this message
+	Live         bool   // Live is set for a live update, as opposed to a full page load.
+	Download     []byte // Download, if set by the page, is sent instead of the HTML.
+	DownloadName string // DownloadName must be a constant, because it is not escaped.
+	Answer       string // Answer, if set by a dry-run action, is shown with the refilled form.
 
 	path  string
 	state *cluster.State
-	next  string // the page after an action, from view.URL
+	next  string // next is the redirect target after an action, built by view.URL.
 	tail  tail
 	drawn []string // the topics in the last picture
 }
 
-// name is that of the topic, group, broker or user that the page is about.
+// name returns the name of the topic, group, broker or user that the page is about.
 func (r *Request) name() string { return r.Query.Get("name") }
 
 func (r *Request) field(name string) string { return strings.TrimSpace(r.Form.Get(name)) }
 
-// asked is an input with the value that the query has for it.
+// asked returns a text input that is prefilled from the URL query.
 func (r *Request) asked(name, label, hint string) view.Field {
 	return view.Input(name, label, r.Query.Get(name), hint)
 }
@@ -103,7 +105,7 @@ func number[N int16 | int32 | int64](what, text string) (N, error) {
 	return N(n), nil
 }
 
-// optionalNumber is -1 for an empty text.
+// optionalNumber is like number, but returns -1 for empty text.
 func optionalNumber[N int16 | int32 | int64](what, text string) (N, error) {
 	if text == "" {
 		return -1, nil
@@ -111,7 +113,7 @@ func optionalNumber[N int16 | int32 | int64](what, text string) (N, error) {
 	return number[N](what, text)
 }
 
-// timestampMs reads a time, or how long ago it was.
+// timestampMs parses an absolute time, or a duration before now, into Unix milliseconds.
 func timestampMs(text string) (int64, error) {
 	text = strings.TrimSpace(text)
 	if ago, err := time.ParseDuration(text); err == nil {
@@ -129,7 +131,7 @@ func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
 }
 
-// mistake is an error in what the user has sent.
+// mistake is an error caused by the user's input, with its HTTP status.
 type mistake struct {
 	error
 	status int
@@ -143,7 +145,7 @@ func missing(kind, name string) error {
 	return mistake{fmt.Errorf("there is no %s %q, or you may not see it", kind, name), http.StatusNotFound}
 }
 
-// Explain returns the HTTP status and the words for an error of a page or an action.
+// Explain returns the HTTP status and the user-facing message for an error of a page or action.
 func Explain(err error) (int, string) {
 	if m, ok := errors.AsType[mistake](err); ok {
 		return m.status, err.Error()
@@ -178,7 +180,7 @@ func isRefusedRun(err error) bool {
 	return refused || errors.Is(err, background.ErrBusy) || errors.Is(err, run.ErrBusy) || errors.Is(err, run.ErrStalled)
 }
 
-// problem is the words for an error that spoils only one section.
+// problem returns the message for an error that affects only one section, or "" if err is nil.
 func problem(err error) string {
 	if err == nil {
 		return ""
@@ -187,7 +189,7 @@ func problem(err error) string {
 	return text
 }
 
-// incomplete is the words for an error that leaves gaps in a list.
+// incomplete returns the message for an error that left a list incomplete, or "" if err is nil.
 func incomplete(what string, err error) string {
 	if err == nil {
 		return ""

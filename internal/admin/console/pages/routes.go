@@ -13,11 +13,11 @@ import (
 type Route struct {
 	Path string
 
-	menu    string // the first route of a menu entry is where that leads
-	tab     string // for routes of one menu entry that are about no single thing
-	scans   bool   // it reads records
-	schemas bool   // it needs a registry
-	plans   bool   // the whole page makes a plan, and so do its actions but cancelAction
+	menu    string // menu names the menu entry, which links to its first route.
+	tab     string // tab names the page's tab under that menu entry, if any.
+	scans   bool   // scans is set if the page reads records.
+	schemas bool   // schemas is set if the page needs a schema registry.
+	plans   bool   // plans is set if the page computes a balancing plan; see IsCostly.
 	show    func(context.Context, *Request, *view.Page) error
 	actions []action
 }
@@ -97,8 +97,8 @@ func Routes() []Route {
 	}
 }
 
-// Frame returns an empty page with the menus. done is the name of the action that has led here: a link cannot put its own words
-// into the message.
+// Frame returns an empty page with the menus. done names the action that has just completed. Its
+// message is looked up by name, so that a crafted link cannot inject text.
 func Frame(routes []Route, current Route, done string) *view.Page {
 	p := &view.Page{Title: current.menu}
 	for i, r := range routes {
@@ -120,13 +120,15 @@ func Frame(routes []Route, current Route, done string) *view.Page {
 	return p
 }
 
-// IsCostly reports whether a request reads records or makes a plan. action is "" for the page itself. The progress of a run and its
-// cancellation must not wait for somebody's search.
+// IsCostly reports whether a request reads records or makes a plan. action is empty for the page
+// itself. Progress updates and cancellations of a run are not costly, so they never wait behind
+// another user's search.
 func (route Route) IsCostly(r *Request, action string) bool {
 	return route.scans || route.plans && !r.Live && action != cancelAction
 }
 
-// Fill adds the content to a page. What it has added before an error is worth showing.
+// Fill adds the content to a page. After an error the caller should still show the sections added
+// so far.
 func (route Route) Fill(ctx context.Context, r *Request, p *view.Page) (err error) {
 	r.path = route.Path
 	if route.schemas && r.Schemas == nil {

@@ -14,14 +14,16 @@ import (
 
 const cancelAction = "cancel-run"
 
-// showRun adds the console's run and all running moves, and reports whether the page goes on with a plan. An update has none, because
-// a plan is too much work for every second. command is the tool that does what the page does.
+// showRun adds the status of the background run and all running moves. It reports whether the page
+// should also show a plan, which is too expensive for live updates. command names the equivalent
+// command-line tool.
 func showRun(ctx context.Context, r *Request, page *view.Page, command string) (plans bool, err error) {
-	err = r.mayPlan(command) // the running moves also cost a list of all logs
+	err = r.mayPlan(command) // Listing the running moves also reads all log sizes.
 	if err != nil {
 		return false, err
 	}
-	// The brokers answer this only to a user who may describe the cluster. Others do not learn of the run.
+	// This call also authorizes the user: it needs Describe on the cluster, so other users never
+	// see the run's status.
 	moves, err := run.Running(ctx, r.Kafka.ForMoves())
 	if err != nil {
 		return false, err
@@ -62,7 +64,7 @@ func runSection(r *Request, status background.Status) view.Section {
 	if !status.Running {
 		section.Links = []view.Link{{Text: "Plan again", URL: r.path + view.With(r.Query)}}
 	}
-	// The sentences name topics, which another user may not be allowed to see.
+	// The messages name topics, which another user may not be allowed to see.
 	if status.User != r.User {
 		section.Note += " Only " + status.User + ", who has started it, sees its messages."
 		return section
@@ -99,8 +101,8 @@ func runningRow(m run.Move) view.Row {
 	}
 }
 
-// startRun runs a job in the background, as the user of the request. A user who lacks a permission for the plan is refused here,
-// so that the audit log says so, and the result of the last run stays.
+// startRun runs a job in the background as the requesting user. It checks permissions first, so
+// that a denial is audited with this request, and does not overwrite the status of the last run.
 func startRun(ctx context.Context, r *Request, job background.Job, p *plan.Plan, options run.Options,
 	execute func(context.Context, run.Client, run.Options) ([]string, error),
 ) error {
@@ -124,7 +126,7 @@ func startRun(ctx context.Context, r *Request, job background.Job, p *plan.Plan,
 	return err
 }
 
-// conclusions are the sentences about a result.
+// conclusions returns the closing messages for a run's result.
 func conclusions(result run.Result) []string {
 	done := report.Done(result)
 	if done == "" {
@@ -133,18 +135,19 @@ func conclusions(result run.Result) []string {
 	return append([]string{done}, result.Notes...)
 }
 
-// cancelRun stops the moves of gregor, and the console's run if it has one.
+// cancelRun cancels all moves started by gregor, and stops the console's background run, if any.
 func cancelRun(ctx context.Context, r *Request) error {
 	return cancelAs(ctx, r.Kafka.ForMoves(), r.Runs)
 }
 
-// cancelAs is cancelRun for the user of a client.
+// cancelAs implements cancelRun with the permissions of client.
 func cancelAs(ctx context.Context, client run.Client, runs *background.Runner) error {
 	status, _ := runs.Status()
 	if !status.Running {
 		return cancelMoves(ctx, client)
 	}
-	// The brokers do not see that a run is stopped, so they are asked first whether this user may change the cluster.
+	// Stopping the run sends no request that a broker could deny. So check first that this user may
+	// alter the cluster.
 	err := run.Check(ctx, client, &plan.Plan{}, run.Defaults())
 	if err != nil {
 		return err

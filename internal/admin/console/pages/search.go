@@ -16,7 +16,7 @@ import (
 	"gregor/internal/registry/serde"
 )
 
-// The decoders in a query.
+// These query parameters select the decoders for keys and values.
 const (
 	keyAs   = "key-as"
 	valueAs = "value-as"
@@ -41,17 +41,18 @@ func (r *Request) decoder(ctx context.Context) (*codec.Decoder, error) {
 	return d, nil
 }
 
-// search decodes the records of one step, and finds those that the query asks for.
+// search decodes records, and matches them against the URL query, for one page load or live update.
 type search struct {
 	query     url.Values
 	key, text []byte
 	decoder   *codec.Decoder
-	failure   string // about the first record that was not decoded
+	failure   string // failure describes the first record that could not be decoded.
 }
 
 func (s *search) empty() bool { return len(s.key)+len(s.text) == 0 }
 
-// find returns the row of a record, or nil if it does not match. A few bytes can decode to megabytes, so the scan pays for the text.
+// find returns the table row for a record, or nil if the record does not match. A few bytes can
+// decode to megabytes, so the decoded text is charged to the scan's budget.
 func (s *search) find(scan *cluster.Scan, p *cluster.Partition, r record.Record) view.Row {
 	key, value := s.decoder.Decode(r)
 	for _, part := range []codec.Part{key, value} {
@@ -71,7 +72,8 @@ func (s *search) find(scan *cluster.Scan, p *cluster.Partition, r record.Record)
 	return nil
 }
 
-// isKey also finds a decoded string without its quotes.
+// isKey reports whether key matches the key filter. A key that decodes to a JSON string also
+// matches without its quotes.
 func (s *search) isKey(key codec.Part) bool {
 	if len(s.key) == 0 || bytes.Equal(key.Text, s.key) {
 		return true
@@ -80,7 +82,8 @@ func (s *search) isKey(key codec.Part) bool {
 	return key.Used != "" && json.Unmarshal(key.Text, &unquoted) == nil && unquoted == string(s.key)
 }
 
-// isIn looks at the bytes too, where quotes and backslashes are not escaped.
+// isIn reports whether p contains the search text. Decoding escapes quotes and backslashes, so text
+// containing them is also searched for in the raw bytes.
 func (s *search) isIn(p codec.Part) bool {
 	return bytes.Contains(p.Text, s.text) || bytes.ContainsAny(s.text, `"\`) && bytes.Contains(p.Raw, s.text)
 }
@@ -89,7 +92,7 @@ func recordTable() *view.Table {
 	return &view.Table{Name: "records", Columns: []string{"Partition", "Offset", "Time (UTC)", "Key", "Value", "Headers"}}
 }
 
-// recordURL keeps the decoders of a query.
+// recordURL returns the URL of a record's page, preserving the decoders selected in query.
 func recordURL(query url.Values, partition int32, offset int64) string {
 	pairs := []string{"name", query.Get("name"), "partition", fmt.Sprint(partition), "offset", fmt.Sprint(offset)}
 	for _, name := range []string{keyAs, valueAs} {
@@ -112,7 +115,8 @@ func (s *search) row(p *cluster.Partition, r record.Record, key, value codec.Par
 	}
 }
 
-// partCell is the start of a key or value, with its decoder. The page of the record says why one has failed.
+// partCell returns a cell with the start of a key or value, and the decoder's name. If decoding
+// failed, the cell links to the record's page, which shows the error.
 func partCell(p codec.Part, maxBytes int, recordLink string) view.Cell {
 	cell := view.Data(p.Text, maxBytes)
 	switch {

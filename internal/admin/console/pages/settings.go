@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// settings is a kind of thing that has settings.
+// settings is a kind of configurable resource: topic, group or broker.
 type settings string
 
 const (
@@ -38,7 +38,7 @@ func settingsRoute(menu string, s settings) Route {
 
 func (s settings) path() string { return "/" + string(s) + "/settings" }
 
-// resource returns the type in requests, and the broker to ask.
+// resource returns the resource type for config requests, and the broker to send them to.
 func (s settings) resource(r *Request, name string) (kmsg.ConfigResourceType, kmsg.Requestor, error) {
 	switch s {
 	case topicSettings:
@@ -50,7 +50,8 @@ func (s settings) resource(r *Request, name string) (kmsg.ConfigResourceType, km
 	return kmsg.ConfigResourceTypeBroker, r.Kafka.At(id), err
 }
 
-// describe returns all settings, those that somebody has set first.
+// describe returns all settings of a resource: first dynamic values, then static values, and then
+// defaults.
 func (s settings) describe(ctx context.Context, r *Request, name string) ([]setting, error) {
 	kind, at, err := s.resource(r, name)
 	if err != nil {
@@ -132,7 +133,8 @@ func (s settings) showOne(r *Request, p *view.Page, c setting) {
 	}
 }
 
-// risky reports whether each change of a setting must be confirmed, because it can shut out clients or take a guard away.
+// risky reports whether every change of a setting needs confirmation, because it can lock out
+// clients or disable a safeguard.
 func (s settings) risky(key string) bool {
 	return s == brokerSettings || key == "unclean.leader.election.enable" || key == config.DeletionProtectionKey || key == config.RecoveryTimeoutKey
 }
@@ -155,7 +157,7 @@ func (s settings) confirmChange(ctx context.Context, r *Request, key string, val
 		return unconfirmed
 	case !config.IsCleanupKey(key):
 		return nil
-	case value == nil: // each broker may have another default
+	case value == nil: // The inherited value is unknown, because it can differ per broker.
 		return unconfirmed
 	}
 	values, err := topicValues(ctx, r)
@@ -201,7 +203,8 @@ func source(s kmsg.ConfigSource) view.Cell {
 	return view.Text("default").As(view.Muted)
 }
 
-// settingValue adds a unit that people can read to large times and sizes.
+// settingValue returns the cell for a setting's value. It hides secrets, and adds a readable form
+// of large durations and sizes.
 func settingValue(key string, value *string, secret bool) view.Cell {
 	const dayMs = 24 * 60 * 60 * 1000
 	shown := text(value)

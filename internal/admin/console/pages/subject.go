@@ -15,12 +15,13 @@ import (
 	"gregor/internal/registry/framing"
 )
 
-// shownSchemaBytes is how much a page has of a schema, or of the differences between two.
+// shownSchemaBytes limits the length of a schema or schema diff on a page.
 const shownSchemaBytes = 24 << 10
 
-// subjectPage begins a page about a subject, and returns its versions, also the deleted ones, the newest first.
+// subjectPage sets the title and tabs of a subject's page. It returns the subject's versions,
+// including soft-deleted versions, newest first.
 func subjectPage(ctx context.Context, r *Request, p *view.Page) ([]int, error) {
-	if slices.Contains([]string{"", ".", ".."}, r.name()) { // no URL of a registry can have these
+	if slices.Contains([]string{"", ".", ".."}, r.name()) { // These names are not valid in a URL path.
 		return nil, missing("subject", r.name())
 	}
 	versions, err := r.Schemas.Versions(ctx, r.name(), true)
@@ -45,7 +46,8 @@ func (r *Request) version(ctx context.Context, text string) (client.Version, err
 	return r.Schemas.Version(ctx, r.name(), int(n), true)
 }
 
-// readable indents JSON. Protobuf is stored with its lines.
+// readable indents a JSON schema. Protobuf schemas already contain line breaks, and are only
+// trimmed.
 func readable(text string) string {
 	indented, _ := view.Indent([]byte(text))
 	return strings.TrimSpace(indented)
@@ -65,7 +67,7 @@ func subject(ctx context.Context, r *Request, p *view.Page) error {
 		r.DownloadName = "schema.txt"
 		return nil
 	}
-	level, _ := r.Schemas.Level(ctx, r.name()) // it needs another permission than the schema
+	level, _ := r.Schemas.Level(ctx, r.name()) // The user may lack permission to read the level.
 	p.Add(view.Section{
 		Facts: []view.Fact{
 			view.NewFact("Version", markDeleted(view.Text(fmt.Sprint(v.Version, " of ", versions[0])), v)),
@@ -120,7 +122,8 @@ func referenceList(r *Request, v client.Version) view.Section {
 	return view.Section{Title: "Refers to", Table: table}
 }
 
-// referrerList has one subject for each id. Older registries name none.
+// referrerList lists the schemas that reference v, with one subject per schema id. Older registries
+// report no subject.
 func referrerList(ctx context.Context, r *Request, v client.Version) view.Section {
 	section := view.Section{Title: "Used by"}
 	ids, err := r.Schemas.ReferencedBy(ctx, r.name(), v.Version)

@@ -56,13 +56,14 @@ func subjectList(ctx context.Context, r *Request, keep func(string) bool) (view.
 	return view.Section{Problem: incomplete("figures", err), Table: table, Links: []view.Link{toggle}}, nil
 }
 
-// latest returns a deleted version only if the subject has no other.
+// latest returns the latest version of a subject. It returns a soft-deleted version only if all
+// versions are deleted.
 func (s *Schemas) latest(ctx context.Context, subject string) (client.Version, error) {
 	v, err := s.Version(ctx, subject, client.Latest, false)
 	if !client.IsNotFound(err) {
 		return v, err
 	}
-	all, _ := s.Versions(ctx, subject, true) // the first error says more
+	all, _ := s.Versions(ctx, subject, true) // On failure the first error is returned.
 	if len(all) == 0 {
 		return v, err
 	}

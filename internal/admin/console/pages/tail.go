@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	tailedPartitions = 50   // read in one step
-	searchedRecords  = 1000 // of each partition in one step
+	tailedPartitions = 50   // tailedPartitions limits the partitions read per update.
+	searchedRecords  = 1000 // searchedRecords limits the records searched per partition and update.
 )
 
-// tail has the newest records of a topic that match.
+// tail holds the newest matching records of a topic across live updates.
 type tail struct {
 	topicID [16]byte
 	read    map[int32]int64 // the next offset of each partition
-	turn    int             // the partition that the next step begins with, so that each gets its turn
+	turn    int             // turn is the partition to read first, for round-robin fairness.
 	newest  []tailed
-	failure string // as in search
+	failure string // failure describes the first record that could not be decoded.
 }
 
 type tailed struct {
@@ -34,7 +34,8 @@ type tailed struct {
 	row               view.Row
 }
 
-// step reads what has arrived since the step before. It skips records rather than fall behind.
+// step reads the records that have arrived since the previous call. It skips records rather than
+// fall behind.
 func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Partition, wanted *search) view.Section {
 	if id := partitions[0].Topic.ID; t.read == nil || id != t.topicID {
 		*t = tail{topicID: id, read: map[int32]int64{}}
@@ -70,13 +71,13 @@ func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Parti
 	t.failure = cmp.Or(t.failure, wanted.failure)
 	section.Problem = strings.TrimSpace(section.Problem + " " + t.failure)
 	if wanted.decoder.GaveUp() {
-		t.read = nil // the next step begins again, and may find the registry back
+		t.read = nil // Start over next time, when the registry may be available again.
 	}
 	for _, n := range t.newest {
 		section.Table.Rows = append(section.Table.Rows, n.row)
 	}
 	if r.Live && len(due) < tailedPartitions {
-		// What arrives from now on goes on top, whatever time its producer has given it.
+		// Make future records sort above the current rows, regardless of their producer timestamps.
 		for i := range t.newest {
 			t.newest[i].timestamp = math.MinInt64
 		}

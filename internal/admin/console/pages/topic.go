@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// topic finds a topic, also one that is newer than the state.
+// topic returns the named topic. If the cached state lacks the topic, it refreshes the state,
+// except during a live update.
 func (r *Request) topic(ctx context.Context, name string) (*cluster.Topic, error) {
 	if r.state.Topic(name) == nil && !r.Live {
 		if err := r.refresh(ctx); err != nil {
@@ -44,7 +45,7 @@ func partitionsOf(t *cluster.Topic, text string) ([]*cluster.Partition, error) {
 	return []*cluster.Partition{p}, err
 }
 
-// topicPage begins a page about a topic.
+// topicPage sets the title and tabs of a topic's page, and returns the topic.
 func topicPage(ctx context.Context, r *Request, p *view.Page) (*cluster.Topic, error) {
 	t, err := r.topic(ctx, r.name())
 	if err == nil {
@@ -95,7 +96,8 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// topicFacts leaves errors to the lists that its figures lead to.
+// topicFacts returns the summary figures of a topic. Errors are ignored here, and shown on the
+// pages that the figures link to.
 func topicFacts(ctx context.Context, r *Request, t *cluster.Topic) []view.Fact {
 	sizes, _ := r.Kafka.Sizes(ctx, r.state)
 	readings, _ := r.Kafka.Readings(ctx, r.state)
@@ -108,7 +110,7 @@ func topicFacts(ctx context.Context, r *Request, t *cluster.Topic) []view.Fact {
 	}
 }
 
-// offsetCell has no commas, because people copy offsets.
+// offsetCell formats an offset without thousands separators, so that users can copy it.
 func offsetCell(offset int64) view.Cell {
 	if offset < 0 {
 		return view.Count(offset)

@@ -19,7 +19,8 @@ func topicName(t *cluster.Topic) string { return t.Name }
 
 func topicLink(name string) view.Cell { return view.Text(name).To("/topic", "name", name) }
 
-// health leads to the partitions that it counts. scope is pairs for the query of their page.
+// health returns a replication status cell, which links to the offline or under-replicated
+// partitions. scope contains extra query names and values for the link.
 func health(offline, underReplicated int, scope ...string) view.Cell {
 	warning := func(n int, state string) view.Cell {
 		return view.Text(view.Count(n).Text+" "+state).FoundBy(state).To("/partitions", append([]string{"state", state}, scope...)...)
@@ -36,7 +37,7 @@ func health(offline, underReplicated int, scope ...string) view.Cell {
 	return cell.SortedAs(float64(offline)*math.MaxInt32 + float64(underReplicated))
 }
 
-// rateCell does not show 0 for what gets a record now and then.
+// rateCell formats a record rate. If active is set, it shows "<1" rather than 0.
 func rateCell(perSecond float64, active bool) view.Cell {
 	if active {
 		perSecond = max(perSecond, 1/cluster.ActiveWindow.Seconds())
@@ -44,7 +45,8 @@ func rateCell(perSecond float64, active bool) view.Cell {
 	return view.Label(view.Rate(perSecond)).SortedAs(perSecond)
 }
 
-// someLinks leads to the first of some topics or groups, and with allURL to the list of all.
+// someLinks returns a cell with links to the first few named topics or groups. If there are more,
+// it adds a link to allURL.
 func someLinks(names []string, path, allURL string) view.Cell {
 	const shown = 2
 	cell := view.Label("").FoundBy(strings.Join(names, " ")).SortedAs(float64(len(names)))
@@ -68,7 +70,7 @@ func readersCell(readings cluster.Readings, topic string) view.Cell {
 	return someLinks(names, "/group", view.URL("/groups", "topic", topic))
 }
 
-// topicList shows all that the user may know, and says what is missing.
+// topicList returns the table of topics, with a note if sizes or groups could not be read.
 func topicList(ctx context.Context, r *Request, listed []*cluster.Topic) view.Section {
 	sizes, sizesErr := r.Kafka.Sizes(ctx, r.state)
 	readings, readingsErr := r.Kafka.Readings(ctx, r.state)
@@ -116,7 +118,7 @@ func createTopic(ctx context.Context, r *Request) error {
 	return err
 }
 
-// typedSettings reads the field that has a setting on each line.
+// typedSettings parses the form field "settings", which has one NAME=VALUE per line.
 func typedSettings(r *Request) (map[string]string, error) {
 	settings := map[string]string{}
 	for _, line := range lines(r.field("settings")) {

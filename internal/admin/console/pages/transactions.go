@@ -18,7 +18,7 @@ import (
 type transaction struct {
 	kmsg.ListTransactionsResponseTransactionState
 	coordinator int32
-	// Only an open transaction has these.
+	// These fields are set only for open transactions.
 	age, timeout time.Duration
 	partitions   []*cluster.Partition
 }
@@ -49,7 +49,7 @@ func transactionRow(t *transaction) view.Row {
 	return view.Row{view.Text(t.TransactionalID), view.Text(t.TransactionState), view.Text(t.ProducerID), view.Text(t.coordinator), age, assignment(t.partitions)}
 }
 
-// readTransactions returns those that keep accepts, by id.
+// readTransactions returns the transactions whose id satisfies keep, sorted by transactional id.
 func readTransactions(ctx context.Context, r *Request, keep func(id string) bool) ([]*transaction, error) {
 	responses, failed := cluster.AskAll[*kmsg.ListTransactionsResponse](ctx, r.Kafka, r.state.Up(), func(int32) kmsg.Request {
 		return kmsg.NewPtrListTransactionsRequest()

@@ -52,7 +52,8 @@ func trashedTopics(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// chosenInTrash goes by the id, because several deleted topics may have one name.
+// chosenInTrash returns the deleted topic selected in the URL. It matches by id, because several
+// deleted topics may share a name.
 func chosenInTrash(ctx context.Context, r *Request) (trash.Topic, error) {
 	topics, err := trash.List(ctx, r.Kafka)
 	i := slices.IndexFunc(topics, func(t trash.Topic) bool { return t.ID.String() == r.Query.Get("id") })
@@ -103,7 +104,8 @@ func restoreTopic(ctx context.Context, r *Request) error {
 		return err
 	}
 	r.next = view.URL("/topic", "name", restore.Name)
-	_ = trash.AwaitLeaders(ctx, r.Kafka, t, restore, restoredLeaderPatience) // the topic is back either way
+	// The topic is restored even if this wait times out.
+	_ = trash.AwaitLeaders(ctx, r.Kafka, t, restore, restoredLeaderPatience)
 	return nil
 }
 

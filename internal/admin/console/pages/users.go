@@ -103,7 +103,9 @@ func createUser(ctx context.Context, r *Request) error {
 	return storePassword(ctx, r, name, mechanism, scramIterations)
 }
 
-// setPassword changes all mechanisms of the user, so that the old password is gone. Kafka takes one change of a user in a request.
+// setPassword sets the password for all of a user's SCRAM mechanisms, so that the old password
+// stops working. It sends one request per mechanism, because Kafka allows only one change per user
+// in a request.
 func setPassword(ctx context.Context, r *Request) error {
 	u, err := r.user(ctx)
 	if err = cmp.Or(err, r.confirmed(u.User)); err != nil {

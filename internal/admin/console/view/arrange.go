@@ -36,8 +36,8 @@ func (r Row) words() string {
 	return all.String()
 }
 
-// AddFilter puts the form for the filter before the first list, if the page has one that is worth filtering or may become so. Before
-// a long list it also links to the forms below.
+// AddFilter inserts the filter form before the first paged table that has several rows, is live, or
+// is already filtered. If that table is long, AddFilter also adds links to the forms below it.
 func (p *Page) AddFilter() {
 	i := slices.IndexFunc(p.Sections, func(s Section) bool {
 		return s.Table != nil && s.Table.query != nil && (s.Live != "" || s.Table.items > 1 || s.Table.query.Has("filter"))
@@ -67,7 +67,8 @@ func (t *Table) sorting() (column int, descending bool) {
 	return slices.Index(t.Columns, name), descending
 }
 
-// sortURL turns the order of a column around. Figures begin with the largest.
+// sortURL returns the link that sorts by column, or that reverses the order if the table is already
+// sorted by it. Numeric columns start in descending order.
 func (t *Table) sortURL(column int) string {
 	descending := t.Rows[0][column].isNumber
 	if sorted, was := t.sorting(); sorted == column {
@@ -110,7 +111,7 @@ func compareCells(a, b *Cell, descending bool) int {
 	return cmp.Or(cmp.Compare(a.order, b.order), CompareTexts(a.Text, b.Text))
 }
 
-// CompareTexts ignores case, and takes digits for numbers: topic-9 comes before topic-10.
+// CompareTexts compares strings in natural order, ignoring case: topic-9 sorts before topic-10.
 func CompareTexts(a, b string) int {
 	const digits = "0123456789"
 	a, b = strings.ToLower(a), strings.ToLower(b)

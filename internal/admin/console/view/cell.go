@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// The looks of a cell.
+// These are the CSS classes for Cell.Look.
 const (
 	Good  = "badge good"
 	Warn  = "badge warn"
@@ -20,25 +20,25 @@ const (
 // Cell is a value in a table or a fact.
 type Cell struct {
 	Text, URL, Look string
-	Percent         string // draws a bar
-	Points          string // draws a line
-	More            []Cell // follow it in the same place
+	Percent         string // Percent, if set, draws a progress bar.
+	Points          string // Points, if set, draws a sparkline through these SVG points.
+	More            []Cell // More holds further values shown in the same table cell.
 
-	words    string  // what a filter searches
-	order    float64 // if isNumber; negative: not known
+	words    string  // words is the text that filters search.
+	order    float64 // order is the sort key if isNumber is set. Negative means unknown.
 	isNumber bool
 }
 
-// Text is a cell with any value, on one line.
+// Text returns a cell that shows v on a single line.
 func Text(v any) Cell {
 	text := fmt.Sprint(v)
 	return Cell{Text: Line(text, 300), words: text}
 }
 
-// Label is a text that filters pass over, because most rows have it.
+// Label is like Text, but filters ignore the cell. Use it for text that most rows contain.
 func Label(text string) Cell { return Text(text).FoundBy("") }
 
-// Bytes is a cell with a size, which is negative if it is not known.
+// Bytes returns a cell with a size. A negative n means unknown.
 func Bytes(n int64) Cell {
 	if n < 0 {
 		return Count(n)
@@ -46,7 +46,8 @@ func Bytes(n int64) Cell {
 	return Label(Size(n)).As("nowrap").SortedAs(float64(n))
 }
 
-// Count is a cell with a number. Kafka's negative numbers mean that there is none.
+// Count returns a cell with a number. A negative number, which Kafka uses for "none", is shown as a
+// dash.
 func Count[N int | int32 | int64](n N) Cell {
 	if n < 0 {
 		return Label("–").As(Muted).SortedAs(-1)
@@ -54,7 +55,7 @@ func Count[N int | int32 | int64](n N) Cell {
 	return Cell{Text: Digits(int64(n))}.SortedAs(float64(n))
 }
 
-// Bar is a cell with a part of a whole.
+// Bar returns a cell with a progress bar for part out of whole.
 func Bar(part, whole int64) Cell {
 	if whole <= 0 {
 		return Count(-1)
@@ -63,7 +64,7 @@ func Bar(part, whole int64) Cell {
 	return Cell{Text: percent + " %", Percent: percent}.SortedAs(float64(part) / float64(whole))
 }
 
-// Trend is a cell with values over time, the oldest first.
+// Trend returns a cell with a sparkline of values, which must be ordered oldest first.
 func Trend(values []int64) Cell {
 	if len(values) < 2 {
 		return Label("measuring").As(Muted).SortedAs(-1)
@@ -92,20 +93,21 @@ func (c Cell) To(path string, pairs ...string) Cell {
 	return c
 }
 
-// As gives the cell a look.
+// As returns the cell with the given CSS classes.
 func (c Cell) As(look string) Cell {
 	c.Look = look
 	return c
 }
 
-// SortedAs has the cell sorted by a number instead of its text. A negative one means unknown, and comes last in both directions.
+// SortedAs makes the cell sort by n instead of its text. A negative n means unknown, and sorts last
+// in both directions.
 func (c Cell) SortedAs(n float64) Cell {
 	c.order = n
 	c.isNumber = true
 	return c
 }
 
-// FoundBy has filters search these words instead of the cell's text.
+// FoundBy makes filters search words instead of the cell's text.
 func (c Cell) FoundBy(words string) Cell {
 	c.words = words
 	return c

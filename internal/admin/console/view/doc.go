@@ -1,17 +1,7 @@
-// Package view turns the console's pages into HTML.
+// Package view renders the console's pages as HTML, and serves their style sheet and script.
 //
-// A page is data: sections with facts, tables and forms. All of it is plain text, and gomponents escapes it, so no caller can
-// make markup. Texts are cut and tables are paged here, which bounds the size of a page.
-//
-// Where things are:
-//
-//	page.go       pages, sections and forms
-//	cell.go       values in tables and facts
-//	table.go      tables and paging
-//	arrange.go    filters and sorting
-//	picture.go    the picture of the cluster
-//	text.go       foreign bytes, numbers and times as text
-//	html_*.go     the HTML of all these
-//	static.go     serves static/
-//	static/       style, icon, and the script for live sections
+// A Page is plain data: sections with facts (labelled figures), tables and forms. All strings are
+// plain text that gomponents escapes, so callers cannot inject markup. This package also truncates
+// texts and paginates tables, which bounds the size of a page. A live section has an id, by which
+// the script replaces its content when the server sends an update.
 package view

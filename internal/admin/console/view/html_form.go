@@ -10,7 +10,8 @@ import (
 
 func (f *Form) node() g.Node {
 	acts, confirms := f.Action != "", f.Confirm != ""
-	return h.Form(g.If(acts, h.Method("post")), g.If(acts, h.Action("#")), // the answer is read from its top
+	// The action "#" clears the URL fragment, so that the response is shown from the top.
+	return h.Form(g.If(acts, h.Method("post")), g.If(acts, h.Action("#")),
 		h.ID(cmp.Or(f.ID, f.Action, "ask")), g.Attr("autocapitalize", "off"), g.Attr("spellcheck", "false"),
 		g.Map(f.Fields, Field.node),
 		g.If(confirms, h.Label(
@@ -19,7 +20,8 @@ func (f *Form) node() g.Node {
 		)),
 		h.Button(g.If(confirms, h.Class("danger")), g.If(!confirms && !acts, h.Class("quiet")), g.Text(f.Button)),
 		g.If(f.Trial != "", h.Button(h.Class("quiet"), h.Name("action"), h.Value(f.Trial), g.Text("Only check"))),
-		g.If(acts, Hidden("action", f.Action).node()), // last, because the first action counts
+		// This field comes last, so that the value of the "Only check" button takes precedence.
+		g.If(acts, Hidden("action", f.Action).node()),
 	)
 }
 

@@ -8,7 +8,7 @@ import (
 	h "maragu.dev/gomponents/html"
 )
 
-// HTML is the whole document.
+// HTML renders the page as a complete document.
 func (p *Page) HTML() string {
 	return g.Group{h.Doctype(h.HTML(h.Lang("en"),
 		h.Head(
@@ -50,7 +50,7 @@ func (p *Page) main() g.Node {
 	)
 }
 
-// HTML is what is inside the element of the section.
+// HTML renders the content of the section, without the enclosing element.
 func (s Section) HTML() string { return s.content().String() }
 
 func (s Section) content() g.Group {
@@ -87,12 +87,13 @@ func (l Link) node() g.Node {
 	return h.A(href(l.URL), g.If(l.Current, h.Aria("current", "page")), g.Text(l.Text))
 }
 
-// href is the target of a link. An address must start with a path or a query, because a scheme such as javascript: can run code.
+// href returns the href attribute for a link. It drops addresses that do not start with a path or
+// query, because a scheme such as javascript: can run code.
 func href(address string) g.Node {
 	return g.If(strings.HasPrefix(address, "/") || strings.HasPrefix(address, "?"), h.Href(address))
 }
 
 func line(s string, maxBytes int) g.Node { return g.Text(Line(s, maxBytes)) }
 
-// empty stands in place of a list without items.
+// empty returns the placeholder for a list without items.
 func empty(text string) g.Node { return h.P(h.Class("empty"), g.Text(text)) }

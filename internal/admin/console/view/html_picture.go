@@ -50,7 +50,8 @@ func (b Box) node() g.Node {
 		class += " down"
 	}
 	var wires strings.Builder
-	for _, broker := range slices.Sorted(maps.Keys(b.Wires)) { // sorted, because a section is sent again when its text changes
+	// Sort for stable output, because a live section is resent whenever its HTML changes.
+	for _, broker := range slices.Sorted(maps.Keys(b.Wires)) {
 		fmt.Fprintf(&wires, "%d:%t ", broker, b.Wires[broker])
 	}
 	return h.Div(h.Class(class), g.If(b.ID != "", h.ID(b.ID)), h.Data("wires", wires.String()),

@@ -10,9 +10,9 @@ import (
 type Page struct {
 	Title      string
 	Menu, Tabs []Link
-	User       string // who is logged in
+	User       string // User is the logged-in user, if any.
 	Banner     string // a warning above every page
-	Done       string // what the last action did
+	Done       string // Done is the success message of the last action.
 	Problem    string
 	Sections   []Section
 }
@@ -45,7 +45,8 @@ type Link struct {
 	Current   bool
 }
 
-// URL is a path with pairs of names and values. Foreign names are always in the query, because browsers rewrite paths like "..".
+// URL builds a URL from a path and alternating query names and values. Names from the cluster must
+// go in the query, because browsers rewrite path segments such as "..".
 func URL(path string, pairs ...string) string {
 	q := url.Values{}
 	for pair := range slices.Chunk(pairs, 2) {
@@ -56,43 +57,45 @@ func URL(path string, pairs ...string) string {
 
 // Section is a part of a page. It shows the fields that are set.
 type Section struct {
-	Live       string // the id of a section that updates itself; it must have no form
+	Live       string // Live is the id of a self-updating section, which must not have a form.
 	Title      string
 	Note       string
 	Problem    string
-	ProblemURL string // leads to what the problem means
+	ProblemURL string // ProblemURL links to details of the problem.
 	Facts      []Fact
-	List       []string // sentences
+	List       []string // List is shown as bullet points.
 	Picture    *Picture
 	Table      *Table
-	Diff       string // in the unified format
+	Diff       string // Diff is a unified diff.
 	Code       string
 	Form       *Form
 	Links      []Link
 }
 
-// Fact is a figure with its name.
+// Fact is a labelled figure.
 type Fact struct {
 	Name  string
 	Value Cell
 }
 
-// NewFact names a figure.
+// NewFact returns a Fact with the given label and value.
 func NewFact(name string, value Cell) Fact { return Fact{name, value} }
 
-// Form is sent to the address of its page.
+// Form is an HTML form, which is submitted to the URL of its own page.
 type Form struct {
-	Action  string // empty: the form only asks, with GET
-	Trial   string // the action of a second button, which only checks
-	ID      string // for a second form that asks
+	Action  string // Action names the action to POST. If it is empty, the form uses GET.
+	Trial   string // Trial names the action of an optional "Only check" button.
+	ID      string // ID is the element id. It is needed if a page has two GET forms.
 	Button  string
 	Fields  []Field
-	Confirm string // what the user must type, from Confirmation
-	// ConfirmFor names the values that need the confirmation, if not all do.
+	Confirm string // Confirm is the text that the user must type; see Confirmation.
+	// ConfirmFor describes which values need confirmation. If it is empty, confirmation is always
+	// required.
 	ConfirmFor string
 }
 
-// Confirmation is a name in a form that can be typed, whatever characters it has.
+// Confirmation returns the text that a user must type to confirm an action on name. Long names are
+// shortened, and invisible characters are escaped.
 func Confirmation(name string) string {
 	if typed := strings.Join(strings.Fields(strings.TrimSuffix(Line(name, 60), "…")), " "); typed != "" {
 		return typed
@@ -103,42 +106,43 @@ func Confirmation(name string) string {
 // Field is an input of a form.
 type Field struct {
 	Type, Name, Label, Value, Hint string
-	Rows                           int // of an area
+	Rows                           int // Rows is the height of a text area.
 	Choices                        []string
 }
 
-// Input is one line of text. The hint is shown while it is empty.
+// Input returns a single-line text field. hint is its placeholder.
 func Input(name, label, value, hint string) Field {
 	return Field{Type: "text", Name: name, Label: label, Value: value, Hint: hint}
 }
 
-// Area is several lines of text.
+// Area returns a multi-line text field.
 func Area(name, label, hint string) Field {
 	return Field{Type: "area", Name: name, Label: label, Hint: hint}
 }
 
-// Password is an input that is never filled in by the console.
+// Password returns a password field, which the console never prefills.
 func Password() Field { return Field{Type: "password", Name: "password", Label: "Password"} }
 
-// Choice is one of some values.
+// Choice returns a drop-down list with value preselected.
 func Choice(name, label, value string, choices ...string) Field {
 	return Field{Name: name, Label: label, Value: value, Choices: choices}
 }
 
-// Hidden is a value that is passed on.
+// Hidden returns a hidden field.
 func Hidden(name, value string) Field { return Field{Type: "hidden", Name: name, Value: value} }
 
-// Ask is a section with a form that changes nothing.
+// Ask returns a section with a GET form, which changes nothing.
 func Ask(button string, fields ...Field) Section {
 	return Section{Form: &Form{Button: button, Fields: fields}}
 }
 
-// Act is a section with a form that runs an action.
+// Act returns a section with a POST form that runs an action.
 func Act(action, title, note string, fields ...Field) Section {
 	return Section{Title: title, Note: note, Form: &Form{Action: action, Button: title, Fields: fields}}
 }
 
-// Confirmed has the section's form ask for a name. The action must check it.
+// Confirmed makes the section's form require the user to type name. The action must verify the
+// input.
 func (s Section) Confirmed(name string) Section {
 	s.Form.Confirm = Confirmation(name)
 	return s

@@ -5,8 +5,8 @@ type Picture struct {
 	Producers []Box
 	Brokers   []Box
 	Groups    []Group
-	Idle      string // stands in place of the producers if there are none
-	Metadata  string // where the cluster keeps it
+	Idle      string // Idle is the text shown if there are no producers.
+	Metadata  string // Metadata is a caption that says where the metadata is stored.
 }
 
 // Group is a frame around the members of a group.
@@ -18,24 +18,24 @@ type Group struct {
 
 // Box is a producer, a broker or a member.
 type Box struct {
-	ID     string // of a broker
+	ID     string // ID is the element id. Only brokers have one.
 	Name   Cell
 	Detail Cell
 	Down   bool
 	Lanes  []Lane
-	Wires  map[int32]bool // the brokers that a client uses, and whether records flow
+	Wires  map[int32]bool // Wires maps a client's brokers to whether records are flowing.
 }
 
-// Lane is the partitions of one topic in a box.
+// Lane is a row in a Box that shows the partitions of one topic.
 type Lane struct {
 	Topic  Cell
-	Colour int // 0 to 5
+	Colour int // Colour is a palette index from 0 to 5.
 	Chips  []Chip
 }
 
-// Chip is a partition.
+// Chip is the small badge that represents a partition in a Lane.
 type Chip struct {
 	Partition int32
-	URL       string // of one that is behind or offline
+	URL       string // URL is set if the replica is behind or offline.
 	Role      string // leader, follower, behind, offline; empty for a client
 }

@@ -18,23 +18,24 @@ type Row []Cell
 
 // Table is one page of rows.
 type Table struct {
-	Name                        string // what the rows are, in the plural
+	Name                        string // Name is a plural noun for the rows, such as "topics".
 	Columns                     []string
 	Rows                        []Row
 	Range                       string
 	First, Previous, Next, Last string
 
-	query url.Values // nil unless it is from Paged
-	items int        // before the filter
+	query url.Values // query is nil unless the table was built by Paged.
+	items int        // items is the number of rows before filtering.
 }
 
-// Paged makes the page of a list that the query asks for. Commas separate the columns.
+// Paged returns the page of items that query selects. columns contains the headings, separated by
+// ", ". The query parameters are:
 //
-//	filter=WORDS       the rows that have all these words; it counts for all lists of a page
-//	sort-NAME=COLUMN   their order; descending with -COLUMN
-//	skip-NAME=N        where the page begins
+//	filter=WORDS       keep rows that contain all words; applies to all tables on the page
+//	sort-NAME=COLUMN   sort by this column; -COLUMN sorts in descending order
+//	skip-NAME=N        skip the first N rows
 //
-// To sort or filter it calls row for every item, so row must not ask the cluster.
+// To sort or filter, Paged calls row for every item, so row must not query the cluster.
 func Paged[T any](query url.Values, name, columns string, items []T, row func(T) Row) *Table {
 	t := &Table{Name: name, Columns: strings.Split(columns, ", "), query: query, items: len(items)}
 	items = arrange(t, items, row)
@@ -50,7 +51,8 @@ func Paged[T any](query url.Values, name, columns string, items []T, row func(T)
 	return t
 }
 
-// Needed returns the items whose details Paged needs, for a list that has to ask for each item. The filter must find only words(item).
+// Needed returns the items that Paged will display or sort, so that the caller can fetch details
+// for only those items. words must return all the text that the filter can match in an item's row.
 func Needed[T any](query url.Values, name string, items []T, words func(T) string) []T {
 	items = Filtered(query, items, words)
 	if query.Get("sort-"+name) != "" {
@@ -60,7 +62,8 @@ func Needed[T any](query url.Values, name string, items []T, words func(T) strin
 	return items[:min(len(items), PageRows)]
 }
 
-// skipped is where the page begins. If the list has become shorter than that, it is the last page.
+// skipped returns the index of the first row to show. If the requested index is past the end, it
+// returns the start of the last page.
 func skipped(query url.Values, name string, rows int) int {
 	first, _ := strconv.Atoi(query.Get("skip-" + name))
 	if first >= rows {
@@ -69,7 +72,7 @@ func skipped(query url.Values, name string, rows int) int {
 	return max(0, first)
 }
 
-// isLong reports whether what follows the table is out of sight.
+// isLong reports whether the table is likely to push the content below it off the screen.
 func (t *Table) isLong() bool { return len(t.Rows) > 15 }
 
 func lastPage(rows int) int { return (rows - 1) / PageRows * PageRows }
@@ -94,7 +97,8 @@ func (t *Table) linkPages(first, rows int) {
 	}
 }
 
-// With is the address of the same page with some values changed, and without the message of the last action.
+// With returns a URL for the current page with some query values replaced. It drops the success
+// message of the last action.
 func With(query url.Values, pairs ...string) string {
 	var kept []string
 	for name := range query {

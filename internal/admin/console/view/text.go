@@ -14,7 +14,8 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Line is foreign text, cut after about maxBytes. Characters that are invisible or turn the text around are written as escapes.
+// Line prepares untrusted text for display on one line. It truncates the text after about maxBytes,
+// and escapes invisible and bidirectional control characters.
 func Line(s string, maxBytes int) string { return visible(s, maxBytes, "") }
 
 func visible(s string, maxBytes int, keep string) string {
@@ -51,7 +52,8 @@ func Data(b []byte, maxBytes int) Cell {
 	return Cell{Text: Line(fmt.Sprintf("binary: % x", b[:min(len(b), maxBytes)]), maxBytes), Look: Code + " " + Muted}
 }
 
-// Dump is a key or value for reading, and what kind it is.
+// Dump formats a key or value for display as text, indented JSON or a hex dump. kind describes the
+// format and size.
 func Dump(b []byte) (kind, text string) {
 	const maxBytes = 10 << 10
 	size := ", " + Size(int64(len(b)))
@@ -67,7 +69,7 @@ func Dump(b []byte) (kind, text string) {
 	return "text" + size, Block(string(b), maxBytes)
 }
 
-// Block is Line for a text of many lines.
+// Block is like Line, but keeps newlines and tabs.
 func Block(s string, maxBytes int) string { return visible(s, maxBytes, "\n\t") }
 
 // Indent returns JSON with a line for each value. Anything else, and JSON that would become too large, is returned as it is.
@@ -102,7 +104,7 @@ func indentedBytes(b []byte) int64 {
 	return size
 }
 
-// Digits is a number that is not negative, with commas.
+// Digits formats a non-negative number with thousands separators.
 func Digits(n int64) string {
 	if n < 1000 {
 		return strconv.FormatInt(n, 10)
@@ -110,7 +112,7 @@ func Digits(n int64) string {
 	return fmt.Sprintf("%s,%03d", Digits(n/1000), n%1000)
 }
 
-// Size is a number of bytes.
+// Size formats a number of bytes. A negative n gives "unknown".
 func Size(n int64) string {
 	if n < 0 {
 		return "unknown"
@@ -126,12 +128,12 @@ func Time(ms int64) Cell {
 	return Label(time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.000")).As("nowrap").SortedAs(float64(ms))
 }
 
-// IDs is a list of brokers or partitions.
+// IDs formats broker or partition ids as a comma-separated list.
 func IDs(ids []int32) string {
 	return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ", ")
 }
 
-// Rate is a number of records per second.
+// Rate formats a number of records per second.
 func Rate(perSecond float64) string {
 	if perSecond > 0 && perSecond < 0.5 {
 		return "<1"

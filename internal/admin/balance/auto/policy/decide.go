@@ -13,29 +13,33 @@ type Action string
 // The actions, the most urgent first.
 const (
 	None    Action = ""
-	Replace Action = "replace" // the replicas of a dead broker
-	Relieve Action = "relieve" // disks that are nearly full
-	Fill    Action = "fill"    // new brokers
+	Replace Action = "replace" // Replace recreates the replicas of a dead broker.
+	Relieve Action = "relieve" // Relieve moves replicas off nearly full disks.
+	Fill    Action = "fill"    // Fill moves replicas to new brokers.
 	CleanUp Action = "clean up"
 )
 
-// Survey is what the responsible broker has found out by asking the others.
+// Survey contains the results of querying all running brokers.
 type Survey struct {
-	FullDirs  []string // such as "/data of broker 2"
-	Urgent    bool     // one of them has so little room that the operator must know if it cannot be relieved
-	Leftovers bool     // the cluster has throttles of a run
-	Obstacle  string   // why a running broker cannot take part, as a sentence; "" if all can
+	FullDirs []string // FullDirs lists nearly full directories, such as "/data of broker 2".
+	// Urgent is set if a directory is so full that a failure to relieve it must be reported as a
+	// problem.
+	Urgent    bool
+	Leftovers bool // Leftovers is set if a run has left throttles or marks in the cluster.
+	// Obstacle explains why a running broker could not be surveyed. It is empty if all were
+	// surveyed.
+	Obstacle string
 }
 
 // Decision is an action with its reason, or the reason why there is none.
 type Decision struct {
 	Action  Action
-	Brokers []int32 // to fill, or the one to replace
-	Urgent  bool    // for Relieve, as in Survey
-	// Reason is why it acts. Without an action it is why work has to wait, or "" if there is none. It stays the same while its
-	// cause does.
+	Brokers []int32 // Brokers lists the brokers to fill, or the single broker to replace.
+	Urgent  bool    // Urgent is a copy of Survey.Urgent if Action is Relieve.
+	// Reason explains the action. If Action is None, Reason explains why needed work must wait, or
+	// is empty. The text stays the same as long as its cause does.
 	Reason string
-	// Blocked has, by a name of the work, what will not end without the operator.
+	// Blocked describes the problems that need the operator, keyed by the name of the blocked work.
 	Blocked map[string]string
 
 	atMs int64
@@ -44,10 +48,13 @@ type Decision struct {
 // work is an action that the cluster needs.
 type work struct {
 	Decision
-	waitsFor string // "" if nothing but the state of the whole cluster can hold it up
+	// waitsFor explains why this particular action must wait. If it is empty, only the cluster-wide
+	// conditions in whyWait can delay the action.
+	waitsFor string
 }
 
-// Decide returns what to do now. It changes nothing but the memory of attempts at work that is no longer needed.
+// Decide returns the action to take now. Its only side effect is to forget attempts at work that is
+// no longer needed.
 func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 	if p.Responsible() != p.self {
 		return Decision{}
@@ -72,7 +79,8 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 			w.atMs = nowMs
 			return w.Decision
 		}
-		// Why it has failed is in the log already. Throttles are mostly those of a run that is alive, and removes them itself.
+		// Do not explain the wait of a failed task, whose failure is already logged, or of a
+		// cleanup: most throttles belong to a live run, which removes them itself.
 		if d.Reason == "" && w.Action != CleanUp && !p.attempts[w.task()].hasFailed() {
 			d.Reason = w.Reason + ", but " + wait
 		}
@@ -94,10 +102,13 @@ func (p *Policy) whyWait(nowMs int64, s Settings, survey Survey, w work) string 
 		return last.pause
 	case survey.Obstacle != "":
 		return survey.Obstacle
-	case p.moving && w.Action != Replace: // a reassignment to the dead broker would never end
+	// A Replace does not wait for reassignments, because a reassignment to the dead broker never
+	// ends.
+	case p.moving && w.Action != Replace:
 		return "partitions are being reassigned"
 	case w.Action == Relieve && p.movedMs > 0 && nowMs-p.movedMs-s.IntervalMs < s.DeleteDelayMs:
-		// Until then a disk that has been relieved looks as full as before, and would lose as much again.
+		// Until the old copies are deleted, a relieved disk looks as full as before, and would be
+		// relieved a second time.
 		return "the old copies of the replicas that have moved must first be deleted (log.segment.delete.delay.ms)"
 	case nowMs-max(p.changedMs, p.reassignedMs) < calmMs:
 		return "brokers, controller and reassignments must first stay unchanged for " + span(calmMs)
@@ -134,7 +145,9 @@ func relief(survey Survey) []work {
 	return []work{{Decision: Decision{Action: Relieve, Reason: reason, Urgent: survey.Urgent}}}
 }
 
-// fills returns the brokers that can be filled now as one work, so that no replica is copied twice. Then come those that must wait.
+// fills returns the Fill actions that are needed. All brokers that are ready share the first
+// action, so that no replica is copied twice. Each broker that must still wait gets an entry of its
+// own.
 func (p *Policy) fills(nowMs int64, s Settings) []work {
 	var ready []int32
 	var later []work
@@ -166,8 +179,9 @@ func (p *Policy) fills(nowMs int64, s Settings) []work {
 	return append([]work{w}, later...)
 }
 
-// leftEmpty returns work that never begins, so that the log says why a broker is not filled. Its state may be that of an earlier broker
-// with the same id.
+// leftEmpty returns a placeholder for each broker that is deliberately left empty. A placeholder
+// never starts; it only makes the log explain why the broker is not filled. That helps when a new
+// broker has inherited the state Emptied from an earlier broker with the same id.
 func (p *Policy) leftEmpty() (never []work) {
 	const why = "they were moved away on purpose, or its filling was cancelled (balance.auto.state=emptied); gregor balance fills it"
 	for _, b := range p.brokers {
@@ -188,7 +202,8 @@ func cleanup(survey Survey) []work {
 // maxDoublings bounds the growth of waits.
 const maxDoublings = 6
 
-// doubled doubles a time so often. The result cannot overflow, also when a time of the clock is added.
+// doubled returns ms doubled the given number of times, but at most maxDoublings times. The result
+// is small enough that adding a timestamp cannot overflow.
 func doubled(ms int64, times int) int64 {
 	return min(ms, 1<<50) << min(times, maxDoublings)
 }
@@ -198,7 +213,7 @@ func name(ids []int32) string { return words.SomeNamed("broker", ids, 10) }
 
 func list(texts []string) string { return words.Some(texts, 10) }
 
-// span returns a time in the largest unit that does not round it.
+// span formats a duration in the largest unit that needs no rounding.
 func span(ms int64) string {
 	switch {
 	case ms%60_000 == 0:

@@ -12,21 +12,21 @@ type Outcome int
 // The outcomes.
 const (
 	Done        Outcome = iota
-	Interrupted         // an Objection or another run has ended it
-	Cancelled           // an operator has taken its moves back
-	Failed              // it was refused, has failed, or has left a part of its work
+	Interrupted         // An Objection or another run stopped the action.
+	Cancelled           // An operator cancelled the moves.
+	Failed              // The action was refused, failed, or did only part of its work.
 )
 
-// The pauses after an action, in intervals.
+// These are the pauses before an action is repeated, in multiples of Settings.IntervalMs.
 const (
 	pauseAfterDone   = 10
 	pauseAfterCancel = 120
 )
 
-// task names work for as long as the cluster needs it.
+// task identifies a piece of work across repeated attempts.
 type task struct {
 	action Action
-	broker int32 // for Replace
+	broker int32 // broker is the dead broker if action is Replace.
 }
 
 func (d Decision) task() task {
@@ -43,20 +43,21 @@ func (t task) String() string {
 	return string(t.action)
 }
 
-// attempt is what is known of the last try at a task.
+// attempt records the result of the last attempt at a task.
 type attempt struct {
 	retryMs  int64
-	pause    string // why it waits until then
-	failure  string // what the operator must know; may be ""
-	failures int    // in a row
-	reason   string // of the decision that has failed
-	urgent   bool   // likewise
+	pause    string // pause explains why the task waits until retryMs.
+	failure  string // failure is the problem to report to the operator, if any.
+	failures int    // failures counts consecutive failures.
+	reason   string // reason is the Reason of the failed decision.
+	urgent   bool   // urgent is the Urgent flag of the failed decision.
 }
 
 func (a *attempt) hasFailed() bool { return a != nil && a.failures > 0 }
 
-// holdsUp reports whether the pause after an attempt keeps a decision waiting. A failure holds up only the same work: a disk that
-// cannot be relieved must not keep the next one waiting.
+// holdsUp reports whether d must wait for the pause after the last attempt. A failure delays only
+// an identical decision, so that a disk that cannot be relieved does not delay the relief of
+// another disk.
 func (a *attempt) holdsUp(nowMs int64, d Decision) bool {
 	if a.hasFailed() && (a.reason != d.Reason || a.urgent != d.Urgent) {
 		return false
@@ -84,7 +85,8 @@ func (p *Policy) Objection(d Decision) string {
 	return ""
 }
 
-// Finished takes the end of an action. failure is the cause of the outcome Failed, if that is a problem for the operator.
+// Finished records the outcome of an action, and schedules the next attempt. If the outcome is
+// Failed, failure is the cause, and Decision.Blocked reports it to the operator.
 func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, failure string) {
 	if d.Action == Fill {
 		p.filled(d.Brokers, outcome)
@@ -136,7 +138,8 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 		if unfinished && b.State != Filling {
 			continue // the run has not begun, or another broker has ended the filling since
 		}
-		// A run that does not reach its end may take its own moves back. That is no wish of an operator.
+		// Override the state that observe derived. An unfinished run may have cancelled its own
+		// moves, which must not be mistaken for an operator emptying the broker.
 		b.needsFilling = unfinished
 		b.leaveAlone = outcome == Cancelled
 	}
@@ -151,8 +154,8 @@ func (p *Policy) retrySoon() {
 	}
 }
 
-// forgetAttemptsExcept forgets the failures of work that is no longer needed. Other pauses stay: a disk that is nearly full again at
-// once must still wait.
+// forgetAttemptsExcept forgets the failures and replacements of tasks that are not in needed. Other
+// pauses are kept, so that a disk that fills up again right after its relief still has to wait.
 func (p *Policy) forgetAttemptsExcept(needed []work) {
 	maps.DeleteFunc(p.attempts, func(t task, a *attempt) bool {
 		isNeeded := slices.ContainsFunc(needed, func(w work) bool { return w.task() == t })

@@ -4,52 +4,56 @@ import "slices"
 
 // Settings are the settings that decisions depend on.
 type Settings struct {
-	IntervalMs    int64 // how long the cluster must be unchanged, and the unit of all pauses
+	// IntervalMs is how long the cluster must be stable before an action. It is also the unit of
+	// the pauses between attempts.
+	IntervalMs    int64
 	DeadBrokerMs  int64
 	DeleteDelayMs int64 // how long the old copy of a replica stays on its disk after a move
 }
 
-// Broker is what the metadata says of a broker that is registered, or that has replicas.
+// Broker is the metadata of a broker that is registered, or that is still assigned replicas.
 type Broker struct {
 	ID       int32
-	Epoch    int64 // of its registration; -1 without one
-	Down     bool  // it is fenced, shutting down or not registered
-	Cordoned bool  // all its directories are
-	Replicas int   // when the running reassignments are complete
-	Lost     bool  // since the last observation a reassignment has taken a replica from it
+	Epoch    int64 // Epoch is the broker epoch, or -1 if the broker is not registered.
+	Down     bool  // Down is set if the broker is fenced, shutting down or not registered.
+	Cordoned bool  // Cordoned is set if all log directories are cordoned.
+	Replicas int   // Replicas is the replica count once the running reassignments complete.
+	Lost     bool  // Lost is set if a replica was reassigned away since the last observation.
 	State    State
-	Replaced int // how often its replicas were replaced, as the metadata keeps it
+	Replaced int // Replaced is the stored count of how often the broker was replaced.
 }
 
-// State is what the metadata keeps about a broker, so that it outlasts the process that has decided it.
+// State is the balancing state of a broker. It is stored in the metadata, so that it survives
+// restarts and changes of the responsible broker.
 type State string
 
 // The states.
 const (
 	Ordinary State = ""
-	Filling  State = "filling" // it has got only a part of its share
-	Emptied  State = "emptied" // it has no replicas because somebody has moved them away
+	Filling  State = "filling" // The broker has received only part of its share of replicas.
+	Emptied  State = "emptied" // The broker's replicas were moved away on purpose.
 )
 
 // Observation is the cluster after a change of its metadata.
 type Observation struct {
-	Brokers    []Broker // by id
+	Brokers    []Broker // Brokers is sorted by id.
 	Moving     bool     // a reassignment is running
-	Reassigned bool     // since the last observation one has begun or ended
+	Reassigned bool     // Reassigned is set if a reassignment began or ended since the last observation.
 }
 
-// Policy is the memory of one broker process. Every broker keeps one, because any may become responsible. Times are those of a
-// monotonic clock.
+// Policy holds the history on which decisions are based. Every broker keeps a Policy, because any
+// broker may become responsible. All times must come from a monotonic clock.
 type Policy struct {
 	self    int32
-	brokers []*broker // by id
+	brokers []*broker // brokers is sorted by id.
 	moving  bool
 
 	controller   Controller
 	changedMs    int64 // when a broker or the controller has last changed
 	reassignedMs int64
-	movedMs      int64 // when a replica has last left a disk, or may have; 0: not since this process has begun
-	attempts     map[task]*attempt
+	// movedMs is the last time at which a replica may have left a disk, or 0 if none has since New.
+	movedMs  int64
+	attempts map[task]*attempt
 }
 
 // Controller is the active controller. Its ID is negative while there is none.
@@ -58,22 +62,25 @@ type Controller struct {
 	Epoch int32
 }
 
-// broker is a Broker with its past.
+// broker extends Broker with the history that this process has observed.
 type broker struct {
 	Broker
-	sinceMs      int64 // when it went up or down, or registered; at the earliest when this process first saw it
+	// sinceMs is when the broker last went up, went down or registered, or else when this process
+	// first saw the broker.
+	sinceMs      int64
 	needsFilling bool
-	leaveAlone   bool // it has lost a replica while it ran
-	replacements int  // how often it has lost replicas because it was dead
-	replacedNow  bool // the last of those was since sinceMs
+	leaveAlone   bool // leaveAlone prevents filling a broker that lost a replica while running.
+	replacements int  // replacements counts the outages in which the broker lost replicas.
+	replacedNow  bool // replacedNow is set if replacements includes the current outage.
 }
 
-// New returns the policy of a broker. It does not know the past, so all waits begin now.
+// New returns the policy for the broker self. The policy has no history yet, so all waiting periods
+// start at nowMs.
 func New(self int32, nowMs int64) *Policy {
 	return &Policy{self: self, changedMs: nowMs, reassignedMs: nowMs, attempts: map[task]*attempt{}}
 }
 
-// Observe takes a change of the metadata.
+// Observe updates the policy after a change of the metadata.
 func (p *Policy) Observe(nowMs int64, o Observation) {
 	p.moving = o.Moving
 	if o.Reassigned {
@@ -114,7 +121,8 @@ func (b *broker) observe(now Broker, share int) {
 		b.leaveAlone = now.State == Emptied || b.leaveAlone && b.State != Emptied
 	}
 	if now.Replaced != b.Replaced {
-		// A broker that comes back may be the responsible one, and has not seen what happened while it was down.
+		// Adopt the stored count. This process may itself be the replaced broker, and so have
+		// missed the replacement while it was down.
 		isNews := now.Replaced > b.replacements
 		b.needsFilling = b.needsFilling || isNews && !b.leaveAlone && 2*now.Replicas < share
 		b.replacements = now.Replaced
@@ -123,7 +131,7 @@ func (b *broker) observe(now Broker, share int) {
 	switch {
 	case !b.Lost:
 	case b.Cordoned:
-		b.needsFilling = false // the cordon keeps it empty, and its end allows to fill it
+		b.needsFilling = false // An empty broker is filled once its cordon is removed.
 	case b.Down:
 		b.needsFilling = true
 		b.leaveAlone = false
@@ -164,11 +172,13 @@ func (p *Policy) down() (ids []int32) {
 	return ids
 }
 
-// Follow takes the active controller.
+// Follow records the current active controller.
 func (p *Policy) Follow(nowMs int64, c Controller) {
 	if c != p.controller {
 		p.controller = c
-		p.changedMs = nowMs // brokers that could not register meanwhile get time to do so
+		// Restart the waiting period, so that brokers have time to register with the new
+		// controller.
+		p.changedMs = nowMs
 	}
 }
 
@@ -189,8 +199,8 @@ func (p *Policy) Responsible() int32 {
 	return -1
 }
 
-// States returns the running brokers whose State in the metadata is out of date, each with the right one. It is for the time between
-// two actions; whoever begins a Fill sets Filling.
+// States returns the running brokers whose stored State is stale, each with its correct State. It
+// must be called only between actions. The caller itself stores Filling when it begins a Fill.
 func (p *Policy) States() (outdated []Broker) {
 	for _, b := range p.brokers {
 		want := Ordinary
@@ -207,8 +217,8 @@ func (p *Policy) States() (outdated []Broker) {
 	return outdated
 }
 
-// Replacements returns how often the replicas of each broker were replaced, for the metadata to keep. It leaves out the
-// brokers that have since stayed up for longer than any wait.
+// Replacements returns how often each broker was replaced, for the caller to store in the metadata.
+// It omits brokers that have since stayed up for longer than the maximum wait before a Fill.
 func (p *Policy) Replacements(nowMs int64, s Settings) map[int32]int {
 	counts := map[int32]int{}
 	for _, b := range p.brokers {
