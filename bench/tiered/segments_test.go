@@ -79,7 +79,7 @@ func (n *node) inventSegments(t *testing.T, partitions int) {
 		probe := tiered.Partition{TopicID: metadata.UUID(topics["probe"].ID), Index: i}
 		followed = append(followed, catalog.PartitionFor(probe, metadataPartitions))
 	}
-	producer := kit.Client(t, n.Addr, kgo.DefaultProduceTopic(tiered.MetadataTopic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	producer := kit.Client(t, n.Addr, kgo.DefaultProduceTopic(ident.RemoteLogTopic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	invented := tiered.Partition{Topic: "invented", TopicID: ident.NewUUID()}
 	for ; partitions > 0; invented.Index++ {

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/node/settings"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
@@ -60,7 +61,7 @@ func (n *Node) configureTiering(v *config.Values, instead objstore.Store) error 
 	if !v.HasTiering() || !v.Roles().Broker {
 		return nil
 	}
-	storage, err := setup.FromValues(v, setup.Surroundings{FS: n.disk, Getenv: os.Getenv, Store: instead})
+	storage, err := setup.FromValues(v, setup.Options{FS: n.disk, Getenv: os.Getenv, Store: instead})
 	if err != nil {
 		return err
 	}
@@ -182,7 +183,7 @@ func (t *tiering) isRegistered(p owner.Process) bool {
 // owningCluster returns who this cluster is for the store.
 func (n *Node) owningCluster() owner.Cluster {
 	cluster := owner.Cluster{ID: n.ClusterID()}
-	if topic := n.tiering.image.Load().Topic(tiered.MetadataTopic); topic != nil {
+	if topic := n.tiering.image.Load().Topic(ident.RemoteLogTopic); topic != nil {
 		cluster.MetadataTopic = topic.ID
 	}
 	return cluster

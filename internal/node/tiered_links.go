@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica"
@@ -81,7 +82,7 @@ func (t *tiering) CheckCopies(ctx context.Context, topicID [16]byte, partition i
 		return errors.New("the topic does not exist")
 	}
 	settings := image.Config(metadata.TopicConfig, topic.Name)
-	if !config.IsTiered(settings) || image.Topic(tiered.MetadataTopic) == nil {
+	if !config.IsTiered(settings) || image.Topic(ident.RemoteLogTopic) == nil {
 		return nil
 	}
 	p := t.running()

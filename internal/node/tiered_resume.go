@@ -42,7 +42,7 @@ func questionOf(p *replica.Partition, image *metadata.Image) (q resume.Question,
 		return q, false
 	case wait != nil:
 		q.About = resume.End
-		q.Wait = resume.Wait(*wait)
+		q.TierWait = *wait
 		if !c.Restoring {
 			q.Timeout = c.TierTimeout
 			q.SwitchedOff = !c.Log.Tiering.Enabled

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"gregor/internal/tiered"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/feed"
 )
@@ -16,7 +16,7 @@ func (n *Node) trimOptions(p *tieredParts) feed.TrimOptions {
 			return claim.Token, err == nil && claim.HasAllBrokersOf(n.Image())
 		},
 		RaiseStart: func(partition int32, offset int64, leaderEpoch int32) error {
-			replica, err := n.broker.replicas.Partition(tiered.MetadataTopic, partition)
+			replica, err := n.broker.replicas.Partition(ident.RemoteLogTopic, partition)
 			if err != nil {
 				return err
 			}

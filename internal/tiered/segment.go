@@ -4,12 +4,8 @@ import (
 	"fmt"
 
 	"gregor/internal/metadata"
-	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log/logfile"
 )
-
-// MetadataTopic records which segments the store has.
-const MetadataTopic = ident.RemoteLogTopic
 
 // Partition names a partition. A topic of the same name with another id is another topic.
 type Partition struct {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/config"
 	"gregor/internal/network/quota"
 	"gregor/internal/tiered/feed"
@@ -35,7 +36,7 @@ func TieredTasks(live *config.Live, plugins *config.Values) tasks.Options {
 	}
 	return tasks.Options{
 		Interval: v.Millis("remote.log.manager.task.interval.ms"),
-		Backoff: tasks.Backoff{
+		Backoff: backoff.Backoff{
 			First:  v.Millis("remote.log.manager.task.retry.backoff.ms"),
 			Max:    v.Millis("remote.log.manager.task.retry.backoff.max.ms"),
 			Jitter: v.Float("remote.log.manager.task.retry.jitter"),

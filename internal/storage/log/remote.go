@@ -3,6 +3,7 @@ package log
 import (
 	"context"
 	"io"
+	"time"
 
 	"gregor/internal/storage/log/logfile"
 )
@@ -61,6 +62,18 @@ type RemoteState struct {
 	// LacksBelow is for the replica that drops its records: the remote tier lacks the one before this offset, and has all of its later
 	// ones. It is 0 if the remote tier lacks none.
 	LacksBelow int64
+}
+
+// TierWait describes a leader that serves no requests until its log has been compared with the remote
+// tier.
+type TierWait struct {
+	Epoch int32
+	Since time.Time
+	Sole  bool // the partition has no other replica
+	// Restore is set if the topic was restored from the remote tier, and this log has not adopted
+	// the remote records yet. The records begin at RestoreStart or later.
+	Restore      bool
+	RestoreStart int64
 }
 
 // Resumption says how a leader goes on whose log was compared with the remote tier. The zero value leaves the log as it is.

@@ -24,7 +24,7 @@ type leader struct {
 	leadership *leadership
 	// wait is not nil while the leader serves no requests, because its log is being compared with
 	// the remote tier.
-	wait atomic.Pointer[Wait]
+	wait atomic.Pointer[log.TierWait]
 	// continued records how the log was continued after the comparison with the remote tier.
 	continued atomic.Pointer[log.Continuation]
 	// doubts maps producer ids to their transactions in doubt. The map does not change once the

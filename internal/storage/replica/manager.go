@@ -30,7 +30,7 @@ type TopicConfig struct {
 	// Restoring is set while the topic is being restored from the remote tier.
 	Restoring bool
 	// TierTimeout is remote.log.recovery.timeout.ms, the longest time that a new leader waits for
-	// the remote tier (see [Wait]). A negative value means no limit.
+	// the remote tier (see [log.TierWait]). A negative value means no limit.
 	TierTimeout time.Duration
 
 	// Validation is nil unless records must name a registered schema. The Manager sets it, also if other settings are invalid.

@@ -112,7 +112,7 @@ func (p *Partition) Leader() (id, epoch int32) {
 // across leader epochs.
 type Leadership struct {
 	// Leads is set if this broker leads. It stays set during the transition between two epochs of
-	// this broker, when Epoch is the earlier epoch. It is false during a [Wait].
+	// this broker, when Epoch is the earlier epoch. It is false during a [log.TierWait].
 	Leads bool
 	Epoch int32
 	// Term changes when the replica learns of another leader. An unchanged Term does not prove that

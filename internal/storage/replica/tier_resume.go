@@ -3,7 +3,6 @@ package replica
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
@@ -20,32 +19,20 @@ import (
 // its first ISR proposal, and a waiting leader makes no proposal. For the same reason no follower
 // joins the ISR, so no clean election can bypass the wait.
 
-// Wait describes a leader that serves no requests until its log has been compared with the remote
-// tier.
-type Wait struct {
-	Epoch int32
-	Since time.Time
-	Sole  bool // the partition has no other replica
-	// Restore is set if the topic was restored from the remote tier, and this log has not adopted
-	// the remote records yet. The records begin at RestoreStart or later.
-	Restore      bool
-	RestoreStart int64
-}
-
 // hasTier reports whether the topic and this broker have tiered storage.
 func (p *Partition) hasTier() bool {
 	c := p.config.Load().Log
 	return p.manager.o.Tier != nil && c != nil && c.Tiering.Enabled
 }
 
-// waitFor returns a Wait if a new leader must first be compared with the remote tier, and otherwise
+// waitFor returns a TierWait if a new leader must first be compared with the remote tier, and otherwise
 // nil.
-func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *Wait {
+func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *log.TierWait {
 	restoring := p.config.Load().Restoring
 	if !p.hasTier() && !restoring {
 		return nil
 	}
-	w := &Wait{Epoch: mp.LeaderEpoch, Since: p.manager.now(), Sole: len(mp.Replicas) == 1}
+	w := &log.TierWait{Epoch: mp.LeaderEpoch, Since: p.manager.now(), Sole: len(mp.Replicas) == 1}
 	isEmpty := l.EndOffset() == 0
 	// If the log has a record from after the last unclean election, the leader that wrote the
 	// record has already made the comparison.
@@ -75,9 +62,9 @@ func lacksMarkers(l *log.Log) bool {
 
 // Waits returns the reason why this leader serves no requests until Resume is called. It returns
 // nil if the replica is not a waiting leader.
-func (p *Partition) Waits() *Wait { return p.role.Load().waits() }
+func (p *Partition) Waits() *log.TierWait { return p.role.Load().waits() }
 
-func (r *role) waits() *Wait {
+func (r *role) waits() *log.TierWait {
 	if r.leader == nil {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
@@ -45,7 +46,7 @@ func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 	}
 	c := &Catalog{Cluster: who, client: client, next: make([]int64, n), trimmed: make([]int64, n), tokens: map[metadata.UUID]bool{}}
 	for i := range n {
-		c.partitions = append(c.partitions, tiered.Partition{Topic: tiered.MetadataTopic, TopicID: who.MetadataTopic, Index: i})
+		c.partitions = append(c.partitions, tiered.Partition{Topic: ident.RemoteLogTopic, TopicID: who.MetadataTopic, Index: i})
 	}
 	starts, err := client.Offsets(ctx, c.partitions, request.Earliest, Patience)
 	if err != nil {

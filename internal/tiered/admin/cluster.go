@@ -22,7 +22,7 @@ import (
 const startPatience = 15 * time.Second
 
 // ErrNoTiering says that a cluster has no __remote_log_metadata.
-var ErrNoTiering = errors.New("the cluster has no topic " + tiered.MetadataTopic + ". Its brokers create that when they run with " +
+var ErrNoTiering = errors.New("the cluster has no topic " + ident.RemoteLogTopic + ". Its brokers create that when they run with " +
 	"tiered storage, for example with remote.log.storage.url, and when there are enough brokers for its replicas")
 
 // Cluster is what a broker says about its cluster.
@@ -111,11 +111,11 @@ func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int
 		return who, 0, err
 	}
 	err = request.Retry(ctx, startPatience, func() error {
-		cluster, err := c.Describe(ctx, tiered.MetadataTopic)
+		cluster, err := c.Describe(ctx, ident.RemoteLogTopic)
 		if err != nil {
 			return err
 		}
-		topic := cluster.Topics[tiered.MetadataTopic]
+		topic := cluster.Topics[ident.RemoteLogTopic]
 		if topic == nil || len(topic.Leaders) == 0 {
 			return request.Transient(ErrNoTiering)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 )
 
@@ -26,20 +27,20 @@ type written struct {
 
 // leadership is a partition in one leader epoch. The topic of a shard is zero.
 type leadership struct {
-	logKey
-	epoch int32
+	partition ident.TopicIDPartition
+	epoch     int32
 }
 
 func (s *Sight) leaderships() map[leadership]bool {
 	all := map[leadership]bool{}
 	for _, l := range s.Logs {
-		all[leadership{logKey{l.Topic, l.Partition}, l.LeaderEpoch}] = true
+		all[leadership{keyOf(l.Topic, l.Partition), l.LeaderEpoch}] = true
 	}
 	for _, shard := range s.Shards {
-		all[leadership{logKey{partition: shard.Partition}, shard.LeaderEpoch}] = true
+		all[leadership{keyOf(ID{}, shard.Partition), shard.LeaderEpoch}] = true
 	}
 	if s.LedSchemas.End > 0 {
-		all[leadership{logKey{topic: s.LedSchemas.Topic}, s.LedSchemas.LeaderEpoch}] = true
+		all[leadership{keyOf(s.LedSchemas.Topic, 0), s.LedSchemas.LeaderEpoch}] = true
 	}
 	return all
 }

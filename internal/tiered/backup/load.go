@@ -34,8 +34,8 @@ type Cluster struct {
 	// Unreadable has an error for each object that is damaged.
 	Unreadable []error
 
-	series map[int32]series // by broker
-	logs   map[logKey]Log   // see LogOf
+	series map[int32]series               // by broker
+	logs   map[ident.TopicIDPartition]Log // see LogOf
 }
 
 // Load reads the backups of all clusters that have owned a prefix.
@@ -191,10 +191,7 @@ func readOnce[T any](ctx context.Context, store objstore.Store, key string, deco
 
 // Read is Load and Merge. It repeats a request that fails.
 func Read(ctx context.Context, store objstore.Store, prefix string) (b *Backup, clusters []*Cluster, err error) {
-	err = inventory.Retry(ctx, func() error {
-		clusters, err = Load(ctx, store, prefix)
-		return err
-	})
+	clusters, err = inventory.RetryValue(ctx, func() ([]*Cluster, error) { return Load(ctx, store, prefix) })
 	if err != nil {
 		return nil, nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
@@ -88,9 +89,9 @@ func findLoss(files []*File, now *Sight, started time.Time) *Loss {
 	return l
 }
 
-func (l *Loss) addLogs(saved map[logKey]Log, sight *Sight) {
+func (l *Loss) addLogs(saved map[ident.TopicIDPartition]Log, sight *Sight) {
 	for _, now := range sight.Logs {
-		old := saved[logKey{now.Topic, now.Partition}]
+		old := saved[keyOf(now.Topic, now.Partition)]
 		if now.Topic == sight.ShareStateTopic && l.isLost(position{old.End, old.LeaderEpoch, old.At}, now.LeaderEpoch, now.Lineage) {
 			l.ShareState = true
 			l.include(old.At)
@@ -123,18 +124,18 @@ func (l *Loss) addOffsets(saved map[int32]Shard, led []Shard) {
 func changedTopics(old, now Shard) (topics []ID) {
 	type commit struct {
 		group  string
-		log    logKey
+		log    ident.TopicIDPartition
 		offset int64
 	}
 	has := map[commit]bool{}
 	for _, g := range now.Groups {
 		for _, o := range g.Offsets {
-			has[commit{g.ID, logKey{o.Topic, o.Partition}, o.Offset}] = true
+			has[commit{g.ID, keyOf(o.Topic, o.Partition), o.Offset}] = true
 		}
 	}
 	for _, g := range old.Groups {
 		for _, o := range g.Offsets {
-			if !has[commit{g.ID, logKey{o.Topic, o.Partition}, o.Offset}] {
+			if !has[commit{g.ID, keyOf(o.Topic, o.Partition), o.Offset}] {
 				topics = append(topics, o.Topic)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // rivalWindow is how much older than the newest entry another one may be, and still win by its epoch or offset. Within it the time
@@ -163,15 +164,15 @@ func limitOf(value string) uint64 {
 }
 
 // bestLogs returns what the last leader of each log has saved.
-func bestLogs(files []*File) map[logKey]Log {
-	rivals := map[logKey][]Log{}
+func bestLogs(files []*File) map[ident.TopicIDPartition]Log {
+	rivals := map[ident.TopicIDPartition][]Log{}
 	for _, f := range files {
 		for _, l := range f.Logs {
-			key := logKey{l.Topic, l.Partition}
+			key := keyOf(l.Topic, l.Partition)
 			rivals[key] = append(rivals[key], l)
 		}
 	}
-	winners := map[logKey]Log{}
+	winners := map[ident.TopicIDPartition]Log{}
 	for key, logs := range rivals {
 		winners[key] = best(logs, func(l Log) (time.Time, int64) { return l.At, int64(l.LeaderEpoch) })
 	}
@@ -180,13 +181,13 @@ func bestLogs(files []*File) map[logKey]Log {
 
 // LogOf returns what the last leader of a partition has saved, or a zero Log.
 func (c *Cluster) LogOf(topic metadata.UUID, partition int32) Log {
-	return c.logs[logKey{ID(topic), partition}]
+	return c.logs[keyOf(ID(topic), partition)]
 }
 
 func addLogs(topics map[ID]*Saved, files []*File) {
-	for key, l := range bestLogs(files) {
-		if saved := topics[key.topic]; saved != nil {
-			saved.Logs[key.partition] = l
+	for _, l := range bestLogs(files) {
+		if saved := topics[l.Topic]; saved != nil {
+			saved.Logs[l.Partition] = l
 		}
 	}
 }

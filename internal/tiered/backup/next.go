@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -64,9 +65,8 @@ func nextTopics(last *File, now *Sight) []Topic {
 	return slices.Concat(now.Topics, deleted[:min(len(deleted), keptDeletions)])
 }
 
-type logKey struct {
-	topic     ID
-	partition int32
+func keyOf(topic ID, partition int32) ident.TopicIDPartition {
+	return ident.TopicIDPartition{TopicID: ident.UUID(topic), Partition: partition}
 }
 
 func nextLogs(last *File, now *Sight) []Log {
@@ -74,13 +74,13 @@ func nextLogs(last *File, now *Sight) []Log {
 	for _, t := range now.Topics {
 		tiered[t.ID] = t.Tiered
 	}
-	seen := map[logKey]bool{}
+	seen := map[ident.TopicIDPartition]bool{}
 	for _, l := range now.Logs {
-		seen[logKey{l.Topic, l.Partition}] = true
+		seen[keyOf(l.Topic, l.Partition)] = true
 	}
 	logs := slices.Clone(now.Logs)
 	for _, l := range last.Logs {
-		if seen[logKey{l.Topic, l.Partition}] {
+		if seen[keyOf(l.Topic, l.Partition)] {
 			continue
 		}
 		isOld := now.At.Sub(l.At) > keepHandedOver

@@ -93,9 +93,8 @@ func (s *SavedSchemas) Batches(ctx context.Context, bucket *layout.Bucket) (batc
 	}
 	var first error
 	for _, folder := range schemasFolders(s.Cluster, s.broker) {
-		err = inventory.Retry(ctx, func() error {
-			batches, err = download(ctx, bucket, s.Copy.segmentIn(folder))
-			return err
+		batches, err = inventory.RetryValue(ctx, func() ([]byte, error) {
+			return download(ctx, bucket, s.Copy.segmentIn(folder))
 		})
 		if !layout.IsLost(err) {
 			return batches, err

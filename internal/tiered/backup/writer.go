@@ -9,9 +9,11 @@ import (
 	"log/slog"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
+	"gregor/internal/base/wake"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
@@ -51,24 +53,17 @@ type Writer struct {
 
 // NewWriter returns a Writer. It starts nothing.
 func NewWriter(o Options) *Writer {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &Writer{o: o, store: o.Bucket.Store(), wake: make(chan struct{}, 1), started: time.Now().UTC()}
 }
 
 // Wake asks for the next object before the interval has passed, because a topic has changed. It does not block.
-func (w *Writer) Wake() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
-}
+func (w *Writer) Wake() { wake.Up(w.wake) }
 
 // Run writes at each interval until ctx ends. It also writes if nothing has changed, because a restore tells by the time of the
 // object whether the cluster still runs.
 func (w *Writer) Run(ctx context.Context) {
-	pause := shortestInterval
+	pauses := backoff.Backoff{First: shortestInterval, Max: w.o.Interval}
 	for {
 		due := time.Now().Add(w.o.Interval)
 		err := w.write(ctx)
@@ -78,19 +73,16 @@ func (w *Writer) Run(ctx context.Context) {
 		w.report(err)
 		// The first object does not wait for the interval: the cluster may become the owner at any moment.
 		if w.last == nil {
-			due = time.Now().Add(min(pause, w.o.Interval))
-			pause = min(2*pause, w.o.Interval)
+			due = time.Now().Add(pauses.Next())
 		}
 		if !clock.Sleep(ctx, min(shortestInterval, w.o.Interval)) {
 			return
 		}
-		timer := time.NewTimer(time.Until(due))
 		select {
-		case <-timer.C:
+		case <-time.After(time.Until(due)):
 		case <-w.wake:
 		case <-ctx.Done():
 		}
-		timer.Stop()
 	}
 }
 

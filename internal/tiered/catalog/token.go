@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered"
 )
 
@@ -22,7 +23,7 @@ type Token struct {
 func (t Token) IsZero() bool { return t == Token{} }
 
 func (t Token) String() string {
-	return fmt.Sprintf("the record %s at offset %d of %s-%d", t.ID, t.Offset, tiered.MetadataTopic, t.Partition)
+	return fmt.Sprintf("the record %s at offset %d of %s-%d", t.ID, t.Offset, ident.RemoteLogTopic, t.Partition)
 }
 
 // tokenTopic is not a valid name of a topic.

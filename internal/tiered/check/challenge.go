@@ -18,10 +18,8 @@ const writerPatience = 4 * owner.DefaultLease
 func (c *Check) challengeOwner(ctx context.Context) error {
 	deadline := time.Now().Add(writerPatience)
 	for {
-		var answer owner.Answer
-		err := inventory.Retry(ctx, func() (err error) {
-			answer, err = owner.Challenge(ctx, c.bucket.Store(), c.Prefix)
-			return err
+		answer, err := inventory.RetryValue(ctx, func() (owner.Answer, error) {
+			return owner.Challenge(ctx, c.bucket.Store(), c.Prefix)
 		})
 		switch {
 		case err != nil || answer == owner.Moved:

@@ -260,7 +260,7 @@ func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err e
 		return f, err
 	}
 	err = inventory.Retry(ctx, func() error { return c.bucket.Verify(ctx, s) })
-	if errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrArchived) {
+	if layout.IsLost(err) {
 		return finding{damage: err}, nil
 	}
 	if err != nil {

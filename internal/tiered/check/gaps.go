@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
@@ -14,7 +15,6 @@ import (
 )
 
 const (
-	tieredKey = "remote.storage.enable"
 	// leaderPatience is how long the check waits for a partition without a leader. It goes on without.
 	leaderPatience = 5 * time.Second
 )
@@ -36,14 +36,14 @@ func (c *Check) readLogs(ctx context.Context) error {
 		return err
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(cluster.Topics)), func(name string) bool { return !c.covers(name) })
-	settings, err := c.client.TopicSettings(ctx, names, tieredKey, metadata.RestoreKey, metadata.RemoteNameKey)
+	settings, err := c.client.TopicSettings(ctx, names, config.TieredKey, metadata.RestoreKey, metadata.RemoteNameKey)
 	if err != nil {
 		return err
 	}
 	c.logs.doubt = map[tiered.Partition]string{}
 	c.logs.names = map[metadata.UUID]string{}
 	for _, name := range names {
-		if !strings.EqualFold(settings[name][tieredKey], "true") {
+		if !strings.EqualFold(settings[name][config.TieredKey], "true") {
 			continue
 		}
 		isRestoring := settings[name][metadata.RestoreKey] != ""

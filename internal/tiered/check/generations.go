@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
@@ -15,11 +16,6 @@ import (
 
 // KeptForGeneration is why an orphan is kept that has records of an earlier state of its topic.
 const KeptForGeneration = "a restore of an earlier generation of the backup may need it"
-
-type savedLog struct {
-	topic     backup.ID
-	partition int32
-}
 
 // keepForGenerations keeps the whole orphans that a restore to an earlier time can reach, unless the cluster has another copy of their
 // records. Such a restore goes on past the end that its generation knows, so only the start counts.
@@ -41,15 +37,11 @@ func (c *Check) keepForGenerations(ctx context.Context) error {
 	}
 	return inventory.InParallel(ctx, len(due), segmentsAtOnce, func(ctx context.Context, i int) error {
 		p := due[i].segment.Partition
-		start, isSaved := starts[savedLog{backup.ID(p.TopicID), p.Index}]
+		start, isSaved := starts[ident.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}]
 		if !isSaved {
 			return nil
 		}
-		var m *layout.Manifest
-		err := inventory.Retry(ctx, func() (err error) {
-			m, err = c.bucket.Manifest(ctx, due[i].segment)
-			return err
-		})
+		m, err := inventory.ReadManifest(ctx, c.bucket, due[i].segment)
 		if errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) {
 			return nil // no restore can use it
 		}
@@ -61,15 +53,15 @@ func (c *Check) keepForGenerations(ctx context.Context) error {
 }
 
 // lowestStarts returns where each log starts in the generation that reaches furthest back.
-func (c *Check) lowestStarts(ctx context.Context) (map[savedLog]int64, error) {
-	starts := map[savedLog]int64{}
+func (c *Check) lowestStarts(ctx context.Context) (map[ident.TopicIDPartition]int64, error) {
+	starts := map[ident.TopicIDPartition]int64{}
 	err := backup.VisitGenerations(ctx, c.bucket.Store(), c.Prefix, c.writers, func(_ backup.Generation, f *backup.File, err error) {
 		if err != nil {
 			c.note("A restore cannot use this object: %v.", err)
 			return
 		}
 		for _, l := range f.Logs {
-			key := savedLog{l.Topic, l.Partition}
+			key := ident.TopicIDPartition{TopicID: ident.UUID(l.Topic), Partition: l.Partition}
 			if start, isKnown := starts[key]; !isKnown || l.Start < start {
 				starts[key] = l.Start
 			}

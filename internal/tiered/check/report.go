@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered"
 )
 
@@ -31,13 +32,13 @@ func (r *Report) IsSound() bool { return len(r.Missing)+len(r.Damaged)+len(r.Gap
 
 // OrphansMayFillAGap reports whether the store has a segment that the cluster does not know, and that begins in or before a gap.
 func (r *Report) OrphansMayFillAGap() bool {
-	lastMissing := map[tiered.Partition]int64{}
+	lastMissing := map[ident.TopicPartition]int64{}
 	for _, gap := range r.Gaps {
-		p := tiered.Partition{Topic: gap.Topic, Index: gap.Partition}
+		p := ident.TopicPartition{Topic: gap.Topic, Partition: gap.Partition}
 		lastMissing[p] = max(lastMissing[p], gap.Last)
 	}
 	return slices.ContainsFunc(r.Orphans, func(o Orphan) bool {
-		last, hasGap := lastMissing[tiered.Partition{Topic: o.Topic, Index: o.Partition}]
+		last, hasGap := lastMissing[ident.TopicPartition{Topic: o.Topic, Partition: o.Partition}]
 		return hasGap && len(o.Keys) == objectsPerSegment && o.segment.First <= last
 	})
 }

@@ -178,11 +178,11 @@ func (c *cluster) publish(records ...metadata.Record) {
 
 func (c *cluster) createTopic() {
 	var records []metadata.Record
-	if old := c.image.Topic(tiered.MetadataTopic); old != nil {
+	if old := c.image.Topic(ident.RemoteLogTopic); old != nil {
 		records = append(records, &metadata.RemoveTopicRecord{TopicID: old.ID})
 	}
 	id := ident.NewUUID()
-	records = append(records, &metadata.TopicRecord{Name: tiered.MetadataTopic, TopicID: id})
+	records = append(records, &metadata.TopicRecord{Name: ident.RemoteLogTopic, TopicID: id})
 	for i := range int32(testPartitions) {
 		p := metadata.Partition{Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1}
 		records = append(records, p.Record(id, i))
@@ -192,7 +192,7 @@ func (c *cluster) createTopic() {
 }
 
 func (c *cluster) elect(broker int32) {
-	id := c.image.Topic(tiered.MetadataTopic).ID
+	id := c.image.Topic(ident.RemoteLogTopic).ID
 	c.publish(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: home, Leader: broker, LeaderRecoveryState: -1})
 }
 
@@ -232,7 +232,7 @@ func (c *cluster) create(_ context.Context, r kmsg.Request, done func(kmsg.Respo
 		c.created = append(c.created, req.Topics...)
 		if c.refuse != nil {
 			result.ErrorCode = c.refuse.Code
-		} else if c.image.Topic(tiered.MetadataTopic) == nil {
+		} else if c.image.Topic(ident.RemoteLogTopic) == nil {
 			c.createTopic()
 		}
 	})
@@ -281,7 +281,7 @@ func (l leader) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 }
 
 func (l leader) refusal(partition, epoch int32) int16 {
-	p := l.image.Partition(tiered.MetadataTopic, partition)
+	p := l.image.Partition(ident.RemoteLogTopic, partition)
 	switch {
 	case p.Leader != l.id || epoch >= 0 && epoch != p.LeaderEpoch:
 		return kerr.NotLeaderForPartition.Code
@@ -334,7 +334,7 @@ func (l leader) read(topic kmsg.FetchRequestTopic) (kmsg.Response, <-chan struct
 		out := kmsg.NewFetchResponseTopicPartition()
 		out.Partition = in.Partition
 		out.ErrorCode = l.refusal(in.Partition, in.CurrentLeaderEpoch)
-		if topic.TopicID != l.image.Topic(tiered.MetadataTopic).ID {
+		if topic.TopicID != l.image.Topic(ident.RemoteLogTopic).ID {
 			out.ErrorCode = kerr.UnknownTopicID.Code
 		}
 		if out.ErrorCode == 0 && (in.FetchOffset < records.start || in.FetchOffset > records.end) {

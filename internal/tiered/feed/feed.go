@@ -14,6 +14,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -23,9 +24,9 @@ import (
 
 var (
 	// ErrNotLoaded says that this broker has not yet read what the topic has about a partition.
-	ErrNotLoaded = errors.New("this broker has not yet read " + tiered.MetadataTopic)
+	ErrNotLoaded = errors.New("this broker has not yet read " + ident.RemoteLogTopic)
 	// ErrClosed is the error of calls that Close has ended.
-	ErrClosed = errors.New("the broker no longer follows " + tiered.MetadataTopic)
+	ErrClosed = errors.New("the broker no longer follows " + ident.RemoteLogTopic)
 )
 
 // DefaultTimeout is the default of Options.Timeout.
@@ -91,9 +92,7 @@ type Feed struct {
 // New returns a Feed. In the background it creates the topic if that is missing, and reads it.
 func New(o Options) *Feed {
 	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	f := &Feed{
 		o:            o,
 		imageChanged: make(chan struct{}, 1),
@@ -187,7 +186,7 @@ func (f *Feed) TopicID() (metadata.UUID, bool) {
 
 // topic returns the topic as the metadata has it now, or nil.
 func (f *Feed) topic() *metadata.Topic {
-	topic := f.o.Image().Topic(tiered.MetadataTopic)
+	topic := f.o.Image().Topic(ident.RemoteLogTopic)
 	if topic == nil || len(topic.Partitions) == 0 {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/wake"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -55,7 +56,7 @@ func newShard(index int32) *shard {
 	return &shard{index: index, leaderEpoch: noEpoch, leaderSince: noEpoch}
 }
 
-func (s *shard) name() string { return fmt.Sprintf("%s-%d", tiered.MetadataTopic, s.index) }
+func (s *shard) name() string { return fmt.Sprintf("%s-%d", ident.RemoteLogTopic, s.index) }
 
 // confirmed reports whether the present leader has confirmed the state. The caller holds Feed.mu.
 func (s *shard) confirmed() bool { return s.leaderSince != noEpoch && s.leaderSince == s.leaderEpoch }

@@ -121,24 +121,15 @@ func (f *Feed) save() {
 }
 
 func writeSnapshot(fsys vfs.FS, path string, id metadata.UUID, shards []savedShard) error {
-	tmp := path + vfs.TmpSuffix
-	file, err := fsys.Create(tmp)
+	file, err := vfs.CreateAtomic(fsys, path, vfs.AtomicOptions{Durability: vfs.Synced})
 	if err != nil {
 		return err
 	}
-	err = writeFrames(io.NewOffsetWriter(file, 0), id, shards)
-	if err == nil {
-		err = file.Sync()
-	}
-	err = errors.Join(err, file.Close())
-	if err == nil {
-		err = fsys.Rename(tmp, path)
-	}
-	if err != nil {
-		_ = fsys.Remove(tmp) // It may fill the disk. If it stays, the next snapshot replaces it.
+	defer file.Abort()
+	if err := writeFrames(file, id, shards); err != nil {
 		return err
 	}
-	return fsys.SyncDir(filepath.Dir(path))
+	return file.Commit()
 }
 
 func writeFrames(out io.Writer, id metadata.UUID, shards []savedShard) error {

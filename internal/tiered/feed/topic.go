@@ -107,28 +107,26 @@ func stopFetchers(fetchers map[int32]*fetcher, wanted map[int32][]leadership) {
 
 // create returns when the metadata has the topic, or the feed is closed.
 func (f *Feed) create() {
-	defer f.problems.Clear(health.RemoteMetadataUnavailable, tiered.MetadataTopic)
+	defer f.problems.Clear(health.RemoteMetadataUnavailable, ident.RemoteLogTopic)
 	began := time.Now()
 	warned := false
 	pause := newBackoff()
 	for f.topic() == nil && f.ctx.Err() == nil {
 		err := f.askForTopic()
 		if err != nil && f.ctx.Err() == nil {
-			f.problems.Set(health.RemoteMetadataUnavailable, tiered.MetadataTopic, "cannot create it: "+err.Error())
+			f.problems.Set(health.RemoteMetadataUnavailable, ident.RemoteLogTopic, "cannot create it: "+err.Error())
 			if !warned && time.Since(began) >= creationPatience {
 				warned = true
 				f.o.Logger.Warn("cannot create the topic that lists the remote segments, so nothing is copied; start more brokers, or lower its replication factor",
-					"topic", tiered.MetadataTopic, "replication_factor", f.o.ReplicationFactor, "error", err.Error())
+					"topic", ident.RemoteLogTopic, "replication_factor", f.o.ReplicationFactor, "error", err.Error())
 			}
 		}
 		// A change of the metadata may be the topic, or the broker that was missing.
-		timer := time.NewTimer(pause.Next())
 		select {
-		case <-timer.C:
+		case <-time.After(pause.Next()):
 		case <-f.imageChanged:
 		case <-f.ctx.Done():
 		}
-		timer.Stop()
 	}
 }
 

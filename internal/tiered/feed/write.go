@@ -167,11 +167,8 @@ func (f *Feed) retry(ctx context.Context, try func() error) error {
 // isLasting reports whether a broker has refused for good, or until other brokers are back. The caller has better things to do
 // than to wait for that.
 func isLasting(err error) bool {
-	var refusal *kerr.Error
-	if !errors.As(err, &refusal) {
-		return false
-	}
-	return !refusal.Retriable || refusal == kerr.NotEnoughReplicas
+	refusal, isAnswer := errors.AsType[*kerr.Error](err)
+	return isAnswer && (!refusal.Retriable || refusal == kerr.NotEnoughReplicas)
 }
 
 // destination is the leader of the partition of the topic that has the records of some partition.
@@ -189,7 +186,7 @@ func (d destination) wrap(err error) error {
 // awaitLeader waits until the shard of p is loaded, and its present leader has answered the fetcher.
 func (f *Feed) awaitLeader(ctx context.Context, p tiered.Partition) (destination, error) {
 	var to destination
-	name := tiered.MetadataTopic
+	name := ident.RemoteLogTopic
 	err := f.await(ctx, func() bool {
 		s := f.shardOf(p)
 		if s == nil {

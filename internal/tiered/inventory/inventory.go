@@ -104,11 +104,8 @@ func OfPartition(ctx context.Context, bucket *layout.Bucket, p tiered.Partition,
 	return all, nil
 }
 
-func takeBelow(ctx context.Context, bucket *layout.Bucket, below string) (inv *Inventory, err error) {
-	err = Retry(ctx, func() error {
-		inv, err = take(ctx, bucket, below)
-		return err
-	})
+func takeBelow(ctx context.Context, bucket *layout.Bucket, below string) (*Inventory, error) {
+	inv, err := RetryValue(ctx, func() (*Inventory, error) { return take(ctx, bucket, below) })
 	if err != nil {
 		return nil, fmt.Errorf("cannot list %s: %w", bucket.Store(), err)
 	}

@@ -7,8 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 )
@@ -23,24 +24,33 @@ const (
 // Retry repeats a request to the store for some seconds, while its error may pass. Its last error is final, so that the tries of
 // nested calls do not multiply.
 func Retry(ctx context.Context, request func() error) error {
-	pause := firstPause
-	corrupt := 0
-	for try := 1; ; try++ {
+	var attempts, corrupt int
+	pauses := backoff.Backoff{First: firstPause, Max: firstPause << tries}
+	return backoff.Retry(ctx, pauses, func(err error) bool { return !isFinal(err) }, func() error {
+		attempts++
 		err := request()
 		if errors.Is(err, layout.ErrCorrupt) {
 			corrupt++
 		}
-		if err == nil || isFinal(err) {
-			return err
-		}
-		if try == tries || corrupt == corruptTries {
+		if err != nil && (attempts == tries || corrupt == corruptTries) {
 			return Final(err)
 		}
-		if !clock.Sleep(ctx, pause) {
-			return ctx.Err()
-		}
-		pause *= 2
-	}
+		return err
+	})
+}
+
+// RetryValue is like Retry, but also returns the result of the last attempt.
+func RetryValue[T any](ctx context.Context, request func() (T, error)) (result T, err error) {
+	err = Retry(ctx, func() (err error) {
+		result, err = request()
+		return err
+	})
+	return result, err
+}
+
+// ReadManifest is like [layout.Bucket.Manifest], but retries failed requests.
+func ReadManifest(ctx context.Context, bucket *layout.Bucket, s tiered.Segment) (*layout.Manifest, error) {
+	return RetryValue(ctx, func() (*layout.Manifest, error) { return bucket.Manifest(ctx, s) })
 }
 
 // Final marks an error after which Retry does not repeat the request.

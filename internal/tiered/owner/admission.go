@@ -8,8 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/backoff"
+	"gregor/internal/base/wake"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
-	"gregor/internal/tiered"
 )
 
 // Why two copies of a cluster never write at the same time:
@@ -145,20 +147,20 @@ func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	}
 	if err == nil && slices.Contains(wanted.applicants, g.Self) {
 		a.applications++
-		a.nextApplication = time.Now().Add(min(firstPause<<min(a.applications, 10), longestPause))
+		a.nextApplication = time.Now().Add(backoff.Doubled(firstPause, longestPause, a.applications))
 	}
 	// Without conditions, a write that was answered or replaced at once looks like one that has failed. If applicants repeated it
 	// without a pause, no writer would ever see a claim without them. The pause is random, so that they do not collide again.
 	if errors.Is(err, objstore.ErrChanged) && objstore.LacksConditions(g.Store) && slices.Contains(wanted.applicants, g.Self) {
 		a.collisions++
-		pause := min(firstPause<<min(a.collisions, 10), longestPause)
+		pause := backoff.Doubled(firstPause, longestPause, a.collisions)
 		a.nextApplication = time.Now().Add(pause/2 + rand.N(pause/2))
 	}
 	isRefused := func(p Process) bool {
 		return !slices.Contains(wanted.writers, p) && !slices.Contains(wanted.applicants, p)
 	}
 	if wanted.Token == old.Token && slices.ContainsFunc(old.applicants, isRefused) {
-		g.askForMove()
+		wake.Up(g.moveWanted)
 	}
 }
 
@@ -193,7 +195,7 @@ func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	}
 	has, err := g.Tokens.HasToken(ctx, claim.Token)
 	if err != nil {
-		return fmt.Errorf("%w: this broker cannot read %s: %v", ErrNotYet, tiered.MetadataTopic, err)
+		return fmt.Errorf("%w: this broker cannot read %s: %v", ErrNotYet, ident.RemoteLogTopic, err)
 	}
 	if !has {
 		return BehindError(g.Store, g.Prefix, claim)

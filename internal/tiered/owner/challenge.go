@@ -10,7 +10,6 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
-	"gregor/internal/tiered"
 )
 
 // Answer is what the writers have done about a [Challenge].
@@ -25,7 +24,7 @@ const (
 
 // The errors for the answers Stuck and Silent.
 var (
-	ErrStuck  = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's", tiered.MetadataTopic)
+	ErrStuck  = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's", ident.RemoteLogTopic)
 	ErrSilent = errors.New("no broker answers as a writer in the store, so this cluster may be a copy. " +
 		"If its brokers have just started, try again in a minute; otherwise see gregor doctor")
 )

@@ -9,6 +9,7 @@ import (
 	"io"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
@@ -26,7 +27,8 @@ const (
 func (g *Guard) checkUntilPassed(ctx context.Context) {
 	began := time.Now()
 	var logged time.Time
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
+	for {
 		err := g.Check(ctx)
 		if ctx.Err() != nil {
 			return
@@ -50,7 +52,7 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 			}
 			return
 		}
-		if !clock.Sleep(ctx, pause) {
+		if !pauses.Wait(ctx) {
 			return
 		}
 	}

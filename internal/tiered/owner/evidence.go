@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
@@ -165,7 +166,7 @@ func (e *Evidence) checkStoreIsCurrent(ctx context.Context, claim Claim) error {
 func (e *Evidence) views(ctx context.Context) ([]catalog.View, error) {
 	err := e.Catalog.Loaded(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("%w: this broker has not read %s: %v", ErrNotYet, tiered.MetadataTopic, err)
+		return nil, fmt.Errorf("%w: this broker has not read %s: %v", ErrNotYet, ident.RemoteLogTopic, err)
 	}
 	return e.loadedViews(), nil
 }
@@ -297,7 +298,7 @@ func firstToClaim(image *metadata.Image) int32 {
 		return reports
 	}
 	// Leaders change more rarely than the set of running brokers does while a cluster starts.
-	if topic := image.Topic(tiered.MetadataTopic); topic != nil {
+	if topic := image.Topic(ident.RemoteLogTopic); topic != nil {
 		for _, p := range topic.Partitions {
 			if isOurs(image.Broker(p.Leader)) {
 				return p.Leader

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/turn"
 	"gregor/internal/storage/objstore"
 )
 
@@ -54,13 +55,15 @@ type Options struct {
 // Guard tells a broker whether it may write and delete.
 type Guard struct {
 	Options
-	turn         chan struct{} // is full while somebody reads the claim
-	admission    admission     // the turn guards it
-	reported     refusal       // the turn guards it
-	lastReadTook time.Duration // the turn guards it
-	last         atomic.Pointer[verdict]
-	moveWanted   chan struct{}
-	hasBallast   atomic.Bool
+	// mu is held while a goroutine reads and updates the claim. It guards the next three fields.
+	mu           turn.Mutex
+	admission    admission
+	reported     refusal
+	lastReadTook time.Duration
+
+	last       atomic.Pointer[verdict]
+	moveWanted chan struct{}
+	hasBallast atomic.Bool
 }
 
 // verdict is the result of one reading of the claim.
@@ -77,10 +80,8 @@ func New(o Options) *Guard {
 	if o.Needed == nil {
 		o.Needed = func() bool { return true }
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	return &Guard{Options: o, turn: make(chan struct{}, 1), moveWanted: make(chan struct{}, 1)}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	return &Guard{Options: o, moveWanted: make(chan struct{}, 1)}
 }
 
 // Run checks the store, answers applicants and moves the token, until ctx ends. Without it, others take this process for dead.
@@ -126,12 +127,10 @@ func (g *Guard) Allow(ctx context.Context) error {
 	if last := g.last.Load(); last.answers(cluster, asked) {
 		return last.err
 	}
-	select {
-	case g.turn <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := g.mu.Lock(ctx); err != nil {
+		return err
 	}
-	defer func() { <-g.turn }()
+	defer g.mu.Unlock()
 
 	last := g.last.Load()
 	if last.answers(cluster, asked) {

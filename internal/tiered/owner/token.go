@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
-	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -38,7 +38,7 @@ func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim,
 		changes := g.Tokens.Changes()
 		token, err := g.Tokens.NewToken(ctx)
 		if err != nil {
-			return Claim{}, fmt.Errorf("%w: this broker cannot write to %s: %v", ErrNotYet, tiered.MetadataTopic, err)
+			return Claim{}, fmt.Errorf("%w: this broker cannot write to %s: %v", ErrNotYet, ident.RemoteLogTopic, err)
 		}
 		*d = draft{token: token, version: claim.Version, changes: changes}
 	}
@@ -53,13 +53,6 @@ func (g *Guard) canShow(ctx context.Context, token catalog.Token) bool {
 	defer cancel()
 	has, err := g.Tokens.HasToken(ctx, token)
 	return has && err == nil
-}
-
-func (g *Guard) askForMove() {
-	select {
-	case g.moveWanted <- struct{}{}:
-	default:
-	}
 }
 
 // moveTokens moves the token while this process is a writer:

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 )
@@ -45,14 +45,19 @@ func retry(ctx context.Context, patience time.Duration, attempt func(ctx context
 // retryFor is retry with further attempts until a period has passed, unless the store says that the copy is lost.
 func retryFor(ctx context.Context, period, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
 	began := time.Now()
-	for i := 0; ; i = min(i+1, attempts-1) {
-		err := attemptWithin(ctx, patience<<i, attempt)
+	timeouts := backoff.Backoff{First: patience, Max: patience << (attempts - 1)}
+	again := func(err error) bool {
 		isFinal := errors.Is(err, objstore.ErrRefused) || errors.Is(err, objstore.ErrNotFound)
-		isLast := i == attempts-1 && (time.Since(began) >= period || layout.IsLost(err))
-		if err == nil || isFinal || isLast || !clock.Sleep(ctx, attemptPause<<i) {
-			return err
-		}
+		isLast := timeouts.Failures() >= attempts && (time.Since(began) >= period || layout.IsLost(err))
+		return !isFinal && !isLast
 	}
+	// If ctx ends during a pause, the store's last error is more useful than the error of ctx.
+	var last error
+	_ = backoff.Retry(ctx, backoff.Backoff{First: attemptPause, Max: attemptPause << (attempts - 1)}, again, func() error {
+		last = attemptWithin(ctx, timeouts.Next(), attempt)
+		return last
+	})
+	return last
 }
 
 func attemptWithin(ctx context.Context, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
@@ -70,9 +75,9 @@ func attemptWithin(ctx context.Context, patience time.Duration, attempt func(ctx
 // failure remembers that something could not be loaded, so that consumers who ask again at once cause no requests. The zero value
 // is no failure.
 type failure struct {
-	err     error
-	backoff time.Duration
-	until   time.Time
+	err   error
+	count int
+	until time.Time
 }
 
 // current returns the error, unless it is time for another try.
@@ -85,8 +90,7 @@ func (f failure) current(now time.Time) error {
 
 // again returns the failure after one more try has failed.
 func (f failure) again(err error, now time.Time) failure {
-	backoff := min(max(2*f.backoff, minBackoff), maxBackoff)
-	return failure{err: err, backoff: backoff, until: now.Add(backoff)}
+	return failure{err: err, count: f.count + 1, until: now.Add(backoff.Doubled(minBackoff, maxBackoff, f.count))}
 }
 
 // badRead remembers that the read of an offset has found a bad batch. The bytes are fetched again, up to attempts times. Only then

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/words"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
@@ -224,8 +225,8 @@ const olderRefusal = metadata.RestoreKey + " can only be set when a topic is cre
 func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) error {
 		settings := map[string]string{metadata.RestoreKey: metadata.RestoreFinished}
-		if value, isSet := topics[i].Settings[protectionKey]; isSet {
-			settings[protectionKey] = value
+		if value, isSet := topics[i].Settings[config.DeletionProtectionKey]; isSet {
+			settings[config.DeletionProtectionKey] = value
 		}
 		maps.Copy(settings, r.Settings)
 		err := r.client.AlterTopic(ctx, topics[i].Name, settings)

@@ -28,11 +28,7 @@ func isUnusable(err error) bool {
 
 // describe reads the manifest of a segment, and compares the sizes of its other objects with it.
 func describe(ctx context.Context, bucket *layout.Bucket, stored *inventory.Stored) (described, error) {
-	var m *layout.Manifest
-	err := inventory.Retry(ctx, func() (err error) {
-		m, err = bucket.Manifest(ctx, stored.Segment())
-		return err
-	})
+	m, err := inventory.ReadManifest(ctx, bucket, stored.Segment())
 	keys := bucket.Keys(stored.Segment())
 	switch {
 	case isUnusable(err):

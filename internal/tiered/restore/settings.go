@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/words"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
@@ -18,12 +19,10 @@ import (
 )
 
 const (
-	tieredKey          = "remote.storage.enable"
 	deleteOnDisableKey = "remote.log.delete.on.disable"
 	retentionKey       = "retention.ms"
 	retentionBytesKey  = "retention.bytes"
 	minISRKey          = "min.insync.replicas"
-	protectionKey      = "deletion.protection"
 )
 
 // The old cluster may have had elections and new producers after its last backup. Their records are not in the store, but its clients
@@ -84,7 +83,7 @@ func (t *Topic) newTopic() admin.NewTopic {
 	if !t.Local {
 		settings[metadata.RestoreKey] = t.restore.String()
 		// It comes last, so that an unfinished restore can still be changed or taken back.
-		delete(settings, protectionKey)
+		delete(settings, config.DeletionProtectionKey)
 	}
 	return admin.NewTopic{Name: t.Name, Partitions: int32(len(t.Partitions)), Replicas: t.Replicas, Settings: settings}
 }
@@ -137,7 +136,7 @@ func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
 	delete(settings, "leader.replication.throttled.replicas")
 	delete(settings, "follower.replication.throttled.replicas")
 	if !t.Local {
-		settings[tieredKey] = "true"
+		settings[config.TieredKey] = "true"
 	}
 	return settings
 }

@@ -157,12 +157,8 @@ func (p place) awaitStop(ctx context.Context, o Ownership) error {
 	return err
 }
 
-func (p place) challenge(ctx context.Context) (answer owner.Answer, err error) {
-	err = inventory.Retry(ctx, func() (err error) {
-		answer, err = owner.Challenge(ctx, p.store, p.prefix)
-		return err
-	})
-	return answer, err
+func (p place) challenge(ctx context.Context) (owner.Answer, error) {
+	return inventory.RetryValue(ctx, func() (owner.Answer, error) { return owner.Challenge(ctx, p.store, p.prefix) })
 }
 
 // awaitSilence returns when the owner has missed its next backup, and an error as soon as it writes one.

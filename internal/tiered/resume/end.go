@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
@@ -101,7 +102,7 @@ func (a *attempt) hasNeverCopied() bool {
 	image := a.o.Image()
 	topic := image.TopicByID(a.name.TopicID)
 	hasElection := topic != nil && int(a.name.Index) < len(topic.Partitions) && topic.Partitions[a.name.Index].LeaderEpoch >= a.Epoch
-	return hasElection && image.Topic(tiered.MetadataTopic) == nil && !a.Log.HasRemotePart()
+	return hasElection && image.Topic(ident.RemoteLogTopic) == nil && !a.Log.HasRemotePart()
 }
 
 // isLost reports whether the log is an empty one in the place of a lost log.

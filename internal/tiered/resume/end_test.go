@@ -46,7 +46,7 @@ func TestLostSegmentsAreGivenUpOnlyAfterTheTimeoutAndWithOneWarning(t *testing.T
 			Log: slog.New(slog.NewTextHandler(&logged, nil)),
 		})
 		leader := &waitingLeader{}
-		q := Question{Replica: leader, Timeout: timeout, Wait: Wait{Epoch: 2, Sole: true, Restore: true}}
+		q := Question{Replica: leader, Timeout: timeout, TierWait: log.TierWait{Epoch: 2, Sole: true, Restore: true}}
 		a := &attempt{Resumer: r, Question: q, name: orders}
 		err := a.settleEnd(t.Context())
 		if leader.serves != (timeout == 0) {

@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
 
 // CatalogLoss returns the last leader epoch in which the catalog may have lost records of a partition; 0 if there is none.
 func CatalogLoss(image *metadata.Image, p tiered.Partition) int32 {
-	topic := image.Topic(tiered.MetadataTopic)
+	topic := image.Topic(ident.RemoteLogTopic)
 	if topic == nil || len(topic.Partitions) == 0 {
 		return 0
 	}

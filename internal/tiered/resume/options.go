@@ -21,15 +21,6 @@ type Replica interface {
 	SettleStart(l *log.Log, examined, start int64, earlier []logfile.EpochStart) error
 }
 
-// Wait describes a leader that waits.
-type Wait struct {
-	Epoch        int32
-	Since        time.Time
-	Sole         bool // the partition has no other replica
-	Restore      bool // a restore has chosen the segments, and has written them to the catalog
-	RestoreStart int64
-}
-
 // Subject says what is in question.
 type Subject int
 
@@ -48,7 +39,7 @@ type Question struct {
 	CatalogLoss int32 // for Gaps, so that each loss is a new question
 
 	// The rest is for End.
-	Wait
+	log.TierWait
 	Timeout     time.Duration // how long a leader waits for the store and the catalog; negative: without limit
 	SwitchedOff bool          // the topic no longer has tiered storage
 }

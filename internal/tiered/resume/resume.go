@@ -7,8 +7,11 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
@@ -41,18 +44,13 @@ type Resumer struct {
 // New returns a Resumer. It starts nothing.
 func New(o Options) *Resumer {
 	r := &Resumer{o: o, wake: make(chan struct{}, 1), slots: make(chan struct{}, partitionsAtOnce)}
-	r.claim = newShared(r.findClaim, shortWait)
-	r.backup = newShared(r.readBackup, requestTimeout)
+	r.claim = &shared[struct{}]{load: r.findClaim, timeout: shortWait}
+	r.backup = &shared[backup.Cluster]{load: r.readBackup, timeout: requestTimeout}
 	return r
 }
 
 // Wake says that the questions or the restores may have changed. It does not block.
-func (r *Resumer) Wake() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
+func (r *Resumer) Wake() { wake.Up(r.wake) }
 
 // Run works until ctx ends. Each question has a goroutine, so that no partition waits for the trouble of another one.
 func (r *Resumer) Run(ctx context.Context) {
@@ -126,14 +124,14 @@ type attempt struct {
 func (r *Resumer) answer(ctx context.Context, q Question) {
 	a := &attempt{Resumer: r, Question: q, name: tiered.PartitionOf(q.Log), syncWait: shortWait, manifests: &sync.Map{}}
 	defer a.report(nil)
-	a.report(errors.New("the store or " + tiered.MetadataTopic + " has not answered yet"))
+	a.report(errors.New("the store or " + ident.RemoteLogTopic + " has not answered yet"))
 	asked := time.Now()
 	warned := false
-	limit := longestPause
+	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
 	if q.About == Gaps {
-		limit = longestGapsPause
+		pauses.Max = longestGapsPause
 	}
-	for pause := firstPause; ; pause = min(2*pause, limit) {
+	for {
 		err := a.run(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
@@ -145,7 +143,7 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 				"partition", a.name.String(), "serves", q.About != End, "error", err)
 		}
 		a.syncWait = min(a.syncWait+time.Second, 10*shortWait)
-		if !clock.Sleep(ctx, pause) {
+		if !pauses.Wait(ctx) {
 			return
 		}
 	}

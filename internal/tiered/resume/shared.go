@@ -3,6 +3,8 @@ package resume
 import (
 	"context"
 	"time"
+
+	"gregor/internal/base/turn"
 )
 
 // shared lets all who wait at the same time use the result of one request.
@@ -10,24 +12,18 @@ type shared[T any] struct {
 	load    func(context.Context) (T, error)
 	timeout time.Duration
 
-	turn  chan struct{} // a lock for the rest, which a context can interrupt
+	mu    turn.Mutex // guards the fields below, and is held during the request
 	began time.Time
 	value T
 	err   error
 }
 
-func newShared[T any](load func(context.Context) (T, error), timeout time.Duration) *shared[T] {
-	return &shared[T]{load: load, timeout: timeout, turn: make(chan struct{}, 1)}
-}
-
 // get returns the result of a request that did not begin before a time.
 func (s *shared[T]) get(ctx context.Context, notBefore time.Time) (value T, err error) {
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return value, ctx.Err()
+	if err := s.mu.Lock(ctx); err != nil {
+		return value, err
 	}
+	defer s.mu.Unlock()
 	if !s.began.Before(notBefore) {
 		return s.value, s.err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
@@ -41,7 +42,7 @@ func (a *attempt) checkStore(ctx context.Context) error {
 
 // readBackup leaves out the backups of earlier clusters, because a restore may have brought back what those had deleted.
 func (r *Resumer) readBackup(ctx context.Context) (backup.Cluster, error) {
-	own := r.o.Image().Topic(tiered.MetadataTopic)
+	own := r.o.Image().Topic(ident.RemoteLogTopic)
 	if own == nil {
 		return backup.Cluster{}, nil
 	}
@@ -90,13 +91,10 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 		if _, known := a.manifests.Load(stored[i].Key); known || !stored[i].IsComplete() {
 			return nil
 		}
-		err := inventory.Retry(ctx, func() error {
-			m, err := a.o.Bucket.Manifest(ctx, stored[i].Segment())
-			if err == nil && m.Described {
-				a.manifests.Store(stored[i].Key, m.Segment)
-			}
-			return err
-		})
+		m, err := inventory.ReadManifest(ctx, a.o.Bucket, stored[i].Segment())
+		if err == nil && m.Described {
+			a.manifests.Store(stored[i].Key, m.Segment)
+		}
 		if layout.IsLost(err) {
 			return nil
 		}

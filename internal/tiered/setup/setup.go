@@ -18,8 +18,8 @@ type Storage struct {
 	Layout layout.Options
 }
 
-// Surroundings are what a store may use besides the settings.
-type Surroundings struct {
+// Options are what a store may use besides the settings.
+type Options struct {
 	FS     vfs.FS              // for a directory
 	Getenv func(string) string // nil: no credentials of the machine are used
 	Store  objstore.Store      // if not nil, it stands in for the store that the settings name
@@ -34,11 +34,11 @@ func FromProperties(props map[string]string) (Storage, error) {
 	if err != nil {
 		return Storage{}, err
 	}
-	return FromValues(v, Surroundings{FS: vfs.OS{}, Getenv: os.Getenv})
+	return FromValues(v, Options{FS: vfs.OS{}, Getenv: os.Getenv})
 }
 
 // FromValues returns the storage of a broker.
-func FromValues(v *config.Values, s Surroundings) (Storage, error) {
+func FromValues(v *config.Values, s Options) (Storage, error) {
 	plugins, err := v.Plugins()
 	if err != nil {
 		return Storage{}, err

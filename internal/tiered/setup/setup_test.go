@@ -80,7 +80,7 @@ func TestWrongSettingsAreRefusedWithTheCause(t *testing.T) {
 		store + "rsm.config.storage.aws.secret.access.key=opensesame":   "must be set together",
 		store + "rsm.config.storage.aws.credentials.provider.class=a.B": "a.B",
 	} {
-		_, err := FromValues(parse(t, lines), Surroundings{FS: vfs.OS{}})
+		_, err := FromValues(parse(t, lines), Options{FS: vfs.OS{}})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "opensesame") {
 			t.Errorf("%s: got %v, want an error with %q and no secret", lines, err, want)
 		}

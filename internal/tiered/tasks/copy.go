@@ -133,10 +133,10 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 	}
 
 	p.newestCopy.Store(new(s.ID))
-	err = withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, s) })
+	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, s) })
 	if err != nil {
 		t.abandon(s)
-		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+		return err
 	}
 	unused = 0
 	s.Custom, err = t.upload(ctx, s, source)
@@ -250,7 +250,7 @@ func (t *Tasks) repeatFinish(ctx context.Context, p *partition) error {
 // finishCopy commits a copy whose objects are complete. It does not tell the log: that learns it from the catalog, as followers do.
 func (t *Tasks) finishCopy(ctx context.Context, s tiered.Segment) error {
 	if err := t.record(ctx, tiered.CopyFinished, s); err != nil {
-		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+		return err
 	}
 	t.counters.add(s.Partition.Topic, Counters{CopyBytes: s.Size})
 	t.o.Log.Info("copied a segment to the remote store", "topic", s.Partition.Topic, "partition", s.Partition.Index,

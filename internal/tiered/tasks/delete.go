@@ -161,7 +161,7 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 		return err
 	}
 	if err := t.record(ctx, tiered.DeleteStarted, notYet(tiered.DeleteStarted, view, segments)...); err != nil {
-		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+		return err
 	}
 	copies := slices.DeleteFunc(slices.Clone(segments), isNotice)
 	t.counters.add(id.Topic, Counters{DeleteRequests: int64(len(copies))})
@@ -173,7 +173,7 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 		}
 	}
 	if err := t.record(ctx, tiered.DeleteFinished, notYet(tiered.DeleteFinished, view, segments)...); err != nil {
-		return cmp.Or(storeErr, fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err))
+		return cmp.Or(storeErr, err)
 	}
 	if deleted > 0 {
 		t.o.Log.Info("deleted segments from the remote store", "topic", id.Topic, "partition", id.Index, "segments", deleted)
@@ -194,7 +194,8 @@ func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []
 // object. If such a store fails now and then, a large call might never succeed. So each failed step halves the size of the parts in which
 // the next step deletes, and each deleted part earns one retry. A store that is down gets no retries.
 func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) (deleted int, err error) {
-	partSize := max(len(segments)>>t.deletions.failureOf(id).count, 1)
+	failed := t.deletions.failureOf(id)
+	partSize := max(len(segments)>>failed.pauses.Failures(), 1)
 	retries := 0
 	for deleted < len(segments) {
 		err = t.o.Guard.Allow(ctx) // the work so far may have taken longer than the last answer holds

@@ -2,13 +2,11 @@ package tasks
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"gregor/internal/storage/log"
-	"gregor/internal/tiered"
 )
 
 // A leader of Apache Kafka or of an older release deletes the copies of local segments without a notice (see notice.go), and its
@@ -91,10 +89,9 @@ func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
 	if !p.grace.mayBePending.Swap(false) {
 		return nil
 	}
-	err := withTimeout(ctx, func(ctx context.Context) error { return t.o.CommitPending(ctx, p.id) })
+	err := writeCatalog(ctx, func(ctx context.Context) error { return t.o.CommitPending(ctx, p.id) })
 	if err != nil {
 		p.grace.mayBePending.Store(true)
-		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
 	}
-	return nil
+	return err
 }

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/network/quota"
@@ -93,8 +95,9 @@ type Options struct {
 	// AbortUploads removes what unfinished uploads that began before a time have left below the prefix. It may be nil.
 	AbortUploads func(ctx context.Context, before time.Time) (int, error)
 
-	Interval       time.Duration // all partitions are examined so often, also if nothing has changed
-	Backoff        Backoff
+	Interval time.Duration // all partitions are examined so often, also if nothing has changed
+	// Backoff sets the pauses between the failed steps of a partition. Its Random is ignored.
+	Backoff        backoff.Backoff
 	MaxCustomBytes int // of the custom metadata of a segment
 
 	Copiers   func() int // copies at a time
@@ -112,15 +115,14 @@ type Options struct {
 	Board *health.Board
 }
 
-// Backoff says how long a partition waits after a failure. The time doubles with each further one.
-type Backoff struct {
-	First, Max time.Duration
-	Jitter     float64 // the time varies by this share of it
-}
-
 func (o Options) withDefaults() Options {
 	o.Interval = cmp.Or(o.Interval, 30*time.Second)
-	o.Backoff = cmp.Or(o.Backoff, Backoff{First: 500 * time.Millisecond, Max: 30 * time.Second, Jitter: 0.2})
+	if b := o.Backoff; b.First == 0 && b.Max == 0 && b.Jitter == 0 {
+		o.Backoff = backoff.Backoff{First: 500 * time.Millisecond, Max: 30 * time.Second, Jitter: 0.2}
+	}
+	o.Backoff.First = max(o.Backoff.First, time.Millisecond)
+	o.Backoff.Max = max(o.Backoff.Max, time.Millisecond)
+	o.Backoff.Random = rand.Float64
 	o.MaxCustomBytes = cmp.Or(o.MaxCustomBytes, 128)
 	o.CopyWindow = cmp.Or(o.CopyWindow, quota.Window{Samples: 11, Width: time.Second})
 	o.Copiers = orConstant(o.Copiers, 10)
@@ -130,9 +132,7 @@ func (o Options) withDefaults() Options {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return o
 }
 

@@ -3,10 +3,10 @@ package tasks
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"sync"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/vfs"
 )
 
@@ -15,7 +15,7 @@ import (
 type pool[K comparable] struct {
 	ctx     context.Context
 	size    func() int
-	backoff Backoff
+	pauses  backoff.Backoff
 	step    func(context.Context, K) (more bool, err error)
 	disk    func(K) *vfs.Watchdog // that a step may wait for; it may return nil
 	workers sync.WaitGroup
@@ -38,15 +38,15 @@ type job[K comparable] struct {
 
 // failure describes the failed steps of a job since its last success.
 type failure struct {
-	count int
-	since time.Time
-	last  error
+	pauses backoff.Backoff
+	since  time.Time
+	last   error
 }
 
 // newPool returns a pool that runs until ctx ends.
-func newPool[K comparable](ctx context.Context, size func() int, backoff Backoff, step func(context.Context, K) (bool, error)) *pool[K] {
+func newPool[K comparable](ctx context.Context, size func() int, pauses backoff.Backoff, step func(context.Context, K) (bool, error)) *pool[K] {
 	noDisk := func(K) *vfs.Watchdog { return nil }
-	return &pool[K]{ctx: ctx, size: size, backoff: backoff, step: step, disk: noDisk, jobs: map[K]*job[K]{}}
+	return &pool[K]{ctx: ctx, size: size, pauses: pauses, step: step, disk: noDisk, jobs: map[K]*job[K]{}}
 }
 
 // add sees to it that a step for the key begins after this call. It does not shorten the wait after a failure.
@@ -138,8 +138,11 @@ func (p *pool[K]) finish(j *job[K], more bool, err error) {
 	*j = job[K]{key: j.key, failure: j.failure}
 	switch {
 	case failed:
-		j.failure.add(err)
-		j.retry = time.AfterFunc(p.backoff.after(j.failure.count), func() { p.resume(j) })
+		if j.failure.last == nil {
+			j.failure = failure{pauses: p.pauses, since: time.Now()}
+		}
+		j.failure.last = err
+		j.retry = time.AfterFunc(j.failure.pauses.Next(), func() { p.resume(j) })
 	case more:
 		j.failure = failure{}
 		p.queue = append(p.queue, j)
@@ -169,7 +172,7 @@ func (p *pool[K]) failures() map[K]failure {
 	defer p.mu.Unlock()
 	failed := map[K]failure{}
 	for key, j := range p.jobs {
-		if j.failure.count > 0 {
+		if j.failure.last != nil {
 			failed[key] = j.failure
 		}
 	}
@@ -189,7 +192,7 @@ func (p *pool[K]) failureOf(key K) failure {
 // failingFor returns for how long the steps of a job have failed; 0 if the last one has not.
 func (p *pool[K]) failingFor(key K) time.Duration {
 	f := p.failureOf(key)
-	if f.count == 0 {
+	if f.last == nil {
 		return 0
 	}
 	return time.Since(f.since)
@@ -212,22 +215,4 @@ func (p *pool[K]) close() {
 	}
 	p.mu.Unlock()
 	p.workers.Wait()
-}
-
-func (f *failure) add(err error) {
-	if f.count == 0 {
-		f.since = time.Now()
-	}
-	f.count++
-	f.last = err
-}
-
-// after returns the wait after a number of failures in a row.
-func (b Backoff) after(failures int) time.Duration {
-	wait := max(b.First, time.Millisecond)
-	for i := 1; i < failures && wait < b.Max; i++ {
-		wait *= 2
-	}
-	wait = min(wait, max(b.Max, time.Millisecond))
-	return time.Duration(float64(wait) * (1 + b.Jitter*(2*rand.Float64()-1)))
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
@@ -19,7 +20,7 @@ func TestPoolLeavesAHungDiskBehind(t *testing.T) {
 		watchdog := vfs.NewWatchdog(&vfs.Fault{FS: vfstest.NewMem(nil), Hook: freezer.Hook}, "/hung", time.Second)
 		go watchdog.Run(t.Context().Done(), func() {})
 		ended := make(chan string, 4)
-		p := newPool(t.Context(), func() int { return 1 }, Backoff{First: time.Second, Max: time.Second}, func(_ context.Context, path string) (bool, error) {
+		p := newPool(t.Context(), func() int { return 1 }, backoff.Backoff{First: time.Second, Max: time.Second}, func(_ context.Context, path string) (bool, error) {
 			err := freezer.Hook(vfs.OpWrite, path)
 			ended <- path
 			return false, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/turn"
 	"gregor/internal/network/quota"
 )
 
@@ -20,10 +21,12 @@ const quotaRecheck = time.Second
 type copyQuota struct {
 	limit  func() int64
 	window quota.Window
-	turn   chan struct{} // holds a token while a copy waits; the others wait for it in their order, and it guards the next two fields
-	used   float64       // bytes that were copied, less what the quota has allowed since
-	usedAt time.Time
-	unused atomic.Int64 // bytes that were given back, and are still in used
+	// waiting is held while a copy waits for the quota, so that copies proceed in the order of
+	// their arrival. It guards used and usedAt.
+	waiting turn.Mutex
+	used    float64 // bytes that were copied, less what the quota has allowed since
+	usedAt  time.Time
+	unused  atomic.Int64 // bytes that were given back, and are still in used
 
 	mu    sync.Mutex // a leaf
 	waits []quotaWait
@@ -35,18 +38,12 @@ type quotaWait struct {
 	length time.Duration
 }
 
-func newCopyQuota(limit func() int64, window quota.Window) *copyQuota {
-	return &copyQuota{limit: limit, window: window, turn: make(chan struct{}, 1)}
-}
-
 // take waits until a segment may be copied, and counts it.
 func (q *copyQuota) take(ctx context.Context, size int64) error {
-	select {
-	case q.turn <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := q.waiting.Lock(ctx); err != nil {
+		return err
 	}
-	defer func() { <-q.turn }()
+	defer q.waiting.Unlock()
 	for {
 		wait := q.tryTake(size, time.Now())
 		if wait == 0 {

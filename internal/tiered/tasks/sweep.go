@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -76,9 +75,6 @@ func (s *sweeper) takeFresh() []metadata.UUID {
 func (s *sweeper) noteDeleted(ids []metadata.UUID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.deleted == nil {
-		s.deleted = map[metadata.UUID]bool{}
-	}
 	for _, id := range ids {
 		s.deleted[id] = true
 	}
@@ -219,11 +215,7 @@ func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition, notOwner e
 		t.sweeper.forgetDeleted(id.TopicID)
 		return notOwner
 	}
-	err := withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.MarkDeleted(ctx, id) })
-	if err != nil {
-		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
-	}
-	return nil
+	return writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.MarkDeleted(ctx, id) })
 }
 
 // notOwner returns an error only if the store says that the prefix is another cluster's.

@@ -2,7 +2,6 @@ package tasks
 
 import (
 	"context"
-	"fmt"
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered"
@@ -32,7 +31,7 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 	marks = append(marks, openNotices(f.view)...)
 	marks = append(marks, notice)
 	if err := t.record(ctx, tiered.DeleteStarted, marks...); err != nil {
-		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+		return err
 	}
 	t.deletions.add(p.id)
 	return nil
@@ -40,9 +39,9 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 
 // giveNotice commits a notice, and reports whether tiering was still off after that. If so, the notice precedes the next switching on.
 func (t *Tasks) giveNotice(ctx context.Context, p *partition, f facts, notice tiered.Segment) (isOff bool, err error) {
-	err = withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, notice) })
+	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, notice) })
 	if err != nil {
-		return false, fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+		return false, err
 	}
 	if err := t.awaitMetadata(ctx); err != nil {
 		return false, err

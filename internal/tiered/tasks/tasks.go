@@ -11,6 +11,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -93,11 +94,11 @@ func New(o Options) *Tasks {
 		stop:     stop,
 		wake:     make(chan struct{}, 1),
 		logLimit: logging.NewLogLimiter(o.Log),
-		quota:    newCopyQuota(o.CopyBytesPerSecond, o.CopyWindow),
+		quota:    &copyQuota{limit: o.CopyBytesPerSecond, window: o.CopyWindow},
 		pace:     pace{bytesPerSecond: o.UploadBytesPerSecond},
 	}
 	t.partitions.Store(&map[tiered.Partition]*partition{})
-	t.sweeper.wake = make(chan struct{}, 1)
+	t.sweeper = sweeper{wake: make(chan struct{}, 1), deleted: map[metadata.UUID]bool{}, purged: map[metadata.UUID]int64{}}
 	t.surveys = newPool(ctx, o.Followers, o.Backoff, t.survey)
 	t.copies = newPool(ctx, o.Copiers, o.Backoff, t.copyStep)
 	t.deletions = newPool(ctx, o.Expirers, o.Backoff, t.deleteStep)
@@ -254,7 +255,7 @@ func (t *Tasks) currentView(ctx context.Context, id tiered.Partition) (catalog.V
 	}
 	err := withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Sync(ctx, id) })
 	if err != nil {
-		return catalog.View{}, fmt.Errorf("cannot read %s: %w", tiered.MetadataTopic, err)
+		return catalog.View{}, fmt.Errorf("cannot read %s: %w", ident.RemoteLogTopic, err)
 	}
 	return t.o.Catalog.View(id)
 }
@@ -271,7 +272,15 @@ func (t *Tasks) record(ctx context.Context, state tiered.State, segments ...tier
 		s.EventMs = t.o.Now().UnixMilli()
 		updates[i] = s
 	}
-	return withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Update(ctx, updates...) })
+	return writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Update(ctx, updates...) })
+}
+
+// writeCatalog is like withTimeout, but its error names the catalog's topic.
+func writeCatalog(ctx context.Context, write func(context.Context) error) error {
+	if err := withTimeout(ctx, write); err != nil {
+		return fmt.Errorf("cannot write to %s: %w", ident.RemoteLogTopic, err)
+	}
+	return nil
 }
 
 // withTimeout makes a call that waits for the catalog or the controllers.

@@ -15,9 +15,6 @@ func (t *Tasks) TopicPurged(id metadata.UUID, deletedMs int64) {
 	s := &t.sweeper
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.purged == nil {
-		s.purged = map[metadata.UUID]int64{}
-	}
 	s.purged[id] = deletedMs
 	wake.Up(s.wake)
 }

@@ -12,7 +12,7 @@ var ownership = []mutation{
 		"if !has {", "if !has && false {",
 		"internal/tiered/owner", "TestACopyIsBehindOnceTheOriginalHasGoneOn"},
 	{"keep the token after a copy has applied", "tiered/owner/admission.go",
-		"g.askForMove()", "",
+		"wake.Up(g.moveWanted)", "_ = wake.Up",
 		"internal/tiered/owner", "TestACopyOfARunningClusterNeverWrites"},
 	{"take an outage of the store for the silence of the writers", "tiered/owner/silence.go",
 		"if err != nil {", "if false {",

@@ -52,7 +52,7 @@ func (r *run) checkStore(c *conversion) {
 	if !r.settings.HasTiering() {
 		return
 	}
-	storage, err := setup.FromValues(r.settings, setup.Surroundings{FS: vfs.OS{}, Getenv: os.Getenv})
+	storage, err := setup.FromValues(r.settings, setup.Options{FS: vfs.OS{}, Getenv: os.Getenv})
 	if err == nil {
 		err = storage.Store.Close()
 	}

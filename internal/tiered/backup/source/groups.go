@@ -19,14 +19,13 @@ import (
 )
 
 const (
-	offsetsTopic = ident.OffsetsTopic
 	// groupsAtOnce keeps each request to a coordinator short, so that the requests of clients get their turns in between.
 	groupsAtOnce = 32
 )
 
 // shards returns the groups that this broker coordinates. A shard is complete or left out, and the error says why one is.
 func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[string]backup.ID, now time.Time) ([]backup.Shard, error) {
-	offsets := image.Topic(offsetsTopic)
+	offsets := image.Topic(ident.OffsetsTopic)
 	if offsets == nil {
 		return nil, nil
 	}
@@ -39,13 +38,13 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 		}
 		l, leads := b.ledLog(offsets.ID, int32(i))
 		if !leads {
-			lacks = fmt.Errorf("the groups of %s-%d cannot be read: this broker does not serve its log", offsetsTopic, i)
+			lacks = fmt.Errorf("the groups of %s-%d cannot be read: this broker does not serve its log", ident.OffsetsTopic, i)
 			continue
 		}
 		shard := backup.Shard{Partition: int32(i), LeaderEpoch: l.LeaderEpoch, At: now, End: l.End, Lineage: l.Lineage}
 		shared, err := b.readShard(ctx, &shard, topics)
 		if err != nil {
-			lacks = fmt.Errorf("the groups of %s-%d cannot be read: %w", offsetsTopic, i, err)
+			lacks = fmt.Errorf("the groups of %s-%d cannot be read: %w", ident.OffsetsTopic, i, err)
 			continue
 		}
 		shards = append(shards, shard)

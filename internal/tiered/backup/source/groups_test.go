@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered/backup"
 )
 
 func TestOffsetsDoNotCountIfTheCoordinatorsHaveSeenTheirTopicGo(t *testing.T) {
 	delta := metadata.NewDelta(metadata.NewImage("c"))
-	if err := delta.Apply(&metadata.TopicRecord{Name: offsetsTopic, TopicID: metadata.UUID{1: 1}}); err != nil {
+	if err := delta.Apply(&metadata.TopicRecord{Name: ident.OffsetsTopic, TopicID: metadata.UUID{1: 1}}); err != nil {
 		t.Fatal(err)
 	}
 	image := delta.Image(1, 0)

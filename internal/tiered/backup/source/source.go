@@ -13,7 +13,6 @@ import (
 	"gregor/internal/metadata/schemausage"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
-	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 )
@@ -47,7 +46,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 			return b.isLedElsewhere(image.TopicByID(metadata.UUID(topic)), partition)
 		},
 		ShardLedElsewhere: func(partition int32) bool {
-			return b.isLedElsewhere(image.Topic(offsetsTopic), partition)
+			return b.isLedElsewhere(image.Topic(ident.OffsetsTopic), partition)
 		},
 	}
 	s.TopicDefaults = b.topicDefaults()
@@ -56,7 +55,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 	s.NoRegistry = len(s.SchemaIDs) == 0 && image.Topic(s.SchemasTopic) == nil && !schemausage.IsServed(image, s.SchemasTopic)
 	tieredTopics := map[string]backup.ID{}
 	for topic := range image.Topics() {
-		if isInternal(topic.Name) || len(topic.Partitions) == 0 {
+		if ident.IsInternal(topic.Name) || topic.Name == ident.RemoteLogTopic || len(topic.Partitions) == 0 {
 			continue
 		}
 		saved := savedTopic(image, topic, s.TopicDefaults)
@@ -78,14 +77,6 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 		s.Lacks = fmt.Errorf("the schemas of topic %s cannot be read: %w", s.SchemasTopic, err)
 	}
 	return s
-}
-
-func isInternal(topic string) bool {
-	switch topic {
-	case offsetsTopic, ident.TransactionsTopic, ident.ShareStateTopic, tiered.MetadataTopic:
-		return true
-	}
-	return false
 }
 
 func (b Broker) isLedElsewhere(topic *metadata.Topic, partition int32) bool {
