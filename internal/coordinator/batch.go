@@ -1,6 +1,10 @@
 package coordinator
 
-import "gregor/internal/protocol/record"
+import (
+	"slices"
+
+	"gregor/internal/protocol/record"
+)
 
 // batch has the records that are decided but not appended yet. It also knows which offsets must be committed for
 // which positions.
@@ -70,8 +74,6 @@ func (b *batch) commit(watermark int64) (position int64, moved bool) {
 		b.committed = b.marks[n].position
 		n++
 	}
-	if n > 0 {
-		b.marks = b.marks[:copy(b.marks, b.marks[n:])]
-	}
+	b.marks = slices.Delete(b.marks, 0, n)
 	return b.committed, n > 0
 }

@@ -16,3 +16,9 @@ func Code(err error) *kerr.Error {
 	}
 	return kerr.CoordinatorNotAvailable
 }
+
+// IsRefused reports whether err is or wraps a [Refused].
+func IsRefused(err error) bool {
+	_, ok := errors.AsType[Refused](err)
+	return ok
+}

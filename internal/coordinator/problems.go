@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/base/health"
+	"gregor/internal/protocol/ident"
 )
 
 // ProblemFinder is a [Machine] that can have problems of its own.
@@ -39,7 +40,7 @@ func (r *Runtime[E, R]) ReportProblems(topic string, report health.Report) {
 	r.mu.Unlock()
 	for _, s := range shards {
 		s.problems.failures.Report(func(p health.Problem) {
-			p.Subject = fmt.Sprintf("%s-%d", topic, s.partition)
+			p.Subject = ident.TopicPartition{Topic: topic, Partition: s.partition}.String()
 			report(p)
 		})
 		if found := s.problems.ofMachine.Load(); found != nil {

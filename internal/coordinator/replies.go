@@ -1,5 +1,7 @@
 package coordinator
 
+import "slices"
+
 // replies are the unanswered requests of a shard: those that the machine has not answered yet (such as a JoinGroup
 // that waits for other members), and those whose answer waits for the high watermark.
 type replies[R any] struct {
@@ -77,17 +79,13 @@ func (p *replies[R]) release(committed int64, send func(R)) {
 		send(p.outgoing[n].body)
 		n++
 	}
-	if n > 0 {
-		rest := copy(p.outgoing, p.outgoing[n:])
-		clear(p.outgoing[rest:])
-		p.outgoing = p.outgoing[:rest]
-	}
+	p.outgoing = slices.Delete(p.outgoing, 0, n)
 	n = 0
 	for n < len(p.held) && p.held[n].position <= committed {
 		p.held[n].done(p.held[n].body, nil)
 		n++
 	}
-	p.drop(n)
+	p.held = slices.Delete(p.held, 0, n)
 }
 
 // expire answers replies whose deadline has passed with ErrTimeout.
@@ -98,16 +96,7 @@ func (p *replies[R]) expire(now int64) {
 		p.held[n].done(none, ErrTimeout)
 		n++
 	}
-	p.drop(n)
-}
-
-func (p *replies[R]) drop(n int) {
-	if n == 0 {
-		return
-	}
-	rest := copy(p.held, p.held[n:])
-	clear(p.held[rest:])
-	p.held = p.held[:rest]
+	p.held = slices.Delete(p.held, 0, n)
 }
 
 func (p *replies[R]) nextDue() (int64, bool) {

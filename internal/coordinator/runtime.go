@@ -1,8 +1,9 @@
 package coordinator
 
 import (
-	"io"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -44,7 +45,7 @@ func NewRuntime[E, R any](o Options[E, R]) *Runtime[E, R] {
 		o.Clock = SystemClock{}
 	}
 	if o.Logger == nil {
-		o.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
+		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	return &Runtime[E, R]{
 		options: o,
@@ -90,52 +91,69 @@ func (r *Runtime[E, R]) Resigned(partition, leaderEpoch int32) {
 // Submit passes an event to the shard of partition. done is called exactly once, possibly before Submit returns, with
 // the machine's reply or an error of this package. It must not block.
 func (r *Runtime[E, R]) Submit(partition int32, event E, done func(R, error)) {
-	r.mu.Lock()
-	s := r.shards[partition]
-	r.mu.Unlock()
-	if s == nil {
-		var none R
-		done(none, ErrNotCoordinator)
+	r.submit(partition, submission[E, R]{event: event, done: done})
+}
+
+// SubmitAll is like Submit, but submits event(p) to each partition p. It passes the replies to
+// collect, one call at a time, and calls done after the last reply. Neither may block.
+func (r *Runtime[E, R]) SubmitAll(partitions []int32, event func(int32) E, collect func(int32, R, error), done func()) {
+	if len(partitions) == 0 {
+		done()
 		return
 	}
-	s.submit(event, done)
+	var mu sync.Mutex
+	left := len(partitions)
+	for _, p := range partitions {
+		r.Submit(p, event(p), func(reply R, err error) {
+			mu.Lock()
+			collect(p, reply, err)
+			left--
+			last := left == 0
+			mu.Unlock()
+			if last {
+				done()
+			}
+		})
+	}
+}
+
+// Broadcast is like SubmitAll, but submits the same event to each partition.
+func (r *Runtime[E, R]) Broadcast(partitions []int32, event E, collect func(R, error), done func()) {
+	same := func(int32) E { return event }
+	r.SubmitAll(partitions, same, func(_ int32, reply R, err error) { collect(reply, err) }, done)
 }
 
 // Mark writes a transaction marker to the log of partition and passes it to the machine. done is called exactly once:
 // when the marker is committed, or with a [Refused] or another error of this package.
 func (r *Runtime[E, R]) Mark(partition int32, m Marker, done func(error)) {
+	r.submit(partition, submission[E, R]{marker: &m, done: func(_ R, err error) { done(err) }})
+}
+
+func (r *Runtime[E, R]) submit(partition int32, sub submission[E, R]) {
 	r.mu.Lock()
 	s := r.shards[partition]
 	r.mu.Unlock()
 	if s == nil {
-		done(ErrNotCoordinator)
+		var none R
+		sub.done(none, ErrNotCoordinator)
 		return
 	}
-	s.accept(submission[E, R]{marker: &m, done: func(_ R, err error) { done(err) }})
+	s.accept(sub)
 }
 
 // Partitions returns the partitions with a shard, loaded or not, in any order.
 func (r *Runtime[E, R]) Partitions() []int32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	ps := make([]int32, 0, len(r.shards))
-	for p := range r.shards {
-		ps = append(ps, p)
-	}
-	return ps
+	return slices.Collect(maps.Keys(r.shards))
 }
 
 // Close stops all shards and waits for their goroutines and jobs.
 func (r *Runtime[E, R]) Close() {
 	r.mu.Lock()
 	r.closed = true
-	var all []*Shard[E, R]
-	for _, s := range r.shards {
-		all = append(all, s)
-	}
-	for _, s := range r.former {
-		all = append(all, s)
-	}
+	all := slices.Collect(maps.Values(r.shards))
+	all = slices.AppendSeq(all, maps.Values(r.former))
 	clear(r.shards)
 	clear(r.former)
 	r.mu.Unlock()

@@ -8,7 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
+	"gregor/internal/base/wake"
 	"gregor/internal/protocol/record"
 )
 
@@ -83,10 +85,6 @@ func startShard[E, R any](o *Options[E, R], jobs *jobQueues, partition, leaderEp
 	return s
 }
 
-func (s *Shard[E, R]) submit(event E, done func(R, error)) {
-	s.accept(submission[E, R]{event: event, done: done})
-}
-
 func (s *Shard[E, R]) accept(sub submission[E, R]) {
 	var err error
 	s.mu.Lock()
@@ -117,12 +115,7 @@ func (s *Shard[E, R]) stop() {
 	}
 }
 
-func (s *Shard[E, R]) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *Shard[E, R]) signal() { wake.Up(s.wake) }
 
 // setState changes the state and returns true, unless the shard is closing.
 func (s *Shard[E, R]) setState(next state) bool {
@@ -156,7 +149,7 @@ func (s *Shard[E, R]) run() {
 	})
 	defer s.log.OnCommitted(nil)
 
-	backoff := minBackoff
+	pauses := backoff.Backoff{First: minBackoff, Max: maxBackoff}
 	for {
 		started := s.options.Clock.Now()
 		failed := loadWork
@@ -176,7 +169,7 @@ func (s *Shard[E, R]) run() {
 			default:
 				close(s.loaded)
 			}
-			backoff = minBackoff
+			pauses.Reset()
 			failed = appendWork
 			err = s.serve()
 		}
@@ -186,12 +179,12 @@ func (s *Shard[E, R]) run() {
 		}
 		s.noteFailure(failed, err)
 		s.dropAll(ErrAppend)
-		s.logger.Warn("coordinator failed and is unavailable until it has loaded its partition again", "error", err, "retry_in", backoff)
-		if !s.pause(backoff) {
+		pause := pauses.Next()
+		s.logger.Warn("coordinator failed and is unavailable until it has loaded its partition again", "error", err, "retry_in", pause)
+		if !s.pause(pause) {
 			s.dropAll(ErrNotCoordinator)
 			return
 		}
-		backoff = min(2*backoff, maxBackoff)
 	}
 }
 

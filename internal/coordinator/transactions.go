@@ -1,10 +1,6 @@
 package coordinator
 
-import (
-	"errors"
-
-	"gregor/internal/protocol/record"
-)
+import "gregor/internal/protocol/record"
 
 // appendTransactional writes the records of a decision as a batch of the producer's transaction. Unlike other records
 // they are applied after the append: the log may refuse them because of the producer's state, and that must not
@@ -20,7 +16,7 @@ func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err er
 		Transactional: true,
 	}, out.Records, now.WallMs)
 	last, err := s.log.AppendTransactional(s.leaderEpoch, batch, out.Guard)
-	if bad := (Refused{}); errors.As(err, &bad) {
+	if IsRefused(err) {
 		for _, reply := range out.Replies {
 			s.replies.fail(reply.To, err)
 		}
@@ -43,7 +39,7 @@ func (s *Shard[E, R]) mark(m Marker, to Token) error {
 		return err
 	}
 	last, err := s.log.AppendMarker(s.leaderEpoch, m)
-	if bad := (Refused{}); errors.As(err, &bad) {
+	if IsRefused(err) {
 		s.replies.fail(to, err)
 		return nil
 	}

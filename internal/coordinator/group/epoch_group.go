@@ -42,9 +42,15 @@ type epochGroup struct {
 type groupSoft struct {
 	retryMs int64 // topics are being created, or share state is being changed; do not ask again before this time
 
+	// expressions is the state of each regular expression that a consumer group subscribes to.
+	expressions map[string]*expression
+
+	// ledgerFor records the inputs for which prepareState last found no work for a share group.
+	ledgerFor inputs
+	// checkMs is when a share group next checks that its initialized partitions still have state.
+	checkMs int64
+
 	targetSoft
-	consumerSoft
-	shareSoft
 	streamsSoft
 }
 

@@ -22,7 +22,7 @@ type targetSoft struct {
 
 // updateEpoch raises the group epoch if the assignment is stale, or if the caller has a reason of its own. See epoch_hash.go.
 func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
-	m.updatePlan(g)
+	m.planOf(g) // refreshes g.soft.plan, which epochRecord reads
 	hash := m.stateHash(g)
 	configs := m.assignmentConfigs(g)
 	// A failover can cut the records that pass the tasks of a static member on. The hash does not show that.

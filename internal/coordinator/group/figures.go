@@ -9,17 +9,13 @@ import (
 // Summaries describes the groups that this broker coordinates, in any order. Unlike ListGroups it only leaves out a partition that is
 // being loaded, so that the other groups keep their metrics.
 func (s *Service) Summaries(done func([]Summary)) {
-	var parts []part
-	for _, p := range s.runtime.Partitions() {
-		parts = append(parts, part{partition: p})
-	}
 	var all []Summary
-	take := func(_ part, reply kmsg.Response, err error) {
+	collect := func(reply kmsg.Response, err error) {
 		if err == nil {
 			all = append(all, reply.(summaries).groups...)
 		}
 	}
-	s.spread(parts, func(part) Event { return Event{Summarize: true} }, take, func() { done(all) })
+	s.runtime.Broadcast(s.runtime.Partitions(), Event{Summarize: true}, collect, func() { done(all) })
 }
 
 // Rebalances returns how many rebalances this broker has coordinated since its start, by the type of the group.

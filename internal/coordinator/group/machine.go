@@ -1,7 +1,6 @@
 package group
 
 import (
-	"io"
 	"log/slog"
 
 	"gregor/internal/base/clock"
@@ -55,7 +54,7 @@ type Machine struct {
 // nil.
 func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	if logger == nil {
-		logger = slog.New(slog.NewTextHandler(io.Discard, nil))
+		logger = slog.New(slog.DiscardHandler)
 	}
 	return &Machine{
 		config: config, logger: logger, countRebalance: func(string) {},

@@ -2,6 +2,7 @@ package group
 
 import (
 	"cmp"
+	"slices"
 
 	"gregor/internal/coordinator"
 )
@@ -141,11 +142,7 @@ func (m *Machine) Committed(position int64) {
 		}
 		n++
 	}
-	if n > 0 {
-		rest := copy(m.uncommitted, m.uncommitted[n:])
-		clear(m.uncommitted[rest:])
-		m.uncommitted = m.uncommitted[:rest]
-	}
+	m.uncommitted = slices.Delete(m.uncommitted, 0, n)
 }
 
 // Mark ends a transaction: its offsets take effect or are dropped.

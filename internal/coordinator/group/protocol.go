@@ -1,6 +1,10 @@
 package group
 
-import "gregor/internal/base/javahash"
+import (
+	"encoding/binary"
+
+	"gregor/internal/base/javahash"
+)
 
 // consumerProtocolType is the protocol type of consumers. Other users of the group protocol, such as Connect, have
 // their own.
@@ -64,7 +68,7 @@ func readSubscription(b []byte, into map[string]struct{}) bool {
 	if len(b) < 6 {
 		return false
 	}
-	n := int(int32(uint32(b[2])<<24 | uint32(b[3])<<16 | uint32(b[4])<<8 | uint32(b[5])))
+	n := int(int32(binary.BigEndian.Uint32(b[2:])))
 	b = b[6:]
 	if n < 0 || n > len(b)/2 {
 		return false
@@ -73,7 +77,7 @@ func readSubscription(b []byte, into map[string]struct{}) bool {
 		if len(b) < 2 {
 			return false
 		}
-		size := int(b[0])<<8 | int(b[1])
+		size := int(binary.BigEndian.Uint16(b))
 		if size > len(b)-2 || size > 1<<15-1 {
 			return false
 		}

@@ -89,18 +89,9 @@ func (m *Machine) completeIfAllJoined(g *group) {
 func (m *Machine) completeJoin(g *group) {
 	l := g.live
 	m.timers.cancel(&l.joinTimer)
-	var absent []*member
-	for _, mb := range l.order {
-		if !mb.awaitsJoin() && mb.instanceID == nil {
-			absent = append(absent, mb)
-		}
-	}
-	for _, mb := range absent {
-		m.timers.cancel(&mb.heartbeat)
-		l.remove(mb)
-	}
+	absent := m.removeAbsent(l, func(mb *member) bool { return !mb.awaitsJoin() && mb.instanceID == nil })
 	if len(absent) > 0 {
-		m.logger.Info("removed members that did not join the rebalance in time", "group", g.id, "members", names(absent))
+		m.logger.Info("removed members that did not join the rebalance in time", "group", g.id, "members", strings.Join(absent, ", "))
 	}
 	if len(l.members) > 0 && !l.electJoined() {
 		// Static members that have not joined stay members until their session expires.
@@ -138,12 +129,18 @@ func (m *Machine) completeJoin(g *group) {
 	m.scheduleSyncTimeout(g)
 }
 
-func names(ms []*member) string {
-	ids := make([]string, len(ms))
-	for i, mb := range ms {
-		ids[i] = mb.id
+// removeAbsent removes the members for which isAbsent returns true, and returns their ids.
+func (m *Machine) removeAbsent(l *live, isAbsent func(*member) bool) (ids []string) {
+	for _, mb := range l.order {
+		if isAbsent(mb) {
+			ids = append(ids, mb.id)
+		}
 	}
-	return strings.Join(ids, ", ")
+	for _, id := range ids {
+		m.timers.cancel(&l.members[id].heartbeat)
+		l.remove(l.members[id])
+	}
+	return ids
 }
 
 // scheduleSyncTimeout removes members that have joined but do not ask for their assignment within the rebalance
@@ -151,20 +148,13 @@ func names(ms []*member) string {
 func (m *Machine) scheduleSyncTimeout(g *group) {
 	l := g.live
 	m.timers.schedule(&l.syncTimer, m.now+l.rebalanceTimeoutMs(), func() {
-		var absent []*member
-		for _, mb := range l.order {
-			if _, ok := l.unsynced[mb.id]; ok {
-				absent = append(absent, mb)
-			}
+		absent := m.removeAbsent(l, func(mb *member) bool {
+			_, unsynced := l.unsynced[mb.id]
+			return unsynced
+		})
+		if len(absent) > 0 {
+			m.prepareRebalance(g, "members did not ask for their assignment in time: "+strings.Join(absent, ", "))
 		}
-		if len(absent) == 0 {
-			return
-		}
-		for _, mb := range absent {
-			m.timers.cancel(&mb.heartbeat)
-			l.remove(mb)
-		}
-		m.prepareRebalance(g, "members did not ask for their assignment in time: "+names(absent))
 	})
 }
 

@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -53,7 +54,7 @@ func decode(key, value []byte) (entry, error) {
 	if len(key) < 2 {
 		return entry{}, fmt.Errorf("%w: key of %d bytes", ErrBadRecord, len(key))
 	}
-	e := entry{keyType: int16(key[0])<<8 | int16(key[1])}
+	e := entry{keyType: int16(binary.BigEndian.Uint16(key))}
 	switch e.keyType {
 	case keyLegacyOffset, keyOffset:
 		return e, e.decodeOffset(key, value)

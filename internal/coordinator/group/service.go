@@ -1,7 +1,6 @@
 package group
 
 import (
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -128,9 +127,4 @@ func (s *Service) OnTopicsDeleted(names []string, trashed map[string]metadata.UU
 	for _, p := range s.runtime.Partitions() {
 		s.runtime.Submit(p, Event{DeletedTopics: names, Trashed: trashed}, func(kmsg.Response, error) {})
 	}
-}
-
-func isRefused(err error) bool {
-	r := coordinator.Refused{}
-	return errors.As(err, &r)
 }

@@ -1,7 +1,8 @@
 package group
 
 import (
-	"sync"
+	"maps"
+	"slices"
 
 	"gregor/internal/coordinator"
 
@@ -9,77 +10,57 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Requests about several groups are split by partition, and the replies are combined.
-
-// part is the share of one partition: the indexes of its groups in the request.
-type part struct {
-	partition int32
-	at        []int
+// scatter splits a request about several groups by partition, and combines the replies. In is a
+// group's entry in the request, and Out is its entry in the response.
+type scatter[In, Out any] struct {
+	// id returns the group id of an entry.
+	id func(In) string
+	// request builds the request for the groups of one partition.
+	request func([]In) kmsg.Request
+	// results returns the entries of one partition's reply. It is never called concurrently.
+	results func(kmsg.Response) []Out
+	// failed builds the entry of a group whose partition returned an error.
+	failed func(group string, code int16) Out
 }
 
-// divide assigns n groups to their partitions.
-func (s *Service) divide(n int, group func(int) string) []part {
-	var parts []part
-	byPartition := map[int32]int{}
-	for i := range n {
-		p := s.PartitionFor(group(i))
-		k, ok := byPartition[p]
-		if !ok {
-			k = len(parts)
-			byPartition[p] = k
-			parts = append(parts, part{partition: p})
-		}
-		parts[k].at = append(parts[k].at, i)
+// run submits the requests, and calls done with one result for each group, in the order of groups.
+func (x scatter[In, Out]) run(s *Service, c Caller, groups []In, done func([]Out)) {
+	indexes := map[int32][]int{}
+	for i, g := range groups {
+		p := s.PartitionFor(x.id(g))
+		indexes[p] = append(indexes[p], i)
 	}
-	return parts
-}
-
-// spread submits one event for each part. take gets the replies and errors, one call at a time. done is called after
-// the last one.
-func (s *Service) spread(parts []part, event func(part) Event, take func(part, kmsg.Response, error), done func()) {
-	if len(parts) == 0 {
-		done()
-		return
+	event := func(p int32) Event {
+		return Event{Caller: c, Request: x.request(convert(indexes[p], func(i int) In { return groups[i] }))}
 	}
-	var mu sync.Mutex
-	left := len(parts)
-	for _, p := range parts {
-		s.runtime.Submit(p.partition, event(p), func(r kmsg.Response, err error) {
-			mu.Lock()
-			take(p, r, err)
-			left--
-			last := left == 0
-			mu.Unlock()
-			if last {
-				done()
+	all := make([]Out, len(groups))
+	collect := func(p int32, reply kmsg.Response, err error) {
+		if err != nil {
+			for _, i := range indexes[p] {
+				all[i] = x.failed(x.id(groups[i]), coordinator.Code(err).Code)
 			}
-		})
+			return
+		}
+		for k, result := range x.results(reply) {
+			all[indexes[p][k]] = result
+		}
 	}
+	s.runtime.SubmitAll(slices.Sorted(maps.Keys(indexes)), event, collect, func() { done(all) })
 }
 
 // OffsetFetch answers for the groups of req.Groups. The caller converts versions before 8. Topics are given by name,
 // and also by id if the request used ids. If Topics is nil, all offsets are returned.
 func (s *Service) OffsetFetch(c Caller, req *kmsg.OffsetFetchRequest, done func(*kmsg.OffsetFetchResponse)) {
-	r := kmsg.NewPtrOffsetFetchResponse()
-	r.Groups = make([]kmsg.OffsetFetchResponseGroup, len(req.Groups))
-	parts := s.divide(len(req.Groups), func(i int) string { return req.Groups[i].Group })
-	s.spread(parts, func(p part) Event {
-		q := kmsg.NewPtrOffsetFetchRequest()
-		q.RequireStable = req.RequireStable
-		for _, i := range p.at {
-			q.Groups = append(q.Groups, req.Groups[i])
-		}
-		return Event{Caller: c, Request: q}
-	}, func(p part, reply kmsg.Response, err error) {
-		for k, i := range p.at {
-			if err == nil {
-				r.Groups[i] = reply.(*kmsg.OffsetFetchResponse).Groups[k]
-				continue
-			}
-			r.Groups[i] = kmsg.NewOffsetFetchResponseGroup()
-			r.Groups[i].Group, r.Groups[i].ErrorCode = req.Groups[i].Group, coordinator.Code(err).Code
-		}
-	}, func() { done(r) })
+	type result = kmsg.OffsetFetchResponseGroup
+	fetch := scatter[kmsg.OffsetFetchRequestGroup, result]{
+		id: func(g kmsg.OffsetFetchRequestGroup) string { return g.Group },
+		request: func(groups []kmsg.OffsetFetchRequestGroup) kmsg.Request {
+			return &kmsg.OffsetFetchRequest{Groups: groups, RequireStable: req.RequireStable}
+		},
+		results: func(reply kmsg.Response) []result { return reply.(*kmsg.OffsetFetchResponse).Groups },
+		failed:  func(id string, code int16) result { return result{Group: id, ErrorCode: code} },
+	}
+	fetch.run(s, c, req.Groups, func(all []result) { done(&kmsg.OffsetFetchResponse{Groups: all}) })
 }
 
 // withoutDuplicates removes duplicate names: the description of a large group is a million times as long as its name.
@@ -97,65 +78,46 @@ func withoutDuplicates(groups []string) []string {
 
 // DescribeGroups describes each group once.
 func (s *Service) DescribeGroups(c Caller, req *kmsg.DescribeGroupsRequest, done func(*kmsg.DescribeGroupsResponse)) {
-	r := kmsg.NewPtrDescribeGroupsResponse()
-	wanted := withoutDuplicates(req.Groups)
-	r.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(wanted))
-	parts := s.divide(len(wanted), func(i int) string { return wanted[i] })
-	s.spread(parts, func(p part) Event {
-		q := kmsg.NewPtrDescribeGroupsRequest()
-		for _, i := range p.at {
-			q.Groups = append(q.Groups, wanted[i])
-		}
-		return Event{Caller: c, Request: q}
-	}, func(p part, reply kmsg.Response, err error) {
-		for k, i := range p.at {
-			if err == nil {
-				r.Groups[i] = reply.(*kmsg.DescribeGroupsResponse).Groups[k]
-				continue
-			}
-			r.Groups[i] = kmsg.NewDescribeGroupsResponseGroup()
-			r.Groups[i].Group, r.Groups[i].ErrorCode = wanted[i], coordinator.Code(err).Code
-		}
-	}, func() { done(r) })
+	type result = kmsg.DescribeGroupsResponseGroup
+	describe := scatter[string, result]{
+		id:      func(id string) string { return id },
+		request: func(ids []string) kmsg.Request { return &kmsg.DescribeGroupsRequest{Groups: ids} },
+		results: func(reply kmsg.Response) []result { return reply.(*kmsg.DescribeGroupsResponse).Groups },
+		failed: func(id string, code int16) result {
+			r := kmsg.NewDescribeGroupsResponseGroup()
+			r.Group, r.ErrorCode = id, code
+			return r
+		},
+	}
+	describe.run(s, c, withoutDuplicates(req.Groups), func(all []result) {
+		done(&kmsg.DescribeGroupsResponse{Groups: all})
+	})
 }
 
 // DeleteGroups deletes empty groups and their offsets. A share group that has state fails and returns work. Ask again when that is
 // finished.
 func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done func(*kmsg.DeleteGroupsResponse, []Work)) {
+	type result = kmsg.DeleteGroupsResponseGroup
 	var work []Work
-	r := kmsg.NewPtrDeleteGroupsResponse()
-	wanted := withoutDuplicates(req.Groups)
-	r.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(wanted))
-	parts := s.divide(len(wanted), func(i int) string { return wanted[i] })
-	s.spread(parts, func(p part) Event {
-		q := kmsg.NewPtrDeleteGroupsRequest()
-		for _, i := range p.at {
-			q.Groups = append(q.Groups, wanted[i])
-		}
-		return Event{Caller: c, Request: q}
-	}, func(p part, reply kmsg.Response, err error) {
-		deleted, _ := reply.(deletion)
-		work = append(work, deleted.work...)
-		for k, i := range p.at {
-			if err == nil {
-				r.Groups[i] = deleted.Groups[k]
-				continue
-			}
-			r.Groups[i] = kmsg.NewDeleteGroupsResponseGroup()
-			r.Groups[i].Group, r.Groups[i].ErrorCode = wanted[i], coordinator.Code(err).Code
-		}
-	}, func() { done(r, work) })
+	remove := scatter[string, result]{
+		id:      func(id string) string { return id },
+		request: func(ids []string) kmsg.Request { return &kmsg.DeleteGroupsRequest{Groups: ids} },
+		results: func(reply kmsg.Response) []result {
+			work = append(work, reply.(deletion).work...)
+			return reply.(deletion).Groups
+		},
+		failed: func(id string, code int16) result { return result{Group: id, ErrorCode: code} },
+	}
+	remove.run(s, c, withoutDuplicates(req.Groups), func(all []result) {
+		done(&kmsg.DeleteGroupsResponse{Groups: all}, work)
+	})
 }
 
 // ListGroups lists the groups of the partitions that this broker leads. If one partition is still loading, the whole
 // request fails, so that nobody gets an incomplete list. Partitions that this broker has just lost are left out.
 func (s *Service) ListGroups(c Caller, req *kmsg.ListGroupsRequest, done func(*kmsg.ListGroupsResponse)) {
 	r := kmsg.NewPtrListGroupsResponse()
-	var parts []part
-	for _, p := range s.runtime.Partitions() {
-		parts = append(parts, part{partition: p})
-	}
-	s.spread(parts, func(part) Event { return Event{Caller: c, Request: req} }, func(_ part, reply kmsg.Response, err error) {
+	s.runtime.Broadcast(s.runtime.Partitions(), Event{Caller: c, Request: req}, func(reply kmsg.Response, err error) {
 		if err == nil {
 			r.Groups = append(r.Groups, reply.(*kmsg.ListGroupsResponse).Groups...)
 		} else if e := coordinator.Code(err); e != kerr.NotCoordinator {

@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/group/topology"
+	"gregor/internal/protocol/ident"
 )
 
 // Measurement asks how large the changelogs of a streams group's tasks are. The receiver gets the first and the end offsets of
@@ -18,13 +19,8 @@ type Measurement struct {
 	index     *topology.Index
 	startedMs int64
 	// A store that uses its source topic as its changelog is restored up to the committed offset. Only warm-up tasks have an entry.
-	committed map[changelogPartition]int64
+	committed map[ident.TopicPartition]int64
 	sizes     map[string][]changelogSize // by subtopology and partition; nil before Sum
-}
-
-type changelogPartition struct {
-	topic     string
-	partition int32
 }
 
 // changelogSize has sums over the changelogs of a task.
@@ -46,15 +42,15 @@ func (c *Measurement) Sum(starts, ends map[string][]int64) {
 		sizes := make([]changelogSize, c.plan.Tasks[set])
 		for _, topic := range topics {
 			for p := range sizes {
-				c.add(&sizes[p], changelogPartition{topic, int32(p)}, starts[topic], ends[topic])
+				c.add(&sizes[p], ident.TopicPartition{Topic: topic, Partition: int32(p)}, starts[topic], ends[topic])
 			}
 		}
 		c.sizes[set] = sizes
 	}
 }
 
-func (c *Measurement) add(size *changelogSize, at changelogPartition, starts, ends []int64) {
-	p := int(at.partition)
+func (c *Measurement) add(size *changelogSize, at ident.TopicPartition, starts, ends []int64) {
+	p := int(at.Partition)
 	if p >= min(len(starts), len(ends)) || starts[p] < 0 || ends[p] < 0 {
 		size.unknown = true
 		return
@@ -99,7 +95,7 @@ func (m *Machine) measureIfNeeded(g *epochGroup, mb *epochMember) *Measurement {
 		return nil
 	}
 	g.soft.measureMs = m.now + measurementTimeoutMs
-	c := &Measurement{plan: plan, index: g.topologyIndex(), startedMs: m.now, committed: map[changelogPartition]int64{}}
+	c := &Measurement{plan: plan, index: g.topologyIndex(), startedMs: m.now, committed: map[ident.TopicPartition]int64{}}
 	for _, other := range g.members {
 		for _, t := range warmupsIn(other.assigned) {
 			m.noteCommitted(g, t, c)
@@ -117,7 +113,7 @@ func (m *Machine) noteCommitted(g *epochGroup, t assign.Task, c *Measurement) {
 		if s := m.offsets[g.id].get(topic, t.Partition); s != nil && s.latest != nil {
 			committed = max(s.latest.at, 0)
 		}
-		c.committed[changelogPartition{topic, t.Partition}] = committed
+		c.committed[ident.TopicPartition{Topic: topic, Partition: t.Partition}] = committed
 	}
 }
 

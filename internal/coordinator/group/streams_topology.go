@@ -91,9 +91,6 @@ func (m *Machine) planOf(g *epochGroup) *topology.Plan {
 	return plan
 }
 
-// updatePlan makes g.soft.plan fit the current topics.
-func (m *Machine) updatePlan(g *epochGroup) { m.planOf(g) }
-
 func isReady(p *topology.Plan) bool { return p != nil && p.Problem == nil }
 
 // checkTasks refuses tasks that the topology does not have. A member may name those that it was given before their topic was created

@@ -100,7 +100,7 @@ func refuseTxnCommit(req *kmsg.TxnOffsetCommitRequest, err *kerr.Error) *kmsg.Tx
 func (s *Service) TxnOffsetCommit(c Caller, req *kmsg.TxnOffsetCommitRequest, guard uint64, done func(*kmsg.TxnOffsetCommitResponse, error)) {
 	s.runtime.Submit(s.PartitionFor(req.Group), Event{Caller: c, Request: req, Guard: guard}, func(r kmsg.Response, err error) {
 		switch {
-		case isRefused(err):
+		case coordinator.IsRefused(err):
 			done(nil, err)
 		case err != nil:
 			done(refuseTxnCommit(req, coordinator.Code(err)), nil)
@@ -118,7 +118,7 @@ func (s *Service) EndTransaction(partition int32, m coordinator.Marker, done fun
 		switch {
 		case err == nil:
 			done(nil, nil)
-		case isRefused(err):
+		case coordinator.IsRefused(err):
 			done(nil, err)
 		default:
 			done(coordinator.Code(err), nil)

@@ -60,11 +60,9 @@ var Records = sync.OnceValue(func() map[string]*RecordSchema {
 type schemaParser struct{ s string }
 
 func (p *schemaParser) skipPrefix(prefix string) bool {
-	if !strings.HasPrefix(p.s, prefix) {
-		return false
-	}
-	p.s = p.s[len(prefix):]
-	return true
+	rest, found := strings.CutPrefix(p.s, prefix)
+	p.s = rest
+	return found
 }
 
 func (p *schemaParser) word() string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
@@ -33,12 +34,7 @@ type Fetched struct {
 type waker chan struct{}
 
 // Wake implements [replica.Waiter].
-func (w waker) Wake(*replica.Partition) {
-	select {
-	case w <- struct{}{}:
-	default:
-	}
-}
+func (w waker) Wake(*replica.Partition) { wake.Up(w) }
 
 // poll is one fetch.
 type poll struct {

@@ -32,11 +32,7 @@ func (m *Manager) MissingState(ctx context.Context, group string, partitions []i
 			}
 			return answered || !Exists(image, tp.TopicID, tp.Partition)
 		})
-		if len(unanswered) == 0 {
-			return missing
-		}
-		clock.Sleep(ctx, time.Second)
-		if ctx.Err() != nil {
+		if len(unanswered) == 0 || !clock.Sleep(ctx, time.Second) {
 			return missing
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/coordinator"
 	"gregor/internal/protocol/ident"
@@ -44,13 +44,8 @@ func NewService(config func() Config, logger *slog.Logger) *Service {
 		Logger:         logger,
 	})
 	s.pruning.Go(func() {
-		for {
-			select {
-			case <-time.After(config().PruneInterval):
-				s.prune()
-			case <-ctx.Done():
-				return
-			}
+		for clock.Sleep(ctx, config().PruneInterval) {
+			s.prune()
 		}
 	})
 	return s

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"slices"
-	"sync"
 
 	"gregor/internal/coordinator"
 	"gregor/internal/protocol/ident"
@@ -176,7 +175,7 @@ func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTr
 	}
 	partitions := s.runtime.Partitions()
 	slices.Sort(partitions)
-	s.askShards(partitions, &list{f}, func(r Reply, err error) {
+	s.runtime.Broadcast(partitions, &list{f}, func(r Reply, err error) {
 		switch {
 		case err == nil:
 			resp.TransactionStates = append(resp.TransactionStates, r.([]kmsg.ListTransactionsResponseTransactionState)...)
@@ -189,26 +188,4 @@ func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTr
 		}
 		done(resp)
 	})
-}
-
-// askShards submits an event to several partitions. It calls collect for one reply at a time, and then done.
-func (s *Service) askShards(partitions []int32, e Event, collect func(Reply, error), done func()) {
-	if len(partitions) == 0 {
-		done()
-		return
-	}
-	var mu sync.Mutex
-	left := len(partitions)
-	for _, p := range partitions {
-		s.runtime.Submit(p, e, func(r Reply, err error) {
-			mu.Lock()
-			collect(r, err)
-			left--
-			last := left == 0
-			mu.Unlock()
-			if last {
-				done()
-			}
-		})
-	}
 }

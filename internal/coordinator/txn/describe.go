@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"slices"
 
+	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/coordinator"
 )
 
 // describe answers at once. The answer may not be committed yet.
@@ -21,15 +22,10 @@ func (m *Machine) describe(to coordinator.Token, e *describe) {
 	}
 	r.State, r.TimeoutMillis, r.StartTimestamp = t.state.String(), t.timeoutMs, t.startMs
 	r.ProducerID, r.ProducerEpoch = t.producerID, t.epoch
-	for _, p := range t.partitions {
-		if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != p.Topic {
-			topic := kmsg.NewDescribeTransactionsResponseTransactionStateTopic()
-			topic.Topic = p.Topic
-			r.Topics = append(r.Topics, topic)
-		}
-		topic := &r.Topics[len(r.Topics)-1]
-		topic.Partitions = append(topic.Partitions, p.Partition)
-	}
+	ident.ByTopic(t.partitions, func(name string, numbers []int32) {
+		topic := kmsg.DescribeTransactionsResponseTransactionStateTopic{Topic: name, Partitions: numbers}
+		r.Topics = append(r.Topics, topic)
+	})
 	m.out.ReplyNow(to, r)
 }
 

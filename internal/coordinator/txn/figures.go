@@ -14,7 +14,7 @@ func (s *Service) Figures(done func(*Figures)) {
 	s.sender.mu.Lock()
 	all := &Figures{Ending: len(s.sender.pending)}
 	s.sender.mu.Unlock()
-	s.askShards(s.runtime.Partitions(), &countOpen{}, func(reply Reply, err error) {
+	s.runtime.Broadcast(s.runtime.Partitions(), &countOpen{}, func(reply Reply, err error) {
 		if err == nil {
 			open := reply.(openReply)
 			all.Open += open.count

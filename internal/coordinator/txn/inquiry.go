@@ -69,7 +69,7 @@ func (s *Service) Inquire(req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.A
 		done(resp)
 	})
 	cancel := s.sender.clock.AfterFunc(InquiryTimeout, respond)
-	s.askShards(q.Shards, &askRulings{q.Doubts}, func(r Reply, err error) {
+	s.runtime.Broadcast(q.Shards, &askRulings{q.Doubts}, func(r Reply, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if err == nil {

@@ -19,12 +19,10 @@ const (
 // ListMatching is [Service.List] for a request with a pattern, which must match whole ids. It blocks: the pattern is compiled and matched
 // in the caller's goroutine, and for one request at a time, so that it takes no time from an event loop and one CPU at most.
 func (s *Service) ListMatching(ctx context.Context, req *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
-	select {
-	case s.matchingTurn <- struct{}{}:
-		defer func() { <-s.matchingTurn }()
-	case <-ctx.Done():
+	if s.matching.Lock(ctx) != nil {
 		return &kmsg.ListTransactionsResponse{ErrorCode: kerr.CoordinatorNotAvailable.Code}
 	}
+	defer s.matching.Unlock()
 	listed := make(chan *kmsg.ListTransactionsResponse, 1)
 	s.List(req, func(resp *kmsg.ListTransactionsResponse) { listed <- resp })
 	resp := <-listed

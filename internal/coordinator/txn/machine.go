@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"maps"
 	"slices"
@@ -44,7 +43,7 @@ type Machine struct {
 // nil.
 func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	if logger == nil {
-		logger = slog.New(slog.NewTextHandler(io.Discard, nil))
+		logger = slog.New(slog.DiscardHandler)
 	}
 	return &Machine{
 		config: config, logger: logger, countEnd: func(outcome) {}, holdsUpRestore: noTrash{}.HoldsUpRestore, presentStint: unknownStint,

@@ -19,7 +19,7 @@ func (s *sender) reportProblems(report health.Report) {
 	for to, w := range s.waitingPartitions() {
 		report(health.Problem{
 			Kind:    health.TransactionUnfinished,
-			Subject: fmt.Sprintf("%s-%d", to.Topic, to.Partition),
+			Subject: to.String(),
 			Detail:  fmt.Sprintf("%s; transactions that wait: %d", w.cause, w.transactions),
 			Since:   w.since,
 		})

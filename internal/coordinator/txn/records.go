@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,7 +30,7 @@ func decode(key, value []byte) (id string, s *stored, err error) {
 	if len(key) < 2 {
 		return "", nil, fmt.Errorf("%w: key of %d bytes", ErrBadRecord, len(key))
 	}
-	if version := int16(key[0])<<8 | int16(key[1]); version != keyVersion {
+	if version := int16(binary.BigEndian.Uint16(key)); version != keyVersion {
 		return "", nil, fmt.Errorf("%w: key of version %d", errUnknownKey, version)
 	}
 	k := kmsg.NewTxnMetadataKey()

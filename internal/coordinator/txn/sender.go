@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/coordinator"
 	"gregor/internal/protocol/ident"
 
@@ -49,7 +50,7 @@ type sender struct {
 	pending map[senderKey]*markerDelivery
 	queues  map[int32]*brokerQueue
 	retries []marker
-	backoff time.Duration
+	pauses  backoff.Backoff
 	cancel  func() // stops the timer; nil if it is not set
 	calls   []func()
 }
@@ -88,7 +89,8 @@ type brokerQueue struct {
 func newSender(c Cluster, clock coordinator.Clock, logger *slog.Logger, written func(int32, *markersWritten, func(error))) *sender {
 	return &sender{
 		cluster: c, trash: noTrash{}, clock: clock, logger: logger, written: written,
-		pending: map[senderKey]*markerDelivery{}, queues: map[int32]*brokerQueue{}, backoff: minRetry,
+		pending: map[senderKey]*markerDelivery{}, queues: map[int32]*brokerQueue{},
+		pauses: backoff.Backoff{First: minRetry, Max: maxRetry},
 	}
 }
 
@@ -302,7 +304,7 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 		}
 	}
 	if progress {
-		s.backoff = minRetry
+		s.pauses.Reset()
 	}
 }
 
@@ -339,8 +341,7 @@ func (s *sender) report(x *markerDelivery) {
 func (s *sender) retry(p marker) {
 	s.retries = append(s.retries, p)
 	if s.cancel == nil {
-		s.cancel = s.clock.AfterFunc(s.backoff, func() { s.do(s.resend) })
-		s.backoff = min(2*s.backoff, maxRetry)
+		s.cancel = s.clock.AfterFunc(s.pauses.Next(), func() { s.do(s.resend) })
 	}
 }
 
@@ -349,7 +350,7 @@ func (s *sender) retryNow() {
 	s.do(func() {
 		if s.cancel != nil {
 			s.cancel()
-			s.backoff = minRetry
+			s.pauses.Reset()
 			s.resend()
 		}
 	})

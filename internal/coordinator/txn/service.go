@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/turn"
 	"gregor/internal/coordinator"
 	"gregor/internal/protocol/ident"
 )
@@ -61,7 +62,7 @@ type Service struct {
 	sender     *sender
 	ended      [len(outcomeNames)]atomic.Int64
 
-	matchingTurn chan struct{} // full while ListMatching runs
+	matching turn.Mutex // held while ListMatching runs
 }
 
 // NewService starts a coordinator without partitions. The caller must call Close.
@@ -75,7 +76,7 @@ func NewService(o Options) *Service {
 	if o.Trash == nil {
 		o.Trash = noTrash{}
 	}
-	s := &Service{config: o.Config, producerID: o.ProducerID, matchingTurn: make(chan struct{}, 1)}
+	s := &Service{config: o.Config, producerID: o.ProducerID}
 	s.sender = newSender(o.Cluster, o.Clock, o.Logger, s.written)
 	s.sender.trash = o.Trash
 	s.runtime = coordinator.NewRuntime(coordinator.Options[Event, Reply]{
