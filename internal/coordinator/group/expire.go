@@ -36,7 +36,7 @@ func (m *Machine) expireGroup(g *group) {
 			m.out.Append(offsetTombstone(g.id, topic, p))
 		}
 	}
-	if !kept && m.isEmpty(g) && len(g.openTxn) == 0 && len(g.live.pendingIDs) == 0 {
+	if !kept && m.isEmpty(g) && len(m.inTransactions[g.id]) == 0 && len(g.live.pendingIDs) == 0 {
 		m.forget(g.id)
 	}
 }

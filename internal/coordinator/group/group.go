@@ -4,10 +4,9 @@ import "slices"
 
 // group is a consumer group: its stored metadata and its current state.
 type group struct {
-	id      string
-	stored  *stored            // nil: the group only has offsets and never had members (a simple group)
-	live    *live              // nil while loading
-	openTxn map[int64]struct{} // producers with offsets in an open transaction
+	id     string
+	stored *stored // nil: the group only has offsets and never had members (a simple group)
+	live   *live   // nil while loading
 }
 
 // stored is the metadata of a group as last written: when a leader sent its assignment, or when the group became

@@ -108,14 +108,9 @@ func (m *Machine) applyOffset(position int64, p place, o *offset, producer int64
 		o.position = position
 		t[p] = o
 		m.addToIndex(p, producer)
-		g := m.groups[p.group]
-		if g == nil {
-			g = m.create(p.group)
+		if m.groups[p.group] == nil {
+			m.create(p.group)
 		}
-		if g.openTxn == nil {
-			g.openTxn = map[int64]struct{}{}
-		}
-		g.openTxn[producer] = struct{}{}
 		return
 	}
 	if o == nil {
@@ -132,7 +127,7 @@ func (m *Machine) applyGroup(id string, s *stored) {
 	if s == nil {
 		delete(m.groups, id)
 		if g != nil && len(m.places(g, nil)) > 0 { // it has become an epoch group, which keeps the offsets
-			m.create(id).openTxn = g.openTxn
+			m.create(id)
 		}
 		return
 	}

@@ -152,9 +152,6 @@ func (m *Machine) Mark(position int64, mark coordinator.Marker) {
 	delete(m.transactions, mark.ProducerID)
 	for p, o := range t {
 		m.removeFromIndex(p, mark.ProducerID)
-		if g := m.groups[p.group]; g != nil {
-			delete(g.openTxn, mark.ProducerID)
-		}
 		if !mark.Commit {
 			continue
 		}

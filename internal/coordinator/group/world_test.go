@@ -395,7 +395,11 @@ func hardState(m *Machine) string {
 				}
 			}
 		}
-		for _, id := range slices.Sorted(maps.Keys(g.openTxn)) {
+		open := producers{}
+		for _, ofPlace := range m.inTransactions[id] {
+			maps.Copy(open, ofPlace)
+		}
+		for _, id := range slices.Sorted(maps.Keys(open)) {
 			fmt.Fprintf(&b, "  open transaction of %d\n", id)
 		}
 	}
