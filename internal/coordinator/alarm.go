@@ -2,13 +2,14 @@ package coordinator
 
 import "time"
 
-// alarm wakes a shard at a given time. Moving a deadline to a later time does not move the alarm: heartbeats do that
-// thousands of times a second. Instead the alarm may ring once too early.
+// alarm wakes a shard at a given time. Postponing the deadline does not reset the underlying timer,
+// because heartbeats postpone deadlines thousands of times a second. Instead the alarm may ring
+// once too early.
 type alarm struct {
 	clock  Clock
-	nowMs  func() int64 // the monotonic clock of at
+	nowMs  func() int64 // reads the monotonic clock
 	ring   func()
-	at     int64 // 0: not set
+	at     int64 // when the alarm rings, by nowMs; 0 if it is not set
 	cancel func()
 }
 

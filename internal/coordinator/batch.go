@@ -6,28 +6,30 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// batch has the records that are decided but not appended yet. It also knows which offsets must be committed for
-// which positions.
+// batch collects the records that are decided but not yet appended. It also translates the log's
+// high watermark, which is an offset, into a position as defined by [Machine].
 type batch struct {
 	builder   *record.Builder
-	size      int   // upper limit of the encoded size in bytes without the header; 0 if there are no records
-	position  int64 // of the last applied record
+	size      int   // upper bound of the encoded size of pending, without the batch header
+	position  int64 // position of the last applied record
 	committed int64 // last committed position
 	marks     []mark
 	pending   []Record
 }
 
-// mark says that the records up to position have offsets below next.
+// mark describes one appended batch: all records up to position are committed once the high
+// watermark reaches the offset next.
 type mark struct{ next, position int64 }
 
-// recordOverhead is an upper limit for what a record needs besides key and value: length, attributes, deltas and
-// lengths.
+// recordOverhead is an upper bound of the bytes that a record needs besides its key, value and
+// headers.
 const recordOverhead = 32
 
-// headerOverhead is an upper limit for the two lengths in a header of a record.
+// headerOverhead is an upper bound of the bytes that encode the key length and the value length of
+// a record header.
 const headerOverhead = 10
 
-// sizeOf returns an upper limit for the size of records in a batch, without its header.
+// sizeOf returns an upper bound of the encoded size of records, without the batch header.
 func sizeOf(records []Record) int {
 	size := 0
 	for i := range records {
@@ -44,7 +46,7 @@ func (b *batch) add(records []Record, size int) {
 	b.size += size
 }
 
-// encode returns the encoded batch. All records have the time of the append.
+// encode returns the pending records as one batch, all with the timestamp now.
 func (b *batch) encode(now int64) []byte { return b.encodeAs(record.BuilderOptions{}, b.pending, now) }
 
 func (b *batch) encodeAs(o record.BuilderOptions, records []Record, now int64) []byte {

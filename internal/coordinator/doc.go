@@ -1,33 +1,42 @@
-// Package coordinator runs a pure state machine for each partition of an internal topic.
+// Package coordinator runs a replicated state machine for each partition of an internal topic.
+// Kafka's three coordinators are built on it. They and their helpers are the packages of this
+// folder:
 //
-// A state machine decides which records and replies follow from an event, and applies records to its state. It uses
-// no clock, goroutine, socket or random number. A [Shard] has one state machine and one event loop. It handles events
-// in order, appends the records, and sends a reply when everything that the reply depends on is committed. A
-// [Runtime] has the shards of all partitions that this broker leads. When the broker becomes leader, it loads a new
-// state machine from the log; when the broker is no longer the leader, it drops it.
+//   - group coordinates groups of all types, and stores them and their offsets in
+//     __consumer_offsets.
+//   - txn coordinates transactions, and stores them in __transaction_state.
+//   - sharestate stores the delivery progress of share groups in __share_group_state.
+//   - share delivers records to share consumers. It runs at partition leaders, as a client of
+//     sharestate.
+//   - records encodes the records of consumer, share and streams groups.
+//   - recordjson prints the records of all three topics as JSON.
 //
-// If an append fails, the shard drops its state machine and loads a new one from the log. Pending requests get an
-// error. State that is not in the log (soft state) is lost, as in a failover.
+// # Machines and shards
 //
-// Files:
+// A [Machine] turns an event, such as a request, into records and replies. That step is called a
+// decision. A machine uses no clock, goroutine, socket or random number. Its hard state is rebuilt
+// from the log. Its soft state, such as timers and waiting requests, is lost in a failover.
 //
-//	machine.go                      the interfaces of the state machine and its log
-//	runtime.go                      the shards of this broker
-//	shard.go, batch.go, replies.go  one shard: events in, records and replies out
-//	jobs.go                         computations outside the event loop
-//	alarm.go, clock.go              timers
-//	load.go                         loading a state machine from the log
-//	transactions.go                 batches and markers of transactions
-//	partition.go                    the partition of a group or transactional id
-//	problems.go                     shards that fail, for package health
-//	errors.go                       Kafka's codes for the errors of this package
+// A [Shard] is the event loop that runs the machine of one partition. In each turn it decides all
+// waiting events in order, and appends their records as one batch. A [Runtime] starts a shard when
+// this broker becomes the leader of a partition, and stops the shard when the broker resigns.
 //
-// # How a group request is handled
+// # Invariants
 //
-// broker/11_join_group.go calls coordinator/group, which finds the shard: one goroutine and one state machine for each partition
-// of __consumer_offsets. The shard handles all waiting requests, appends their records as one batch, and replies when the batch
-// is committed. Classic heartbeats and reads do not wait. If an append fails, the shard loads its state from the log again.
+// A shard applies records before they are committed, so that the next decision can build on them.
+// Three rules make that safe:
 //
-// Assigning many partitions and matching regular expressions are jobs (coordinator/jobs.go). They run outside the shard's
-// goroutine on immutable data, and come back as events (decision 29).
+//   - A reply is held until its own records and all earlier records are committed, so no client
+//     acts on state that a failover can revert. A machine may skip the wait for a reply that
+//     promises nothing, such as a refusal or the reply to a classic heartbeat.
+//   - State is never rolled back. If an append fails, the shard fails all pending requests,
+//     discards its machine, and loads a new machine from the log.
+//   - At most one shard uses a partition's log at a time.
+//
+// # What callers must do
+//
+// Callbacks run in the event loop, and must not block. A machine must keep each decision short,
+// because all clients of the partition wait for it. Work whose cost a client can choose, such as
+// matching a regular expression, must be cut into steps or run as a [Job] (docs/decisions, number
+// 29).
 package coordinator

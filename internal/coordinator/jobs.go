@@ -9,18 +9,20 @@ import (
 
 // Job is a computation that must not run in the event loop, because a client can choose its cost.
 type Job struct {
-	// Cost is a rough estimate in steps of 10 to 100 ns. It chooses the queue and the place in it.
+	// Cost is a rough estimate of the running time, in units of 10 to 100 ns. It determines which
+	// queue the job joins, and its rank in that queue.
 	Cost int64
-	// Run returns an event of the machine that started the job. The shard passes it to Decide with token 0. Run must
-	// read only immutable data. ctx ends when the machine is dropped: then Run should return soon, and its result is
-	// ignored.
+	// Run computes an event, which the shard passes to the machine's Decide with token 0. Run must
+	// read only immutable data. If the machine is discarded, ctx ends: Run should return soon, and
+	// its result is ignored.
 	Run func(ctx context.Context) (event any)
 }
 
 // MaxShortJobCost is the highest cost of a short job: a few milliseconds.
 const MaxShortJobCost = 100_000
 
-// maxJobCost keeps sums of costs from overflowing. It stands for minutes.
+// maxJobCost caps a job's cost, so that sums of costs cannot overflow. It corresponds to minutes of
+// work.
 const maxJobCost = 1 << 32
 
 // jobQueues runs the jobs of all shards of a runtime. Short jobs have their own queue, so they never wait for a long
@@ -44,7 +46,7 @@ func (q *jobQueues) add(ctx context.Context, job Job, done func(event any)) {
 	}
 }
 
-// wait waits until no job is left. Nobody may add one meanwhile.
+// wait blocks until all jobs have finished. It must not be called concurrently with add.
 func (q *jobQueues) wait() {
 	q.short.running.Wait()
 	q.long.running.Wait()
@@ -61,7 +63,7 @@ type jobQueue struct {
 	mu          sync.Mutex
 	waiting     jobHeap
 	workers     int
-	added       int64 // number of jobs
+	added       int64 // number of jobs that were ever added
 	startedCost int64
 }
 
@@ -89,7 +91,7 @@ func (q *jobQueue) work() {
 	for job := q.next(); job != nil; job = q.next() {
 		if job.ctx.Err() == nil {
 			job.done(job.Run(job.ctx))
-			runtime.Gosched() // requests that became ready meanwhile go first
+			runtime.Gosched() // let requests that arrived during the job run first
 		}
 	}
 }

@@ -13,12 +13,18 @@ const loadBytes = 1 << 20
 
 var errStopped = errors.New("coordinator: stopped")
 
-// load creates a new machine and replays the log up to its end. Records that are not committed yet either will be, or
-// this broker loses the leadership.
+// load creates a new machine, and replays the whole log into it.
+//
+// The replay includes records above the high watermark. The previous leader may have acknowledged
+// them, and new records will follow them in the log, so the machine must know them. A leader never
+// truncates its log: either these records get committed, or this broker loses the leadership and
+// the machine is discarded.
 func (s *Shard[E, R]) load() error {
 	s.machine = s.options.New(s.partition)
 	s.batch = batch{}
-	// An append that was left behind on a hung disk may still extend the log, also an empty one. Reads fail until that append has ended.
+	// An append that was abandoned on a hung disk may still complete. If it completed after the
+	// replay, the log would contain records that the machine has never seen. Reads fail while such
+	// an append is in flight, so read once here, even if the log looks empty.
 	if _, err := s.log.Read(s.log.EndOffset(), loadBytes); err != nil {
 		return fmt.Errorf("cannot read the log: %w", err)
 	}
@@ -57,7 +63,8 @@ func (s *Shard[E, R]) commitLoaded() {
 	}
 }
 
-// replay applies whole batches without the records below offset. It returns the offset after them.
+// replay applies the complete batches in bytes, skipping records below offset. It returns the
+// offset after the last applied batch.
 func (s *Shard[E, R]) replay(bytes []byte, offset int64) (next int64, err error) {
 	next = offset
 	for {

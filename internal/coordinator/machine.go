@@ -12,16 +12,18 @@ type Log interface {
 	// Append writes one or more record batches as the leader of leaderEpoch. It returns the offset of the last
 	// record.
 	Append(leaderEpoch int32, batch []byte) (lastOffset int64, err error)
-	// AppendTransactional appends a batch of a producer's transaction. guard is what the partition returned when the
-	// transaction's coordinator had agreed (KIP-890). If the error is a [Refused], nothing was written because of the
-	// producer's state.
+	// AppendTransactional appends a batch that belongs to a producer's transaction. guard is the
+	// partition's token which proves that the transaction coordinator has verified the transaction
+	// (KIP-890). A [Refused] error means that the producer's state forbids the batch, and that
+	// nothing was written.
 	AppendTransactional(leaderEpoch int32, batch []byte, guard uint64) (lastOffset int64, err error)
 	// AppendMarker writes a transaction marker. It returns the same errors as AppendTransactional.
 	AppendMarker(leaderEpoch int32, m Marker) (lastOffset int64, err error)
 	// Committed returns the high watermark: the first offset that is not committed.
 	Committed() int64
-	// OnCommitted sets the function that is called with each new high watermark, in any goroutine and while locks are
-	// held. f must not block. nil removes it.
+	// OnCommitted registers f to be called with each new high watermark, replacing any earlier
+	// function. A nil f unregisters it. f may be called from any goroutine and under locks, so it
+	// must not block.
 	OnCommitted(f func(offset int64))
 	// Read returns whole batches, starting with the one that contains from. It returns about maxBytes, or one batch
 	// if that is larger. It also returns records that are not committed yet, and nothing at the end of the log.
@@ -43,18 +45,18 @@ type Record struct {
 // NoProducer is the producer id of a record outside transactions.
 const NoProducer = -1
 
-// Marker is a control batch that ends a transaction. The last two fields are only for the log. They are zero in a
-// marker that was read from it.
+// Marker is a control batch that ends a transaction. CoordinatorEpoch and TransactionVersion are
+// only used to write the marker, and are zero in a replayed marker.
 type Marker struct {
 	ProducerID         int64
 	ProducerEpoch      int16
 	Commit             bool
-	CoordinatorEpoch   int32 // of the transaction's coordinator
-	TransactionVersion int8  // KIP-1228
+	CoordinatorEpoch   int32 // epoch of the transaction coordinator that sent the marker
+	TransactionVersion int8  // selects the log's check of ProducerEpoch (KIP-1228)
 }
 
-// Refused is an error of the log about one producer: its epoch is too old, or its transaction has ended. The shard
-// continues.
+// Refused wraps an append error that concerns only one producer: its epoch is too old, or its
+// transaction has ended. Unlike other append errors, it does not make the shard reload.
 type Refused struct{ Err error }
 
 func (r Refused) Error() string { return r.Err.Error() }
@@ -69,8 +71,9 @@ type Token uint64
 type Reply[R any] struct {
 	To   Token
 	Body R
-	// Early sends the reply at once. Otherwise it waits until everything appended before it is committed, including
-	// its own records. So no client acts on something that a failover can revert.
+	// Early sends the reply at once. By default a reply is held until the records of its decision
+	// and of all earlier decisions are committed, so that no client acts on state that a failover
+	// can revert.
 	Early bool
 }
 
@@ -78,13 +81,15 @@ type Reply[R any] struct {
 type Effects[R any] struct {
 	Records []Record
 	Replies []Reply[R]
-	// Outgoing is passed to Options.Outbox when everything decided so far is committed. If a shard is dropped before,
-	// it is lost: a newly elected machine must send it again.
+	// Outgoing lists messages for Options.Outbox, which receives them when all records decided so
+	// far are committed. If the machine is discarded before that, the messages are lost, and the
+	// next machine must send them again from Elected.
 	Outgoing []R
-	// Guard belongs to records of a transaction, see Log.AppendTransactional. They must all be from one producer.
+	// Guard is passed to Log.AppendTransactional if Records belong to a transaction. In that case
+	// all Records must be from the same producer.
 	Guard uint64
-	// Divisible allows the records to be appended in several batches if they do not fit into one. Then a failure may
-	// leave only some of them in the log. It is meant for many tombstones.
+	// Divisible allows Records to be split over several batches, for example if they are many
+	// tombstones. A failure may then leave only a prefix of Records in the log.
 	Divisible bool
 	// Jobs are started at once, whether or not the records are committed.
 	Jobs []Job
@@ -121,25 +126,30 @@ func (e *Effects[R]) ReplyNow(to Token, body R) {
 	}
 }
 
-// Machine is a replicated state machine. E are its events (requests), R its replies. All methods are called by one
-// goroutine. Timers use the monotonic clock, and the timestamps in records the wall clock.
+// Machine is a replicated state machine with events of type E and replies of type R. All methods
+// are called from one goroutine. Timers use the monotonic clock, and timestamps in records use the
+// wall clock.
 //
-// Positions number the applied records and markers. They grow with each Apply and Mark. Committed(p) says that all
-// positions up to and including p are committed.
+// A position is the sequence number of a record or marker: each call of Apply or Mark gets a higher
+// position. Machines use positions instead of offsets, because a record is applied before the log
+// assigns its offset.
 type Machine[E, R any] interface {
-	// Apply applies one record in log order, either of the last decision or during loading. The record's memory
-	// belongs to the caller: the machine must copy what it keeps.
+	// Apply applies one record, which comes from the last decision or from loading the log. Records
+	// arrive in log order. The caller owns the record's memory, so the machine must copy any bytes
+	// that it keeps.
 	Apply(position int64, r Record)
-	// Mark ends a transaction.
+	// Mark applies a marker, which commits or aborts a producer's transaction.
 	Mark(position int64, m Marker)
+	// Committed notifies the machine that all positions up to and including position are committed.
 	Committed(position int64)
-	// Elected ends loading. From now on the machine makes decisions.
+	// Elected is called once, after the log is loaded and before the first Decide or Tick.
 	Elected(now clock.Time, out *Effects[R])
 	// Decide handles one event. The shard applies the records in out before the next decision.
 	Decide(token Token, event E, now clock.Time, out *Effects[R])
 	// Deadline returns the monotonic time of the earliest timer. ok is false if there is none.
 	Deadline() (at int64, ok bool)
-	// Tick runs timers that are due: one call is one decision. If more are due, Deadline stays in the past.
+	// Tick makes one decision for a timer that is due. If further timers are due, Deadline must
+	// keep returning a time that has passed.
 	Tick(now clock.Time, out *Effects[R])
 }
 

@@ -10,20 +10,21 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// ProblemFinder is a [Machine] that can have problems of its own.
+// ProblemFinder is an optional interface of a [Machine] that reports health problems.
 type ProblemFinder interface {
-	// Problems is called after each turn of the event loop, so it must be fast while there are none. The caller keeps the list.
+	// Problems returns the current problems in a slice that the caller may keep. It is called after
+	// each turn of the event loop, so it must be fast when there are no problems.
 	Problems() []health.Problem
 }
 
-// shardProblems is what is wrong with a shard.
+// shardProblems holds the health problems of a shard and of its machine.
 type shardProblems struct {
-	failed    shardWork // only for the shard's goroutine
+	failed    shardWork // the operation that failed last; used only by the event loop
 	failures  health.Recent
 	ofMachine atomic.Pointer[[]health.Problem]
 }
 
-// shardWork is the work of a shard that can fail.
+// shardWork identifies an operation of a shard that can fail.
 type shardWork int8
 
 const (
@@ -32,8 +33,9 @@ const (
 	appendWork
 )
 
-// ReportProblems reports the shards that fail again and again, and the problems of their machines. topic is the one that they store
-// their state in. It does not wait for the event loops.
+// ReportProblems reports the shards that keep failing, and the problems of all machines. topic is
+// the name of the internal topic, for use in the report. ReportProblems does not wait for the event
+// loops.
 func (r *Runtime[E, R]) ReportProblems(topic string, report health.Report) {
 	r.mu.Lock()
 	shards := slices.Collect(maps.Values(r.shards))
@@ -58,7 +60,9 @@ func (s *Shard[E, R]) noteFailure(w shardWork, err error) {
 	s.problems.ofMachine.Store(nil)
 }
 
-// noteSuccess ends the failure of some work. A shard loads again after each failed append, so that load proves nothing.
+// noteSuccess clears the shard's failure if w is the operation that failed. In particular a
+// successful load does not clear a failed append, because the shard reloads after every failed
+// append.
 func (s *Shard[E, R]) noteSuccess(w shardWork) {
 	if s.problems.failed == w {
 		s.problems.failed = noWork

@@ -2,8 +2,9 @@ package coordinator
 
 import "slices"
 
-// replies are the unanswered requests of a shard: those that the machine has not answered yet (such as a JoinGroup
-// that waits for other members), and those whose answer waits for the high watermark.
+// replies tracks the unanswered requests of a shard. A request is in waiting until the machine
+// decides its reply: a JoinGroup, for example, waits for other members. It is then in held until
+// its records are committed.
 type replies[R any] struct {
 	last            Token
 	waiting         map[Token]func(R, error)
@@ -18,7 +19,7 @@ type outgoing[R any] struct {
 	position int64
 }
 
-// send sends body when position is committed.
+// send queues a message for the outbox until position is committed.
 func (p *replies[R]) send(body R, position int64) {
 	p.outgoing = append(p.outgoing, outgoing[R]{body, position})
 }
@@ -88,7 +89,9 @@ func (p *replies[R]) release(committed int64, send func(R)) {
 	p.held = slices.Delete(p.held, 0, n)
 }
 
-// expire answers replies whose deadline has passed with ErrTimeout.
+// expire fails the held replies whose deadline has passed with ErrTimeout. Their records stay
+// applied, and may still be committed. For that reason outgoing messages never expire: a
+// transaction whose decision commits late still needs its markers.
 func (p *replies[R]) expire(now int64) {
 	var none R
 	n := 0

@@ -19,23 +19,26 @@ type Options[E, R any] struct {
 	// WriteTimeoutMs returns how long a reply waits for its records to be committed. After that the client gets
 	// ErrTimeout.
 	WriteTimeoutMs func() int64
-	// Outbox receives what machines send. It is called in the goroutine of the shard and must not block. nil:
-	// machines send nothing.
+	// Outbox receives the messages of Effects.Send. It is called in the event loop, and must not
+	// block. It may be nil if the machines send nothing.
 	Outbox func(partition, leaderEpoch int32, body R)
-	Clock  Clock // nil: SystemClock
-	// WallClock returns the time for the timestamps of records. nil: that of Clock.
+	Clock  Clock // defaults to SystemClock
+	// WallClock returns the time for the timestamps of records. It defaults to Clock.Now.
 	WallClock func() time.Time
-	Logger    *slog.Logger // nil: no log
+	Logger    *slog.Logger // nil discards the log
 }
 
-// Runtime has the shards of the partitions that this broker leads. Its methods can be called from any goroutine.
+// Runtime runs one shard for each partition that this broker leads. It is safe for concurrent use.
 type Runtime[E, R any] struct {
 	options Options[E, R]
 	jobs    *jobQueues
 
 	mu     sync.Mutex
 	shards map[int32]*Shard[E, R]
-	former map[int32]*Shard[E, R] // last shard of partitions that this broker no longer leads; its goroutine may still run
+	// former keeps the stopped shard of each partition that this broker no longer leads. The
+	// shard's goroutine may still be running, so Close and the partition's next shard must wait for
+	// it.
+	former map[int32]*Shard[E, R]
 	closed bool
 }
 
@@ -161,7 +164,7 @@ func (r *Runtime[E, R]) Close() {
 		s.stop()
 	}
 	for _, s := range all {
-		<-s.ended // each goroutine waits for the previous one
+		<-s.ended // a shard ends only after all earlier shards of its partition
 	}
 	r.jobs.wait()
 }

@@ -14,8 +14,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Shard runs one machine for one partition in one leader epoch. Only its goroutine uses the fields after the first
-// two groups.
+// Shard runs the machine of one partition for as long as this broker leads it without a break.
 type Shard[E, R any] struct {
 	options     *Options[E, R]
 	jobs        *jobQueues
@@ -25,7 +24,7 @@ type Shard[E, R any] struct {
 	logger      *slog.Logger
 	clock       clock.Clock
 
-	mu      sync.Mutex
+	mu      sync.Mutex // guards inbox and state
 	inbox   []submission[E, R]
 	state   state
 	wake    chan struct{}   // has room for one signal
@@ -37,32 +36,35 @@ type Shard[E, R any] struct {
 	watermark atomic.Int64 // the last known high watermark of the log
 	problems  shardProblems
 
+	// Only the shard's goroutine uses the remaining fields.
 	machine Machine[E, R]
 	replies replies[R]
 	batch   batch
 	alarm   alarm
 
-	machineContext context.Context // of the machine's jobs; it ends when the machine is dropped
+	machineContext context.Context // passed to jobs; ends when the machine is discarded
 }
 
-// state says what happens to a submitted event.
+// state determines whether a shard accepts submitted events.
 type state int
 
 const (
-	loading state = iota // refused with ErrLoading
-	serving              // queued
-	closing              // refused with ErrNotCoordinator
+	loading state = iota // events are refused with ErrLoading
+	serving              // events are queued in the inbox
+	closing              // events are refused with ErrNotCoordinator
 )
 
 type submission[E, R any] struct {
 	event  E
-	marker *Marker // instead of an event
+	marker *Marker // if set, the shard writes this marker and ignores event
 	done   func(R, error)
-	// startedIn is set for the result of a job: the context of the machine that started it.
+	// startedIn is nil unless event is the result of a job. In that case it is the machineContext
+	// of the machine that started the job.
 	startedIn context.Context
 }
 
-// startShard starts the goroutine of a shard. It stops before first, if that is not nil.
+// startShard starts the goroutine of a new shard. before is the partition's previous shard, which
+// startShard stops, or nil.
 func startShard[E, R any](o *Options[E, R], jobs *jobQueues, partition, leaderEpoch int32, log Log, before *Shard[E, R]) *Shard[E, R] {
 	s := &Shard[E, R]{
 		options:     o,
@@ -138,7 +140,10 @@ const (
 func (s *Shard[E, R]) run() {
 	defer close(s.ended)
 	if s.after != nil {
-		<-s.after // the shard of the previous epoch uses the same callback of the log
+		// Wait for the partition's previous shard. It may be in the middle of an append, which our
+		// load must not miss. Also, the log has only one OnCommitted callback, and the previous
+		// shard would remove our callback when it exits.
+		<-s.after
 	}
 	s.alarm = alarm{clock: s.options.Clock, nowMs: s.clock.MonotonicMs, ring: s.signal}
 	defer s.alarm.stop()
@@ -161,7 +166,7 @@ func (s *Shard[E, R]) run() {
 		if err == nil && s.setState(serving) {
 			level := slog.LevelInfo
 			if s.log.EndOffset() == s.log.StartOffset() {
-				level = slog.LevelDebug // a starting broker logs about fifty of these
+				level = slog.LevelDebug // a starting broker loads about fifty empty partitions
 			}
 			s.logger.Log(context.Background(), level, "coordinator loaded", "took", s.options.Clock.Now().Sub(started))
 			select {
@@ -173,6 +178,10 @@ func (s *Shard[E, R]) run() {
 			failed = appendWork
 			err = s.serve()
 		}
+		// The machine may have applied records that never reached the log, so it cannot be used
+		// again. Leave the serving state before dropAll drains the inbox. accept checks the state
+		// and queues under the same lock, so each request is either refused by accept or failed by
+		// dropAll, and none stays unanswered.
 		if !s.setState(loading) {
 			s.dropAll(ErrNotCoordinator)
 			return
@@ -191,10 +200,15 @@ func (s *Shard[E, R]) run() {
 // maxCommitWait is how long a loaded shard waits for its log to be committed before it serves requests anyway.
 const maxCommitWait = 10 * time.Second
 
-// awaitCommitted waits until all loaded records are committed. A new leader learns only from its followers what its
-// predecessor had committed. Until then it would return offsets older than acknowledged ones (KIP-207 solves the same
-// problem for ListOffsets). It does not wait forever: with too few replicas in sync nothing new is committed, but groups
-// that write no records should work.
+// awaitCommitted waits until all loaded records are committed, for at most maxCommitWait.
+//
+// The high watermark of a new leader can be lower than its predecessor's until the followers have
+// fetched. Suppose that the old leader acknowledged an offset commit just before it failed. Without
+// this wait, the new machine would treat that record as uncommitted, and OffsetFetch would return
+// the older offset. KIP-207 solves the same problem for ListOffsets.
+//
+// The wait is bounded because nothing is committed while too few replicas are in sync, and groups
+// that write no records should keep working.
 func (s *Shard[E, R]) awaitCommitted() error {
 	end := s.log.EndOffset()
 	over := s.options.Clock.Now().Add(maxCommitWait)
@@ -231,7 +245,8 @@ func (s *Shard[E, R]) pause(d time.Duration) bool {
 	}
 }
 
-// serve handles events until the shard is stopped (nil) or an append fails.
+// serve is the event loop. It returns nil when the shard is stopped, or the error of a failed
+// append.
 func (s *Shard[E, R]) serve() error {
 	ctx, cancelJobs := context.WithCancel(context.Background())
 	defer cancelJobs()
@@ -247,8 +262,10 @@ func (s *Shard[E, R]) serve() error {
 			return nil
 		default:
 		}
-		// Events go before timers, and the clock is read before the inbox. So a heartbeat that has arrived by a deadline counts,
-		// however long it has waited.
+		// The order matters: read the clock, then drain the inbox, then run the timers. Every
+		// heartbeat that arrived before now is thus decided before any timer that is due at now. In
+		// another order, a slow turn could expire a member whose heartbeat was waiting in the
+		// inbox.
 		now := s.clock.Now()
 		if err := s.decide(s.takeInbox(), now, &out); err != nil {
 			return err
@@ -272,7 +289,7 @@ func (s *Shard[E, R]) serve() error {
 	}
 }
 
-// Limits for how long many due timers can delay events.
+// These limits bound how long the timers of one turn can delay events.
 const (
 	maxTicks    = 1000
 	tickSliceMs = 2
@@ -315,7 +332,8 @@ func (s *Shard[E, R]) decide(taken []submission[E, R], now clock.Time, out *Effe
 			s.machine.Decide(0, sub.event, now, out)
 			err = s.carryOut(out)
 		case sub.startedIn != nil:
-			// The machine that started this job has been dropped.
+			// Ignore the result of a job that an earlier machine started. The result may depend on
+			// records that were never written.
 		default:
 			out.reset()
 			s.machine.Decide(s.replies.open(sub.done), sub.event, now, out)
@@ -340,8 +358,9 @@ func (s *Shard[E, R]) takeInbox() []submission[E, R] {
 	return taken
 }
 
-// carryOut applies the records of a decision to the machine, so that the next decision sees them, and adds them to
-// the batch that flush appends. If the append fails, the machine is dropped.
+// carryOut executes a decision. It applies the records to the machine, so that the next decision
+// sees them, and adds them to the batch that flush appends. After an error the caller must discard
+// the machine.
 func (s *Shard[E, R]) carryOut(out *Effects[R]) error {
 	s.startJobs(out.Jobs)
 	if len(out.Records) > 0 && out.Records[0].ProducerID != NoProducer {
@@ -351,6 +370,10 @@ func (s *Shard[E, R]) carryOut(out *Effects[R]) error {
 	} else if err := s.stageAll(out); err != nil {
 		return err
 	}
+	// Messages and replies wait for the last applied position, even if this decision wrote nothing.
+	// A retried request, for example, finds its change already applied, but the record of the first
+	// attempt may still be uncommitted. Replying at once would confirm a change that a failover can
+	// revert.
 	for _, body := range out.Outgoing {
 		s.replies.send(body, s.batch.position)
 	}
@@ -377,7 +400,9 @@ func (s *Shard[E, R]) stageAll(out *Effects[R]) error {
 	return nil
 }
 
-// stage applies records that must be in one batch.
+// stage adds records to the pending batch and applies them. It flushes first if they do not fit,
+// and never splits them: a batch is replicated as a whole, so a failover keeps all of the records
+// or none.
 func (s *Shard[E, R]) stage(records []Record) error {
 	size := sizeOf(records)
 	if s.batch.size > 0 && record.HeaderSize+s.batch.size+size > s.options.MaxBatchBytes() {
@@ -403,7 +428,7 @@ func (s *Shard[E, R]) flush(now clock.Time) error {
 		s.batch.appended(last + 1)
 		s.noteSuccess(appendWork)
 	}
-	// The timeout is for the followers, so it begins when they can fetch the records.
+	// The write timeout limits the wait for the followers, so it starts only after the append.
 	s.replies.setDeadline(s.clock.MonotonicMs() + s.options.WriteTimeoutMs())
 	// If the log has no followers, its high watermark has already moved.
 	s.advance()
@@ -413,6 +438,8 @@ func (s *Shard[E, R]) flush(now clock.Time) error {
 // advance releases the replies that waited for the high watermark.
 func (s *Shard[E, R]) advance() {
 	watermark := max(s.watermark.Load(), s.log.Committed())
+	// Notify the machine before releasing the replies. A client whose offset commit is acknowledged
+	// must find that offset with its next OffsetFetch.
 	if position, moved := s.batch.commit(watermark); moved {
 		s.machine.Committed(position)
 	}

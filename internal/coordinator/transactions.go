@@ -2,11 +2,14 @@ package coordinator
 
 import "gregor/internal/protocol/record"
 
-// appendTransactional writes the records of a decision as a batch of the producer's transaction. Unlike other records
-// they are applied after the append: the log may refuse them because of the producer's state, and that must not
-// affect others.
+// appendTransactional writes the records of a decision as a batch of the producer's transaction.
+// Unlike other records, they are applied only after the append has succeeded. The log may refuse a
+// fenced producer, and applied records could only be undone by a reload, which would fail the
+// requests of all other clients.
 func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err error) {
 	now := s.clock.Now()
+	// The pending records are already applied, so they must reach the log first. Otherwise a replay
+	// would see the records in another order, and could pick another offset as the newest.
 	if err := s.flush(now); err != nil {
 		return false, err
 	}
@@ -35,6 +38,8 @@ func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err er
 
 // mark writes a transaction marker and passes it to the machine.
 func (s *Shard[E, R]) mark(m Marker, to Token) error {
+	// Flush first, so that the log has the records and the marker in the order in which the machine
+	// applies them.
 	if err := s.flush(s.clock.Now()); err != nil {
 		return err
 	}
@@ -49,6 +54,9 @@ func (s *Shard[E, R]) mark(m Marker, to Token) error {
 	s.batch.position++
 	s.machine.Mark(s.batch.position, m)
 	s.batch.appended(last + 1)
+	// Confirm the marker only when it is committed. The transaction coordinator stops retrying
+	// after the confirmation, so a marker that a failover then dropped would leave the transaction
+	// open forever.
 	var none R
 	s.replies.hold(to, none, s.batch.position)
 	return nil

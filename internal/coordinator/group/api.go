@@ -89,8 +89,8 @@ func (s *Service) SyncGroup(c Caller, req *kmsg.SyncGroupRequest, done func(*kms
 	}
 }
 
-// Heartbeat renews the session of a member. While the group is loading it succeeds, because loading sets a new
-// deadline anyway.
+// Heartbeat renews the session of a member. It also succeeds while the partition is loading,
+// because every member gets a full session timeout after the load.
 func (s *Service) Heartbeat(c Caller, req *kmsg.HeartbeatRequest, done func(*kmsg.HeartbeatResponse)) {
 	refuse := func(err *kerr.Error) *kmsg.HeartbeatResponse {
 		r := kmsg.NewPtrHeartbeatResponse()

@@ -14,8 +14,8 @@ import (
 // (KIP-848).
 const groupNotFoundFrom = 9
 
-// commitOffsets stores offsets. This is the hot path of the package: its cost must depend only on the committed
-// offsets.
+// commitOffsets handles OffsetCommit. This is the hot path of the package: its cost must depend
+// only on the size of the request.
 func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetCommitRequest) {
 	if err := m.mayCommit(c, req); err != nil {
 		m.out.ReplyNow(t, refuseCommit(req, err))
@@ -36,7 +36,7 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 	size, maxBytes := 0, m.maxRecordBytes()
 	for i := range req.Topics {
 		topic := &req.Topics[i]
-		if m.cluster.trashedTopic(topic.TopicID) != nil { // the request was checked before the deletion
+		if m.cluster.trashedTopic(topic.TopicID) != nil { // the topic was deleted after the broker checked the request
 			m.noteMisplaced(req.Group)
 		}
 		rt := &r.Topics[i]
@@ -52,7 +52,10 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 				continue
 			}
 			size += bytes
-			if size > maxBytes { // at once: each record repeats the group id, so all may be a thousand times the request
+			// Check the size after each record. Every record repeats the group id, so building all
+			// of them could take a thousand times the memory of the request. No record is applied
+			// yet, so dropping the records undoes the whole commit.
+			if size > maxBytes {
 				m.out.Records = m.out.Records[:0]
 				m.out.ReplyNow(t, refuseCommit(req, kerr.InvalidCommitOffsetSize))
 				return
@@ -60,6 +63,7 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 			m.out.Append(record)
 		}
 	}
+	// Reply waits until the records are committed, so an acknowledged offset survives a failover.
 	m.out.Reply(t, r)
 }
 
@@ -76,7 +80,8 @@ func offsetToStore(group, topic string, partition int32, o *offset, metadata *st
 	return r, len(r.Key) + len(r.Value) + 32, true
 }
 
-// longerThan compares the length in UTF-16 code units, like Kafka, not in bytes.
+// longerThan reports whether s is longer than limit. Like Kafka, it counts UTF-16 code units and
+// not bytes.
 func longerThan(s string, limit int) bool {
 	if len(s) <= limit {
 		return false
@@ -109,6 +114,8 @@ func (m *Machine) mayCommit(c Caller, req *kmsg.OffsetCommitRequest) *kerr.Error
 	case err != nil:
 		return err
 	case req.Generation != l.generation:
+		// The member has missed a rebalance. Its partitions may have a new owner, whose offsets it
+		// must not overwrite.
 		return kerr.IllegalGeneration
 	case l.state == CompletingRebalance:
 		return kerr.RebalanceInProgress

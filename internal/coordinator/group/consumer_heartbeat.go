@@ -11,7 +11,8 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// answerConsumer decides a ConsumerGroupHeartbeat and replies. resolved is nil unless the heartbeat was held.
+// answerConsumer decides a ConsumerGroupHeartbeat and replies. resolved is the result of the job
+// that the heartbeat waited for, or nil if it did not wait.
 func (m *Machine) answerConsumer(h heldHeartbeat, resolved *resolution) {
 	r := Response(h.request, nil).(*kmsg.ConsumerGroupHeartbeatResponse)
 	r.ErrorCode, r.ErrorMessage = m.consumerHeartbeat(h.caller, h.request, resolved, r).fields()
@@ -51,13 +52,14 @@ func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRe
 	}
 	moved := m.advance(g, mb, b, changed)
 	if e := g.soft.expressions[mb.regex]; e != nil && e.scanning {
-		g.soft.movedMs = m.now // new topics may come soon, so the next heartbeat should too
+		g.soft.movedMs = m.now // keep heartbeats frequent while the scan may find more topics
 	}
 
 	r.MemberID = &b.member
 	r.MemberEpoch = mb.epoch
 	r.HeartbeatIntervalMillis = m.nextHeartbeat(g, mb)
-	// A client sends all fields after an error. It may have missed a response then.
+	// A client sends all fields after an error. It may have missed a response, so send the
+	// assignment again.
 	complete := req.RebalanceTimeoutMillis != -1 && req.Topics != nil && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil)
 	if moved || complete {
 		r.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
@@ -79,7 +81,7 @@ func consumerBeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *memberHear
 	}
 	b.update = func(p *profile) {
 		p.classic = nil
-		if req.MemberEpoch == joinEpoch { // a static member does not inherit these
+		if req.MemberEpoch == joinEpoch { // a static member does not inherit its predecessor's subscription
 			p.topics = nil
 			p.regex = ""
 			p.assignor = nil

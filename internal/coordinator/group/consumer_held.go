@@ -9,23 +9,31 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// A heartbeat whose regular expression is new or stale is held while a job resolves it, and only then decided. So the answer has the
-// new topics, and an expression is refused before anything has changed. A heartbeat waits for one short job. If that is not enough for
-// a new expression or for the permissions, it waits for one long job too. The rest of the matching goes on without it.
+// A heartbeat whose regular expression is new or stale is held while a job resolves the expression,
+// and is decided afterwards. The response can thus include the new topics, and an invalid
+// expression is refused before the group has changed. A heartbeat waits for one short job. If that
+// job cannot finish a new expression or the permission checks, the heartbeat also waits for one
+// long job. Any remaining matching continues in the background.
 //
-// Later heartbeats of the same member wait behind it, and so do all joins and leaves of the group, which must keep their order when a
-// static member is replaced. The jobs of a group run one after the other. Other heartbeats that need no job are answered at once.
+// Later heartbeats of the same member queue behind a held heartbeat. So do all joins and leaves of
+// the group, because they must keep their order when a static member is replaced. The jobs of a
+// group run one at a time. Other heartbeats that need no job are answered at once.
 
 // maxHeldHeartbeats limits the heartbeats of one group that wait. Further heartbeats are refused, and their clients retry.
 const maxHeldHeartbeats = 10_000
 
-// regexWork is what a machine has to do for regular expressions.
+// regexWork tracks a machine's unfinished work on regular expressions.
 type regexWork struct {
-	held   map[string][]*heldHeartbeat // by group, which may not exist yet; a job is on its way for the first of each
-	heldOf map[memberName]int          // counts them
+	// held contains the queue of held heartbeats for each group id. The group may not exist yet. A
+	// job is pending for the first heartbeat of each queue.
+	held map[string][]*heldHeartbeat
+	// heldOf counts the held heartbeats of each member.
+	heldOf map[memberName]int
 
-	// A shard has at most two long jobs for all expressions, so any number of costly ones delays other jobs only a little.
-	heartbeats jobLine // for held heartbeats
+	// heartbeats runs the long jobs of held heartbeats, and scans runs the long jobs of background
+	// scans. A shard thus runs at most two long jobs for all expressions, so costly expressions
+	// cannot crowd out other jobs.
+	heartbeats jobLine
 	scans      jobLine
 
 	sweeper sweeper
@@ -39,7 +47,8 @@ type heldHeartbeat struct {
 	request *kmsg.ConsumerGroupHeartbeatRequest
 }
 
-// holdHeartbeat reports whether a heartbeat must wait. Then it is answered later.
+// holdHeartbeat queues a heartbeat that must wait for a job, or refuses it if the queue is full. It
+// returns false if the heartbeat need not wait, in which case the caller must answer it.
 func (m *Machine) holdHeartbeat(h heldHeartbeat) bool {
 	id := h.request.Group
 	queue := m.regexWork.held[id]
@@ -74,8 +83,8 @@ func (m *Machine) isHeld(group, member string) bool {
 	return m.regexWork.heldOf[memberName{group: group, member: member}] > 0
 }
 
-// resolveFirst starts the job of a group's first held heartbeat. One that needs no job gets an empty one, so that each heartbeat is a
-// decision of its own.
+// resolveFirst starts the job of a group's first held heartbeat. If the heartbeat needs no job,
+// resolveFirst starts an empty job, so that each heartbeat is still a separate decision.
 func (m *Machine) resolveFirst(group string) {
 	h := m.regexWork.held[group][0]
 	r := m.resolutionFor(h)
@@ -88,22 +97,24 @@ func (m *Machine) resolveFirst(group string) {
 	}
 }
 
-// resolution is the input of the job of a held heartbeat, and then its outcome.
+// resolution is both the input and the result of the job that resolves the regular expression of a
+// held heartbeat.
 type resolution struct {
 	heartbeat heldHeartbeat
 	cluster   Cluster
-	long      bool // it is the second job
-	isNew     bool // the group does not have the expression
-	advances  bool // the job matches topics; no scan of the expression runs meanwhile
+	long      bool // this is the long job that follows an unfinished short job
+	isNew     bool // no member subscribes to the expression yet
+	advances  bool // the job matches topics; false if they are current or a scan is running
 
-	matching matching   // without a regex there is nothing to do
-	view     *regexView // the member's, or an empty one
+	matching matching   // the job does nothing if matching.regex is empty
+	view     *regexView // the member's permissions for the matched topics
 
-	unfinished bool  // a short job was not enough
-	err        error // the expression is refused
+	unfinished bool  // the short job reached its limit, so a long job must follow
+	err        error // why the expression is refused
 }
 
-// resolutionFor returns what a job must do before a heartbeat can be decided, or nil.
+// resolutionFor returns the input of the job that must run before h can be decided, or nil if h
+// needs no job.
 func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 	req := h.request
 	g, _ := m.find(req.Group, Consumer)
@@ -112,7 +123,7 @@ func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 		mb = g.members[req.MemberID]
 	}
 	if req.MemberEpoch < joinEpoch || req.MemberEpoch > joinEpoch && mb == nil {
-		return nil // it leaves, or is refused
+		return nil // the member is leaving, or is unknown and will be refused
 	}
 	regex := orEmpty(req.SubscribedTopicRegex)
 	if req.SubscribedTopicRegex == nil && req.MemberEpoch != joinEpoch {
@@ -141,10 +152,13 @@ func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 	return &resolution{heartbeat: *h, cluster: *m.cluster, isNew: !x.accepted, advances: advances, matching: x, view: view}
 }
 
-// viewOf returns a member's view if the permissions in it still hold, and otherwise an empty one. mb may be nil. A member that
-// returns to an expression starts anew: the group may have dropped the topics that only this member may describe.
+// viewOf returns the member's cached permissions for regex if they are still valid, and otherwise
+// an empty view. mb may be nil. A member that switches back to an earlier expression gets an empty
+// view, because the group may have dropped the topics that only this member may describe.
 //
-// The authorizer gets a change of the ACLs before the Cluster does. So a job never finds older ACLs than the version of its view.
+// The authorizer receives an ACL change before Cluster.AccessVersion changes. So a job never checks
+// older ACLs than the version that its view records, and a revoked permission cannot be cached as
+// current.
 func (m *Machine) viewOf(mb *epochMember, regex string, c Caller) *regexView {
 	now := access{principal: c.Principal, host: c.ClientHost, version: m.cluster.AccessVersion}
 	if mb != nil && mb.regex == regex && mb.view != nil {
@@ -156,7 +170,8 @@ func (m *Machine) viewOf(mb *epochMember, regex string, c Caller) *regexView {
 	return &regexView{regex: regex, access: now, checkedMs: m.now, of: &topicList{}}
 }
 
-// shortJobCost estimates the cost of the first job. So one for a new topic goes before those for new expressions.
+// shortJobCost estimates the cost of a heartbeat's first job. A job that only matches a few new
+// topics is cheap, so it runs before jobs that compile new expressions.
 func (r *resolution) shortJobCost() int64 {
 	if r.matching.regex == "" {
 		return 1
@@ -176,7 +191,8 @@ func (r *resolution) shortJobCost() int64 {
 	return int64(min(steps, shortJobSteps) / stepsPerJobCost)
 }
 
-// run is the job. It works on a copy.
+// run matches topics and checks permissions, outside the event loop. It returns an updated copy of
+// r.
 func (r resolution) run(ctx context.Context) outcome {
 	if r.matching.regex == "" {
 		return &r
@@ -196,12 +212,13 @@ func (r resolution) run(ctx context.Context) outcome {
 	return &r
 }
 
-// apply decides the heartbeat. That checks all about the group and the member again, since they may have gone meanwhile.
+// apply decides the held heartbeat, or starts another job for it. The decision looks up the group
+// and the member again, since either may have been removed while the job ran.
 func (r *resolution) apply(m *Machine) {
 	work := &m.regexWork
 	group := r.heartbeat.request.Group
 	if r.matching.regex == "" && m.resolutionFor(&r.heartbeat) != nil {
-		m.resolveFirst(group) // it needs a job now, although it did not before
+		m.resolveFirst(group) // the expression became stale while the empty job was queued
 		return
 	}
 	if r.unfinished {
@@ -234,7 +251,8 @@ type jobLine struct {
 	waiting []func() bool
 }
 
-// add calls start when it is its turn. start reports whether it has started a job, whose outcome must then call finished.
+// add calls start once all earlier jobs have finished. start reports whether it has started a job.
+// If it has, the job's outcome must call finished.
 func (l *jobLine) add(start func() bool) {
 	l.waiting = append(l.waiting, start)
 	if !l.running {
@@ -242,7 +260,7 @@ func (l *jobLine) add(start func() bool) {
 	}
 }
 
-// finished starts the next job.
+// finished records that the running job has ended, and starts the next job.
 func (l *jobLine) finished() {
 	l.running = false
 	for !l.running && len(l.waiting) > 0 {

@@ -8,30 +8,33 @@ import (
 	"gregor/internal/base/pattern"
 )
 
-// This file has what the jobs of regular expressions compute. Nothing here runs in the event loop, or changes its arguments.
+// The functions of this file match regular expressions against topics. They run in jobs, outside
+// the event loop, so they must not modify shared data.
 
-// The limits of one job, in the steps of package pattern. A job ends after the name with which it reaches its limit.
+// The work of a job is measured in the steps of package pattern. A job that reaches its limit
+// finishes the current topic name, and then ends.
 const (
 	shortJobSteps = 150_000 // enough for 10,000 topics and a usual expression
 	longJobSteps  = 2_000_000
 
-	stepsPerJobCost = 4  // a unit of coordinator.Job.Cost
-	stepsPerTopic   = 3  // to get its name
-	stepsPerACL     = 25 // to decide whether a client may describe a topic
+	stepsPerJobCost = 4  // steps in one unit of coordinator.Job.Cost
+	stepsPerTopic   = 3  // cost of iterating to the next topic
+	stepsPerACL     = 25 // cost of checking whether a client may describe a topic
 )
 
-// matching says which topics a regular expression matches, whoever may describe them. It is a value: a job gets one, and returns the next.
+// matching records which topics a regular expression matches, regardless of permissions. It is
+// passed by value: a job receives a matching, and returns an updated copy.
 type matching struct {
 	regex    string
-	accepted bool             // the expression is within the limits, or the group has it already
+	accepted bool             // the expression has passed validation, or the group already stores it
 	program  *pattern.Program // nil: not compiled yet, or too large to keep
 
-	found   *topicList // the same pointer for as long as the names are the same
-	version int64      // the TopicsVersion of found; 0: none, found is what the group had stored
+	found   *topicList // the matching topics; the pointer changes only when the names change
+	version int64      // the TopicsVersion of found; 0 until the first scan has finished
 	scan    *scan      // the unfinished scan of a newer version, or nil
 }
 
-// topicList has sorted names.
+// topicList is an immutable, sorted list of topic names.
 type topicList struct{ names []string }
 
 // scan matches the topics of one version of the cluster, in the order of their names. Topics that change meanwhile have a higher
@@ -39,15 +42,16 @@ type topicList struct{ names []string }
 type scan struct {
 	topics  Topics
 	version int64
-	all     bool     // it looks at all topics
-	changed []string // otherwise at these; sorted
+	all     bool     // whether to scan all topics of the cluster
+	changed []string // the sorted names to scan if all is false
 
-	next    string   // the names before it are done
-	matches []string // among those
+	next    string   // the name at which the scan resumes
+	matches []string // the matching names found so far
 }
 
-// advance matches for one job. A short job does nothing if the expression is too large for it to compile. The error refuses an
-// expression that is not accepted yet.
+// advance does one job's worth of matching, and returns the new state. A short job does nothing if
+// compiling the expression would exceed its limit. advance returns an error only for an expression
+// that is not accepted yet, and is invalid or too costly.
 func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (matching, error) {
 	limit := shortJobSteps
 	if long {
@@ -75,7 +79,9 @@ func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (mat
 		if isWorthKeeping(program, x.regex) {
 			x.program = program
 		} else if long {
-			limit = max(limit, parseSteps+parsed.CompileSteps()) // the next job compiles again, so this one matches at least as long
+			// The program is not cached, so each job must compile it again. Spend at least as many
+			// steps on matching as on compiling.
+			limit = max(limit, parseSteps+parsed.CompileSteps())
 		}
 	}
 	s := x.nextScan(cluster)
@@ -86,7 +92,7 @@ func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (mat
 	return x.finish(&s), nil
 }
 
-// finish takes over the result of a finished scan.
+// finish returns x updated with the result of a finished scan.
 func (x matching) finish(s *scan) matching {
 	x.found = s.result(x.found)
 	x.version = s.version
@@ -101,7 +107,9 @@ func (x matching) parse() (*pattern.Expression, error) {
 	return pattern.Parse(x.regex)
 }
 
-// isWorthKeeping keeps the memory of an expression in proportion to its text. Only counted repetitions make a program much larger.
+// isWorthKeeping reports whether a compiled program is small enough to cache, relative to the
+// length of the expression. Only counted repetitions such as a{1000} make a program much larger
+// than its text.
 func isWorthKeeping(program *pattern.Program, regex string) bool {
 	return program.Size() <= 1000+2*len(regex)
 }
@@ -153,7 +161,8 @@ func (s *scan) remaining() iter.Seq[string] {
 	}
 }
 
-// result returns the matching topics after a finished scan. It returns before itself if they are the same.
+// result merges a finished scan into the previous list of matching topics. If nothing has changed,
+// it returns the same pointer.
 func (s *scan) result(before *topicList) *topicList {
 	replaced := before.names
 	if !s.all {
@@ -165,22 +174,25 @@ func (s *scan) result(before *topicList) *topicList {
 	return &topicList{unitedNames(namesWithout(before.names, replaced), s.matches)}
 }
 
-// regexView says which topics of its regular expression a member may not describe. It is immutable.
+// regexView caches one member's permissions for the topics that its regular expression matches. It
+// is immutable.
 type regexView struct {
 	regex     string
 	access    access
-	checkedMs int64 // when all topics were last checked
-	of        *topicList
-	hidden    []string // sorted
+	checkedMs int64      // when all topics were last checked
+	of        *topicList // the topics that were checked
+	hidden    []string   // the sorted topics that the member may not describe
 }
 
-// access has all that permissions depend on.
+// access contains the inputs of a permission check. Cached permissions are invalid once any input
+// changes.
 type access struct {
 	principal, host string
 	version         int64 // Cluster.AccessVersion
 }
 
-// with returns the view of another list. It asks only about names that are new. ok is false if those are too many for a short job.
+// with returns a copy of the view that covers list. It calls sees only for names that the view has
+// not checked yet. ok is false if long is false and there are too many such names.
 func (v regexView) with(list *topicList, sees func(string) bool, long bool) (next *regexView, ok bool) {
 	if sees != nil && v.of != list {
 		added := namesWithout(list.names, v.of.names)
@@ -194,7 +206,8 @@ func (v regexView) with(list *topicList, sees func(string) bool, long bool) (nex
 	return &v, true
 }
 
-// namesWithout, commonNames and unitedNames take sorted sets and return one, which may share the memory of a.
+// namesWithout returns the names of a that are not in b. Like commonNames and unitedNames, it takes
+// and returns sorted sets, and the result may share memory with a.
 func namesWithout(a, b []string) []string {
 	if len(b) == 0 {
 		return a
@@ -211,7 +224,8 @@ func unitedNames(a, b []string) []string {
 	return sortedSet(slices.Concat(a, b))
 }
 
-// selectNames returns the names of a that are in b, or those that are not. A short a takes little time, however long b is.
+// selectNames returns the names of a that are in b if inB is true, and the other names of a
+// otherwise. It uses binary search, so a long b costs little.
 func selectNames(a, b []string, inB bool) (selected []string) {
 	for _, name := range a {
 		if len(b) > 0 && b[0] < name {

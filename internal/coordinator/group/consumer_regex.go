@@ -14,25 +14,31 @@ import (
 
 // A regular expression becomes a subscription in three steps:
 //
-//  1. The group's expression has all topics that match, as of a TopicsVersion.
-//  2. Each member's regexView has those of them that it may not describe, as of an AccessVersion.
-//  3. The group stores the topics that some member may describe. A member subscribes to these, without those hidden from it.
+//  1. The group's expression lists all matching topics, as of a TopicsVersion.
+//  2. Each member's regexView lists the matching topics that the member may not describe, as of an
+//     AccessVersion. These topics are hidden from the member.
+//  3. The group stores the topics that at least one member may describe. Each member subscribes to
+//     the stored topics that are not hidden from it.
 //
-// Jobs compute the first two. Each result names what it was computed from, and each heartbeat compares that with the present. So no
-// change is lost, whether it comes during a job, a result is dropped, or a failover loses both steps: the next heartbeat finds them stale.
+// Jobs compute the first two steps. Each result records the versions of its inputs, and each
+// heartbeat compares them with the current versions. So no change is missed, even if it happens
+// during a job, a result is dropped, or a failover loses both results: the next heartbeat finds the
+// results stale.
 //
-// A topic that one member has stored may get into the target of another that has no view of it yet. It never gets into that member's
-// assignment: only the member's own heartbeat changes that, and it is held until the member has a view of all stored topics.
+// A topic that was stored for member A can enter the target of member B before B's permission is
+// checked. It still cannot enter B's assignment. Only B's own heartbeat changes that assignment,
+// and the heartbeat is held until B's view covers all stored topics.
 
 // expression is the soft state of a regular expression that members of a group subscribe to.
 type expression struct {
 	matching
-	scanning   bool // long jobs advance matching, and no heartbeat waits for them
-	restricted bool // some topic has been hidden from some member
-	index      int  // in the sweeper
+	scanning   bool // background jobs are matching topics; heartbeats do not wait for them
+	restricted bool // at least one member was denied a matching topic
+	index      int  // index in sweeper.expressions
 }
 
-// hiddenTopics returns the sorted topics of the member's regular expression that it is known not to be allowed to describe.
+// hiddenTopics returns the sorted topics that match the member's regular expression, but failed its
+// permission check.
 func (mb *epochMember) hiddenTopics() []string {
 	if mb.view == nil || mb.view.regex != mb.regex {
 		return nil
@@ -48,8 +54,9 @@ func regexFailure(regex string, err error) *failure {
 	return fail(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v.", regex, err)
 }
 
-// useResolution takes over what the job of a heartbeat has found, after the group has accepted the heartbeat. It reports whether the
-// subscription of any member has changed.
+// useResolution stores the topics and permissions that a heartbeat's job has computed. The group
+// must have accepted the heartbeat. useResolution reports whether the subscription of any member
+// has changed.
 func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) bool {
 	e := g.soft.expressions[mb.regex]
 	if e == nil {
@@ -70,7 +77,8 @@ func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) b
 
 	hiddenBefore := mb.hiddenTopics()
 	mb.view = r.view
-	// A hidden topic stays stored for the other members, unless it is hidden from each of them too.
+	// A topic that this member may not describe stays stored, unless it is hidden from all other
+	// members too.
 	hidden := commonNames(r.view.hidden, g.topicsOfRegex(mb.regex))
 	forOthers := namesWithout(hidden, g.hiddenFromAll(mb.regex, hidden))
 	changed := m.storeRegex(g, e, unitedNames(namesWithout(r.view.of.names, r.view.hidden), forOthers))
@@ -78,7 +86,8 @@ func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) b
 	return changed || !slices.Equal(forOthers, commonNames(hiddenBefore, g.topicsOfRegex(mb.regex)))
 }
 
-// hiddenFromAll returns those of some topics that no member with a regular expression may describe, as far as that is known.
+// hiddenFromAll returns the subset of topics that is known to be hidden from every member that
+// subscribes to regex.
 func (g *epochGroup) hiddenFromAll(regex string, topics []string) []string {
 	for _, mb := range g.members {
 		if len(topics) == 0 {
@@ -114,7 +123,8 @@ func (m *Machine) storeRegex(g *epochGroup, e *expression, topics []string) bool
 	return true
 }
 
-// scanLater lets long jobs finish the matching of an expression. After each job the other expressions of the shard have their turn.
+// scanLater queues a long job that continues matching e in the background. The expressions of a
+// shard take turns, one job each.
 func (m *Machine) scanLater(g *epochGroup, e *expression) {
 	m.regexWork.scans.add(func() bool {
 		if m.epochGroups[g.id] != g || g.soft.expressions[e.regex] != e {
@@ -123,14 +133,15 @@ func (m *Machine) scanLater(g *epochGroup, e *expression) {
 		before := e.matching
 		cluster := *m.cluster
 		m.start(longJobSteps/stepsPerJobCost, func(ctx context.Context) outcome {
-			after, _ := before.advance(ctx, &cluster, true) // only an expression that is not accepted can fail
+			after, _ := before.advance(ctx, &cluster, true) // cannot fail for an accepted expression
 			return &scanned{group: g, expression: e, matching: after}
 		})
 		return true
 	})
 }
 
-// scanned is the outcome of a job of scanLater. The members' next heartbeats store what it has found.
+// scanned is the outcome of a job of scanLater. The topics that it found are stored by the members'
+// next heartbeats.
 type scanned struct {
 	group      *epochGroup
 	expression *expression
@@ -138,7 +149,7 @@ type scanned struct {
 }
 
 func (s *scanned) apply(m *Machine) {
-	s.expression.matching = s.matching // harmless if the group has dropped it
+	s.expression.matching = s.matching // harmless if the group has dropped the expression
 	s.expression.scanning = s.matching.scan != nil
 	if s.expression.scanning {
 		m.scanLater(s.group, s.expression)

@@ -5,20 +5,22 @@ import (
 	"slices"
 )
 
-// A job costs much more than to match one name. So the first heartbeat that finds its expression behind the topics also starts a sweep,
-// which brings all expressions of the shard up to date in few jobs. The heartbeats of other groups then need no job, unless their topics
-// have changed. A sweep only saves work: an expression that it leaves out is still stale at its next heartbeat.
+// When a topic is created, every regular expression becomes stale, and starting a job costs far
+// more than matching one name. So the first heartbeat that finds its expression stale also starts a
+// sweep, which updates all expressions of the shard in a few jobs. The heartbeats of other groups
+// then need a job only if their matching topics have changed. A sweep is only an optimization: an
+// expression that it skips is updated at its next heartbeat.
 
 const (
 	minSweepIntervalMs = 1000
-	minSweepSize       = 3    // expressions
-	sweepJobSize       = 1000 // the most expressions in one job
+	minSweepSize       = 3    // a shard with fewer expressions does not sweep
+	sweepJobSize       = 1000 // maximum number of expressions in one job
 
-	sweepSteps     = shortJobSteps / 10 // the most for one expression
-	stepsPerChange = 20                 // to sort the name of a changed topic, and to look it up
+	sweepSteps     = shortJobSteps / 10 // maximum number of steps for one expression
+	stepsPerChange = 20                 // cost of sorting and looking up one changed topic
 )
 
-// sweeper has the expressions of all groups of a shard.
+// sweeper lists the expressions of all groups of a shard, and tracks the progress of sweeps.
 type sweeper struct {
 	expressions []*expression
 	running     bool
@@ -49,7 +51,8 @@ func (m *Machine) startSweep() {
 	m.sweepFrom(0)
 }
 
-// sweepFrom starts the next job of a sweep, or ends it.
+// sweepFrom starts a job for the expressions from index first on. It ends the sweep if no
+// expressions remain.
 func (m *Machine) sweepFrom(first int) {
 	s := &m.regexWork.sweeper
 	if first >= len(s.expressions) {
@@ -65,8 +68,9 @@ func (m *Machine) sweepFrom(first int) {
 	})
 }
 
-// catchUp matches the changed topics for as many expressions as fit into a short job, and at least for one. Those for which that is
-// much work stay as they are.
+// catchUp matches the changed topics against a prefix of all, and returns the updated prefix. The
+// prefix is as long as a short job allows, and has at least one element. An expression that needs
+// more than sweepSteps is returned unchanged.
 func catchUp(ctx context.Context, all []matching, cluster *Cluster) (after []matching) {
 	steps := 0
 	for _, x := range all {
@@ -92,7 +96,7 @@ type swept struct {
 	first       int
 	expressions []*expression
 	before      []matching
-	after       []matching // for the first expressions
+	after       []matching // the updated matchings; may be shorter than before
 }
 
 func (s swept) apply(m *Machine) {

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// deletion is the reply to DeleteGroups, with work for each share group that still has state. That must be deleted first.
+// deletion is the machine's reply to DeleteGroups. work deletes the state that share groups still
+// have at the share coordinators. Such a group can be deleted only after its work is done.
 type deletion struct {
 	*kmsg.DeleteGroupsResponse
 	work []Work
@@ -72,8 +73,8 @@ func (m *Machine) forget(id string) {
 	}
 }
 
-// places returns the partitions for which the group has offsets, committed or in an open transaction. If wanted is not nil, only
-// the topics that it accepts count.
+// places returns the sorted partitions for which the group has offsets, including offsets in open
+// transactions. If wanted is not nil, it filters the topics.
 func (m *Machine) places(g *group, wanted func(topic string) bool) []place {
 	var found []place
 	for topic, partitions := range m.offsets[g.id] {
@@ -112,7 +113,7 @@ func (m *Machine) deleteOffsets(t coordinator.Token, req *kmsg.OffsetDeleteReque
 	}
 	m.out.Divisible = true
 	reads := m.reads(g)
-	deleted := map[place]bool{} // four bytes that name a partition again must not cause another record
+	deleted := map[place]bool{} // write one tombstone, however often the request repeats a partition
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		rt := kmsg.NewOffsetDeleteResponseTopic()

@@ -9,16 +9,18 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The offsets of a deleted topic are deleted, because a later topic with the same name is a different one. With many groups that
-// takes several decisions, and meanwhile the name may be in use again. So the machine remembers the log position at which it heard
-// of the deletion. Offsets up to that position belong to the old topic: they are not returned, and get a tombstone. Later ones stay.
+// The offsets of a deleted topic must be deleted, because a later topic with the same name is a
+// different topic. With many groups the cleanup takes several decisions, and the name may be reused
+// meanwhile. So the machine remembers the log position at which it learned of the deletion. Offsets
+// up to that position belong to the old topic: they are hidden from clients, and get a tombstone.
+// Later offsets stay.
 //
-// Some offsets miss that: the shard was loading, lost its leadership during the round, or got the commit after the deletion. They are
-// recognized by the id of their topic, see isOutdated.
+// The cleanup misses an offset if the shard was loading, lost its leadership halfway, or received
+// the commit after the deletion. isOutdated recognizes such an offset by its topic id.
 
-// topicDeletion is a deletion whose offsets are not all gone yet.
+// topicDeletion describes a deleted topic whose offsets are still being deleted.
 type topicDeletion struct {
-	position int64         // at which the machine heard of it
+	position int64         // the machine's position when it learned of the deletion
 	trashed  metadata.UUID // the topic's id if it went to the trash, and otherwise zero
 }
 
@@ -27,7 +29,7 @@ func (m *Machine) topicsDeleted(topics []string, trashed map[string]metadata.UUI
 	running := len(m.deletedTopics) > 0
 	for _, topic := range topics {
 		d, isRepeated := m.deletedTopics[topic]
-		if !isRepeated { // otherwise the offsets that are left belong to the first topic of that name
+		if !isRepeated { // if a name is deleted twice, the remaining offsets belong to the first topic
 			d.trashed = trashed[topic]
 		}
 		d.position = m.position
@@ -38,8 +40,8 @@ func (m *Machine) topicsDeleted(topics []string, trashed map[string]metadata.UUI
 	}
 }
 
-// deleteOffsetsOfDeletedTopics makes one round over the groups that may have such offsets. Topics that are deleted meanwhile
-// share the next round.
+// deleteOffsetsOfDeletedTopics makes one pass over the groups that may have offsets of
+// m.deletedTopics. Topics that are deleted during the pass are handled together in the next pass.
 func (m *Machine) deleteOffsetsOfDeletedTopics() {
 	if len(m.deletedTopics) == 0 {
 		return
@@ -76,7 +78,8 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 
 func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 	latest := m.offsets[p.group].get(p.topic, p.partition).seen(true)
-	// With a newer offset, an older one in an open transaction needs no tombstone: it loses when that commits.
+	// Keep an offset that does not belong to the deleted topic. An older offset in an open
+	// transaction needs no tombstone either, because Mark never lets it replace a newer offset.
 	if latest != nil && !m.isOfDeletedTopic(p.topic, latest) {
 		return
 	}
@@ -85,28 +88,34 @@ func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 			return
 		}
 	}
-	// Old clients and old versions of Apache Kafka leave offsets without a topic id. Only now is it known whose they are.
+	// Old clients and old versions of Apache Kafka store offsets without a topic id, which
+	// sweepTrash cannot attribute to a topic. Park such an offset now, while the id of the deleted
+	// topic is known.
 	id := m.deletedTopics[p.topic].trashed
 	if latest != nil && latest.topicID == metadata.ZeroUUID && !id.IsZero() {
 		m.copyOffset(p, *latest, parkedName(id), id)
-		m.noteMisplaced(p.group) // if the topic is already back
+		m.noteMisplaced(p.group) // the topic may already be restored
 	}
 	m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
 }
 
-// isOfDeletedTopic reports whether an offset only waits for its tombstone. The offsets of kept topics are left to sweepTrash.
+// isOfDeletedTopic reports whether an offset belongs to a deleted topic, and is about to get a
+// tombstone. It returns false if the offset's topic id still exists or is in the trash, because
+// sweepTrash handles those offsets.
 func (m *Machine) isOfDeletedTopic(topic string, o *offset) bool {
 	d, isDeleted := m.deletedTopics[topic]
 	return isDeleted && o.position <= d.position && m.cluster.keptTopic(o.topicID) == nil
 }
 
-// isOutdated reports whether an offset must not be returned, because it was committed for another topic than the one that has the name
-// now. A consumer would skip the first records of the new topic.
+// isOutdated reports whether an offset must be hidden from clients, because it was committed for an
+// earlier topic of the same name. A consumer that used the offset would skip the first records of
+// the new topic.
 //
-// A topic that is only too new for m.cluster cannot have offsets. A commit is checked against an image that its broker has fully applied,
-// so that image is older than the one that ended the broker's leadership, and m.cluster gets each image before the replicas do. That
-// argument does not cover a log that Apache Kafka wrote, or metadata that was restored. So such an offset gets no tombstone: it is
-// overwritten or expires.
+// Could the offset instead belong to a topic that is too new for m.cluster? Not if gregor wrote it.
+// A broker checks a commit against an image that it has fully applied. That image is older than the
+// image that moved the leadership here, and m.cluster receives each image before the replicas do.
+// The argument does not cover a log that Apache Kafka wrote, or restored metadata. So an offset
+// with an unknown topic id is only hidden, and stays until it is overwritten or expires.
 func (m *Machine) isOutdated(topic string, o *offset) bool {
 	if m.isOfDeletedTopic(topic, o) {
 		return true
@@ -118,8 +127,9 @@ func (m *Machine) isOutdated(topic string, o *offset) bool {
 	return current == nil || current.ID != o.topicID
 }
 
-// namesDeletedTopic reports whether a transaction's commit must wait until old offsets are deleted or moved. A tombstone also
-// removes the offsets in open transactions, so it could not delete the old offset and keep the new one.
+// namesDeletedTopic reports whether a TxnOffsetCommit includes a topic whose old offsets are still
+// being deleted or moved. The client must retry such a request: a tombstone also removes offsets in
+// open transactions, so the tombstone of the old offset would remove the new offset too.
 func (m *Machine) namesDeletedTopic(req *kmsg.TxnOffsetCommitRequest) bool {
 	moving := m.movingTopics(req.Group)
 	return slices.ContainsFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool {

@@ -1,28 +1,32 @@
-// Package group coordinates groups, and stores them and their committed offsets in __consumer_offsets in Kafka's record format.
+// Package group coordinates groups, and stores them and their committed offsets in
+// __consumer_offsets in Kafka's record format.
 //
-// In a classic group all members form a generation together, and one of them assigns the partitions. In consumer, share and streams
-// groups the coordinator assigns, and each member follows at its own pace. These three are called epoch groups here.
+// [Machine] is the state machine of one partition. [Service] runs a Machine for each partition that
+// this broker leads, routes requests by group id, and documents what callers must do. Start reading
+// at rebalance.go for classic groups, at epoch_group.go for the other types, and at offsets.go for
+// offsets.
 //
-// [Machine] is the state machine of one partition. [Service] runs one for each partition that this broker leads,
-// finds the partition of a group, and returns Kafka's error codes. See [Service] for what the caller must do.
+// # Vocabulary
 //
-// Files:
+//   - In a classic group, all members join a generation together, and one member assigns the
+//     partitions.
+//   - A simple group has only offsets, and never had members.
+//   - An epoch group is a consumer, share or streams group. The coordinator computes a target
+//     assignment, and each member moves towards its target with its own heartbeats.
+//   - A task is the unit of assignment: a partition of a topic or of a Streams subtopology. The
+//     topic or subtopology is called the task's set.
+//   - A profile is the metadata that a member sends about itself, such as its subscription.
+//   - The ledger of a share group lists the partitions that have state at the share coordinators.
+//   - The trash holds deleted topics that can still be restored. Their offsets are parked, which
+//     means stored under a name derived from the topic id.
 //
-//	service.go, api.go, spread.go                             the methods for request handlers
-//	machine.go, event.go, timers.go, jobs.go                  the state machine
-//	stalls.go, steps.go                                       time that the event loop lost; work that takes several decisions
-//	group.go, member.go, join_order.go, state.go              a classic group, its members, its valid states
-//	join.go, sync.go, heartbeat.go, leave.go                  requests of members
-//	rebalance.go, protocol.go, static.go                      rebalances, the choice of an assignor, static members
-//	commit.go, txncommit.go, fetch.go, offsets.go, expire.go  committed offsets
-//	describe.go, delete.go, deleted_topics.go                 requests of administrators
-//	trash.go                                                  the offsets of topics in the trash
-//	summary.go, figures.go, problems.go                       what metrics read
-//	list_partition.go                                         what the backup in the remote tier reads
-//	records.go, load.go                                       stored offsets and classic groups; which type a loaded group has
-//	epoch_*.go, settings.go, work.go, failure.go              what epoch groups have in common; start with epoch_group.go
-//	topic_changes.go                                          which topics have changed lately
-//	consumer_*.go, share_*.go, streams_*.go                   what each kind adds
-//	consumer_{regex,held,match,sweep}.go                      regular expressions, heartbeats that wait for them, their jobs
-//	migrate_*.go                                              between the classic and the consumer protocol
+// Package coordinator defines decisions, positions, jobs, and hard and soft state.
+//
+// # Invariants
+//
+//   - OffsetFetch returns only offsets whose records are committed.
+//   - In consumer and streams groups, a task is active on at most one member.
+//   - A request is checked before it changes a group, because a decision cannot be rolled back.
+//   - A record whose size a client controls is measured before it is written, because a failed
+//     append interrupts all groups of the partition.
 package group

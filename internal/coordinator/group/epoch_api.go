@@ -93,7 +93,8 @@ func (s *Service) Ask(c Caller, kind Kind, group string, req kmsg.Request, done 
 	})
 }
 
-// Finished stores which part of some work has succeeded.
+// Finished reports the result of a [Work] to its group. w must list only the parts that have
+// succeeded.
 func (s *Service) Finished(w Work, done func(*kerr.Error)) {
 	s.runtime.Submit(s.PartitionFor(w.Group), Event{Finished: &w}, func(_ kmsg.Response, err error) {
 		if err != nil {

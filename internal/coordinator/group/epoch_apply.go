@@ -5,13 +5,16 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// write appends a record of an epoch group, and applies it at once: one heartbeat takes several steps, and each builds on the last.
+// write appends a record of an epoch group, and applies it at once instead of after the decision. A
+// heartbeat writes several records, and each record depends on the state after the previous record.
+// Apply later skips these records. A write cannot be undone, so the caller must have finished all
+// checks.
 func (m *Machine) write(r records.Record) {
 	m.out.Append(records.Encode(r))
 	m.applyEpoch(r, false)
 }
 
-// erase is write for a tombstone.
+// erase is like write, but appends the tombstone for the key of r.
 func (m *Machine) erase(r records.Record) {
 	m.out.Append(records.Tombstone(r))
 	m.applyEpoch(r, true)
@@ -27,7 +30,9 @@ func kindOf(r records.Record) Kind {
 	return Consumer
 }
 
-// applyEpoch applies a record. Compaction leaves the records of a group in any order, so none may need an earlier one.
+// applyEpoch applies a record of an epoch group, or its tombstone if deleted is set. After
+// compaction the records of a group can appear in any order, so no record may rely on an earlier
+// record.
 func (m *Machine) applyEpoch(r records.Record, deleted bool) {
 	if !m.elected {
 		m.replaceClassicGroup(r, deleted)

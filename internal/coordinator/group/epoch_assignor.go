@@ -19,13 +19,13 @@ func (m *Machine) assignor(g *epochGroup) string {
 	return slices.MaxFunc(m.cluster.Assignors, func(a, b string) int { return g.assignors[a] - g.assignors[b] })
 }
 
-// subscribedTopics is the names of the topics that a member subscribes to. Records replace these lists and never change them, so a job may
-// read them.
+// subscribedTopics lists the topics that a member subscribes to. The slices are never modified in
+// place, so a job may read them.
 type subscribedTopics struct {
 	named   []string
 	regex   string
-	matched []string // by regex
-	hidden  []string // the member does not get these by regex
+	matched []string // the topics that the group stores for regex
+	hidden  []string // matching topics that the member may not describe
 }
 
 func (g *epochGroup) subscriptionOf(mb *epochMember) subscribedTopics {
@@ -40,14 +40,16 @@ func (s subscribedTopics) has(topic string) bool {
 	return named || matched && !hidden
 }
 
-// The cost of an assignment for each partition, and for each topic of each member.
+// The estimated cost of an assignment, in units of coordinator.Job.Cost: for each partition, and
+// for each subscribed topic of each member.
 const (
 	partitionCost    = 8
 	subscriptionCost = 2
 )
 
-// partitionAssignor takes a snapshot of a consumer or share group, in time linear in its members. run computes the partitions of each
-// member from that snapshot alone, so a job may call it. cost estimates its steps.
+// partitionAssignor takes a snapshot of a consumer or share group, in time linear in the number of
+// members. The returned function computes each member's partitions from the snapshot alone, so it
+// may run as a job with the returned cost.
 func (m *Machine) partitionAssignor(g *epochGroup, members []*epochMember) (cost int64, run func() []assign.Tasks) {
 	in := make([]assign.Member, len(members))
 	subscriptions := make([]subscribedTopics, len(members))
@@ -92,7 +94,8 @@ func newSetLookup(topics Topics, assignable func(*metadata.Topic) int32) *setLoo
 	return &setLookup{topics: topics, assignable: assignable, sizes: assign.Sizes{}, byName: map[string]string{}, lists: map[string][]string{}}
 }
 
-// setsOf returns the sorted sets of the existing topics of a subscription.
+// setsOf returns the sorted ids of the existing topics of a subscription, in the form of
+// assign.Task.Set.
 func (l *setLookup) setsOf(s subscribedTopics) []string {
 	key := appendText(nil, s.regex)
 	key = binary.AppendUvarint(key, uint64(len(s.named)))

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// named returns partitions with the names of their topics, without deleted topics.
+// named groups tasks by topic, and adds the topic names. It omits deleted topics.
 func (m *Machine) named(ts assign.Tasks) (out []kmsg.AssignmentTopicPartition) {
 	for set, partitions := range ts.Sets(assign.Active) {
 		if t := m.cluster.Topics.TopicByID(topicID(set)); t != nil {

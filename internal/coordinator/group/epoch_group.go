@@ -10,37 +10,43 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// epochGroup is a consumer, share or streams group. Three epochs drive it (KIP-848):
+// epochGroup is a consumer, share or streams group. A rebalance has three steps, each with its own
+// epoch (KIP-848):
 //
 //  1. The group epoch rises when members, subscriptions or topics change.
-//  2. An assignor computes the target assignment for that epoch.
-//  3. Each member moves to its target with its own heartbeats, and takes the epoch when it has given up what it must.
+//  2. An assignor computes the target assignment, and the target epoch catches up with the group
+//     epoch.
+//  3. Each member revokes the tasks that are not in its target, and its member epoch then catches
+//     up with the target epoch.
 //
-// Only records change the fields above soft.
+// All fields except soft change only when a record is applied.
 type epochGroup struct {
 	id   string
 	kind Kind
 
 	epoch       int32
-	topicsHash  int64 // of the topics and subscriptions that the epoch was made for; see epoch_hash.go
+	topicsHash  int64 // the result of stateHash when epoch was last raised
 	targetEpoch int32
 	targetMs    int64
 	target      map[string]assign.Tasks
 	members     map[string]*epochMember
 
-	regexes  map[string]*records.ConsumerRegex // consumer groups
-	shared   records.ShareTopics               // share groups
-	topology *records.StreamsTopology          // streams groups
-	configs  []records.KeyValue                // streams groups: the settings that the epoch was made for
+	regexes  map[string]*records.ConsumerRegex // the resolved expressions of a consumer group
+	shared   records.ShareTopics               // the stored ledger of a share group
+	topology *records.StreamsTopology          // the topology of a streams group
+	configs  []records.KeyValue                // a streams group's assignment settings as of epoch
 
 	epochIndex
 
 	soft groupSoft
 }
 
-// groupSoft is lost in a failover. The next heartbeats rebuild it, except for a request to shut down.
+// groupSoft is the state of an epoch group that is lost in a failover. The next heartbeats rebuild
+// all of it, except for a Streams application's request to shut down.
 type groupSoft struct {
-	retryMs int64 // topics are being created, or share state is being changed; do not ask again before this time
+	// retryMs is the earliest time to hand out more Work that creates topics or changes share
+	// state. Until then, earlier Work is still running or has just failed.
+	retryMs int64
 
 	// expressions is the state of each regular expression that a consumer group subscribes to.
 	expressions map[string]*expression
@@ -70,62 +76,62 @@ type epochMember struct {
 	id string
 	profile
 	current
-	profileHash uint64 // its part of subscriptionsHash
+	profileHash uint64 // the member's term in the group's subscriptionsHash
 
-	// The rest is lost in a failover. Then all deadlines start again.
+	// The remaining fields are lost in a failover, after which all timeouts start again.
 	session  timer
-	deadline timer // to revoke; for a classic member to join or sync
-	dueMs    int64 // when its next heartbeat is expected
+	deadline timer // limits the time to revoke tasks, or for a classic member to join or sync
+	dueMs    int64 // when the member's next heartbeat is expected
 	progress *progress
-	view     *regexView // nil unless it has had a regular expression
+	view     *regexView // cached permissions; nil if the member never used a regular expression
 
-	blocked   blockage     // when it last found that none of the tasks that it waits for is free
-	successor *epochMember // the static member that has replaced it
+	blocked   blockage     // the group's state at the member's last reconciliation
+	successor *epochMember // the static member that has replaced this member, or nil
 }
 
-// profile is what a member has said about itself.
+// profile is the metadata that a member sends about itself, including its subscription.
 type profile struct {
 	instance, rack       *string
 	clientID, clientHost string
 	rebalanceTimeoutMs   int32
 
-	topics   []string // sorted
+	topics   []string // subscribed topic names, sorted
 	regex    string
 	assignor *string
-	classic  *records.ClassicMember // nil unless it uses the classic protocol
+	classic  *records.ClassicMember // nil unless the member uses the classic protocol
 
 	topologyEpoch int32
 	process       string
 	endpoint      *records.Endpoint
-	tags          []records.KeyValue // sorted
+	tags          []records.KeyValue // client tags, sorted by key
 }
 
-// current is how far a member has come towards its target.
+// current is a member's current assignment and epoch, which may lag behind its target.
 type current struct {
 	epoch, previousEpoch int32
 	state                memberState
 	assigned, revoking   assign.Tasks
-	since                map[assign.Task]int32 // the epoch in which it got each active task
+	since                map[assign.Task]int32 // the member epoch in which each active task was assigned
 }
 
 type memberState int8
 
 const (
 	settled    memberState = iota
-	unrevoked              // it must give up tasks before it gets the next epoch
-	unreleased             // it waits for tasks that others still have
+	unrevoked              // the member must revoke tasks before it gets the next epoch
+	unreleased             // the member waits for tasks that other members still own
 )
 
 // The epochs with which a member joins and leaves.
 const (
 	joinEpoch  = 0
 	leaveEpoch = -1
-	awayEpoch  = -2 // a static member will come back, and keeps its tasks for a session timeout
+	awayEpoch  = -2 // a static member leaves temporarily, and keeps its tasks for a session timeout
 )
 
 func (c *current) holds(t assign.Task) bool { return c.assigned.Has(t) || c.revoking.Has(t) }
 
-// counts says how many members have each key.
+// counts is a multiset of strings. It contains neither zero counts nor the empty string.
 type counts map[string]int
 
 func (c counts) add(by int, keys ...string) {
@@ -135,7 +141,7 @@ func (c counts) add(by int, keys ...string) {
 	}
 }
 
-// sorted returns the members by id.
+// sorted returns the members, sorted by id.
 func (g *epochGroup) sorted() []*epochMember {
 	return slices.SortedFunc(maps.Values(g.members), func(a, b *epochMember) int { return cmp.Compare(a.id, b.id) })
 }
@@ -196,12 +202,12 @@ func sortedSet[T cmp.Ordered](list []T) []T {
 	return slices.Compact(list)
 }
 
-// setOf returns a topic id as the set of a task, and topicID the reverse.
+// setOf converts a topic id to the form of assign.Task.Set. topicID converts it back.
 func setOf(id [16]byte) string { return string(id[:]) }
 
 func topicID(set string) [16]byte { return [16]byte([]byte(set)) }
 
-// convert returns a list of f's results, which is not nil.
+// convert applies f to each element of list, and returns the results. It never returns nil.
 func convert[A, B any](list []A, f func(A) B) []B {
 	out := make([]B, len(list))
 	for i := range list {

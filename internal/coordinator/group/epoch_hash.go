@@ -8,13 +8,15 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The record of a group epoch has a hash of everything that an assignor looks at: the ids and sizes of the topics, what each member
-// subscribes to, and the topics of regular expressions. The assignment is stale exactly if the hash of the present state differs from
-// the stored one. So no event has to remember to say so, and no event can clear it but the one that raises the epoch. That also holds
-// if a failover has kept the record of a member and lost the epoch that was written after it.
+// The record of a group epoch contains a hash of all inputs of the assignor: the ids and partition
+// counts of the topics, each member's subscription, and the topics of regular expressions. The
+// epoch must be raised whenever the hash of the current state differs from the stored hash. Unlike
+// a dirty flag, this comparison cannot be forgotten by one event or cleared by another. It also
+// works if a failover kept a member's record, but lost the epoch record that followed.
 //
-// The hash is a sum of the hashes of the parts, so that it needs no order and a part can be taken out again. It is the same in every
-// process. Kafka computes another one, so a group gets a new epoch when it moves between the two.
+// The hash is the sum of the hashes of its parts, so the order does not matter, and a part can be
+// subtracted again. It is the same in every process. Apache Kafka uses a different hash, so a group
+// gets a new epoch when its coordinator moves between Kafka and gregor.
 
 // hasher computes FNV-1a over a sequence of strings.
 type hasher uint64
@@ -24,7 +26,7 @@ const (
 	fnvPrime  hasher = 1099511628211
 )
 
-// add appends strings. Each ends with its length, so that a boundary cannot move unnoticed.
+// add hashes each string followed by its length, so that ("ab", "c") differs from ("a", "bc").
 func (h hasher) add(texts ...string) hasher {
 	for _, text := range texts {
 		for i := range len(text) {
@@ -44,15 +46,17 @@ func (h hasher) addNumber(n int) hasher {
 	return h
 }
 
-// sum ends with the mixing step of SplitMix64. FNV alone is almost linear in its last byte, so in a sum the growth of one topic could
-// cancel that of another.
+// sum returns the hash after the mixing step of SplitMix64. FNV alone is almost linear in its last
+// byte, so changes to the partition counts of two topics could cancel out when the hashes are
+// added.
 func (h hasher) sum() uint64 {
 	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
 	h = (h ^ h>>27) * 0x94d049bb133111eb
 	return uint64(h ^ h>>31)
 }
 
-// hash covers what differsForAssignor compares. It leaves out the member's id: the successor of a static member needs no new epoch.
+// hash returns a hash of the fields that differsForAssignor compares. It omits the member id, so
+// that replacing a static member needs no new epoch.
 func (p *profile) hash() uint64 {
 	h := fnvOffset.add("member", p.regex, orEmpty(p.assignor), p.process)
 	h = h.addNumber(len(p.topics)).add(p.topics...)
@@ -62,7 +66,8 @@ func (p *profile) hash() uint64 {
 	return h.sum()
 }
 
-// hashRegex is 0 without topics: to an assignor that is the same as an expression that is not resolved yet.
+// hashRegex returns the hash of a resolved expression. It returns 0 if no topic matches, because an
+// assignor treats that case like an unresolved expression.
 func hashRegex(regex string, topics []string) uint64 {
 	if len(topics) == 0 {
 		return 0
@@ -74,10 +79,10 @@ func hashRegex(regex string, topics []string) uint64 {
 type topicsSummary struct {
 	hash       uint64
 	topics     int64
-	partitions int64 // that can be assigned
+	partitions int64 // number of assignable partitions
 }
 
-// add counts a topic, or takes it out again if by is -1. t is nil if it does not exist.
+// add adds a topic to the summary if by is 1, and subtracts it if by is -1. It ignores a nil topic.
 func (s *topicsSummary) add(by int64, t *metadata.Topic, assignable func(*metadata.Topic) int32) {
 	if t == nil {
 		return
@@ -93,7 +98,8 @@ func (m *Machine) stateHash(g *epochGroup) int64 {
 	m.updateSummary(g)
 	s := g.soft.summary
 	hash := s.hash + g.subscriptionsHash
-	// A group this large may have a target that storable has cut. It gets the rest when the limit is raised.
+	// In a group this large, storable may have truncated a member's target to fit into a record.
+	// Include the size limit in the hash, so that raising the limit triggers a new assignment.
 	limit := m.maxRecordBytes()
 	if s.partitions*storedPartitionBytes+s.topics*storedTopicBytes > int64(limit/2) {
 		hash += fnvOffset.addNumber(limit).sum()
@@ -101,8 +107,9 @@ func (m *Machine) stateHash(g *epochGroup) int64 {
 	return int64(hash)
 }
 
-// updateSummary makes g.soft.summary current. If one member's subscription is all that has changed, it looks only at the topics that the
-// group has gained and lost by that. So members with topics of their own come and go in linear time.
+// updateSummary brings g.soft.summary up to date. If only one subscription has changed, it visits
+// only the topics that the group has gained or lost. Otherwise n joining members that each read a
+// different topic would take quadratic time.
 func (m *Machine) updateSummary(g *epochGroup) {
 	if m.isCurrent(g, &g.soft.summaryFor) {
 		return
@@ -126,8 +133,9 @@ func (m *Machine) updateSummary(g *epochGroup) {
 	g.soft.summaryFor = m.inputsOf(g)
 }
 
-// maxNamesLookedUp is the number of names above which it is cheaper to go through the topics of the cluster. Members can subscribe to
-// millions of names that do not exist.
+// maxNamesLookedUp is the number of subscribed names above which existingTopics iterates over the
+// cluster's topics instead of looking up each name. Members can subscribe to millions of names that
+// do not exist.
 const maxNamesLookedUp = 20_000
 
 // existingTopics yields each existing topic that a group names, in any order.
@@ -150,8 +158,9 @@ func (m *Machine) existingTopics(g *epochGroup) iter.Seq[*metadata.Topic] {
 	}
 }
 
-// assignablePartitions returns a function that says how many partitions of a topic can be assigned, from the first one on. In a share
-// group they must have their state.
+// assignablePartitions returns a function that computes the n for which partitions 0 to n-1 of a
+// topic can be assigned. A share group can assign only partitions whose state is initialized. Other
+// groups can assign all partitions.
 func assignablePartitions(kind Kind, initialized []records.NamedPartitions) func(*metadata.Topic) int32 {
 	if kind != Share {
 		return func(t *metadata.Topic) int32 { return int32(len(t.Partitions)) }

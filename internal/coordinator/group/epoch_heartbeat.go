@@ -14,7 +14,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// memberHeartbeat is what the heartbeats of all kinds have in common. The JoinGroup of a classic member of a consumer group is one too.
+// memberHeartbeat contains the fields that consumer, share and streams heartbeats have in common.
+// It also represents the JoinGroup of a classic member of a consumer group.
 type memberHeartbeat struct {
 	kind          Kind
 	caller        Caller
@@ -22,13 +23,13 @@ type memberHeartbeat struct {
 	epoch         int32
 	instance      *string
 	rack          *string
-	owned         assign.Tasks   // what the member says it has; nil: it does not say
-	update        func(*profile) // applies the rest of the request
+	owned         assign.Tasks   // the tasks that the member reports; nil if the request omits them
+	update        func(*profile) // copies the kind-specific fields of the request to a profile
 	classic       bool
 	replaces      *conversion // set by groupFor if the group is still a classic one
 }
 
-// check refuses what no group accepts.
+// check validates the fields that do not depend on the state of the group.
 func (b *memberHeartbeat) check() *failure {
 	blank := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	switch {
@@ -50,7 +51,8 @@ func (b *memberHeartbeat) check() *failure {
 	return nil
 }
 
-// find returns a group of a kind.
+// find returns the epoch group with the given id. It fails if the group is missing or has another
+// kind.
 func (m *Machine) find(id string, kind Kind) (*epochGroup, *failure) {
 	switch g := m.epochGroups[id]; {
 	case g != nil && g.kind == kind:
@@ -61,8 +63,9 @@ func (m *Machine) find(id string, kind Kind) (*epochGroup, *failure) {
 	return nil, fail(kerr.GroupIDNotFound, "Group %s not found.", id)
 }
 
-// groupFor returns the group of a heartbeat. For a member that joins that may be a new group, or what a classic group would become.
-// It changes nothing, because the heartbeat may still be refused: only enter makes such a group real.
+// groupFor returns the group of a heartbeat. For a joining member, the result may be a new group,
+// or the converted form of a classic group. groupFor does not add such a group to the machine,
+// because the heartbeat may still be refused. Machine.enter adds it.
 func (m *Machine) groupFor(b *memberHeartbeat) (*epochGroup, *failure) {
 	g, f := m.find(b.group, b.kind)
 	classic := m.groups[b.group]
@@ -102,8 +105,12 @@ func (g *epochGroup) identify(id string, instance *string) (*epochMember, *failu
 	}
 }
 
-// checkEpoch fences a member that is behind. The previous epoch is accepted, because a response may be lost, if the member has nothing
-// that it should have given up.
+// checkEpoch fences a heartbeat whose epoch is not the member's current epoch.
+//
+// The response that announced the current epoch may have been lost, so the previous epoch is
+// accepted too, provided that all tasks that the member reports are still assigned to it. Any other
+// task may already have a new owner. Share groups need no such condition, because their partitions
+// have no exclusive owner.
 func (mb *epochMember) checkEpoch(b *memberHeartbeat) *failure {
 	const format = "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d)%s. The member must abandon all its partitions and rejoin."
 	_, foreign := b.owned.Split(func(t assign.Task) bool {
@@ -144,8 +151,9 @@ func (m *Machine) sender(g *epochGroup, b *memberHeartbeat) (*epochMember, *fail
 	return mb, nil
 }
 
-// enter stores what a member says about itself, and adds a new one. changed says that the group needs a new assignment. A heartbeat changes
-// nothing before enter has accepted it, and does not fail afterwards.
+// enter checks the sender of a heartbeat, adds it to the group if it is new, and stores its
+// profile. changed reports whether the group needs a new assignment. Callers must change nothing
+// before enter succeeds, and must not refuse the heartbeat afterwards.
 func (m *Machine) enter(g *epochGroup, b *memberHeartbeat) (mb *epochMember, changed bool, f *failure) {
 	mb, f = m.sender(g, b)
 	if f != nil {
@@ -165,6 +173,8 @@ func (m *Machine) enter(g *epochGroup, b *memberHeartbeat) (mb *epochMember, cha
 	if !m.fits(record) {
 		return nil, false, tooLarge("subscription of the member")
 	}
+	// All checks have passed. Only now may the heartbeat create a group, or end a classic group and
+	// interrupt its members.
 	m.epochGroups[g.id] = g
 	if b.replaces != nil {
 		m.convert(b.replaces, g)
@@ -180,7 +190,7 @@ func (m *Machine) enter(g *epochGroup, b *memberHeartbeat) (mb *epochMember, cha
 	return g.members[b.member], mb == nil || p.differsForAssignor(&old), nil
 }
 
-// differsForAssignor reports whether two profiles differ in what assignors look at.
+// differsForAssignor reports whether two profiles differ in a field that assignors use.
 func (p *profile) differsForAssignor(q *profile) bool {
 	return !slices.Equal(p.topics, q.topics) || p.regex != q.regex || orEmpty(p.assignor) != orEmpty(q.assignor) ||
 		p.process != q.process || !slices.Equal(p.tags, q.tags)
@@ -196,7 +206,9 @@ func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile r
 	m.write(g.currentRecord(id, c))
 }
 
-// advance takes the three steps of epochGroup as far as it can for one member. It reports whether the member's tasks have changed.
+// advance updates the group epoch, the target assignment and the member's own assignment, as far as
+// is possible now, and renews the member's session. It reports whether the member's tasks have
+// changed.
 func (m *Machine) advance(g *epochGroup, mb *epochMember, b *memberHeartbeat, changed bool) bool {
 	m.updateEpoch(g, changed)
 	m.updateTarget(g, mb)
@@ -206,9 +218,10 @@ func (m *Machine) advance(g *epochGroup, mb *epochMember, b *memberHeartbeat, ch
 	return moved
 }
 
-// nextHeartbeat returns the interval until a member's next heartbeat. A partition moves in up to three heartbeats, so the interval is
-// short while the group changes. Each member returns to the long one at another time. So their heartbeats are spread evenly, and one of
-// them is always due soon when a partition becomes free.
+// nextHeartbeat returns the interval until a member's next heartbeat. Moving a partition takes up
+// to three heartbeats, so the interval is short during a rebalance. Each member returns to the
+// normal interval at a different time. That spreads the heartbeats evenly, so some member is always
+// due soon when a partition becomes free.
 func (m *Machine) nextHeartbeat(g *epochGroup, mb *epochMember) int32 {
 	interval := m.limits(g).HeartbeatIntervalMs
 	if short := m.cluster.RebalanceHeartbeatMs; short > 0 && short < interval {

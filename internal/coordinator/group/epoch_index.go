@@ -7,20 +7,22 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// epochIndex has what a heartbeat must know about the whole group without walking it. It follows from the records alone, and each
-// record updates it at the cost of its own size.
+// epochIndex contains indexes and counters that spare a heartbeat from iterating over all members.
+// It is derived from the records alone, and each record updates it in time proportional to the
+// record's size.
 type epochIndex struct {
 	static map[string]*epochMember
-	// owners says who has or still revokes a task, in any role. The key has the role Active.
+	// owners maps each task to the members that hold it or are still revoking it, in any role. Keys
+	// always have the role Active.
 	owners map[assign.Task][]*epochMember
 	// releases counts the records with which a member gave up a task.
 	releases int64
 	// settledAt counts the settled members by their epoch.
 	settledAt map[int32]int
 
-	names     counts // subscribed topics
-	patterns  counts // subscribed regular expressions
-	assignors counts // that members ask for
+	names     counts // number of subscribers of each topic name
+	patterns  counts // number of subscribers of each regular expression
+	assignors counts // number of members that ask for each assignor
 
 	classicMembers   int
 	classicProtocols counts
@@ -35,7 +37,7 @@ type epochIndex struct {
 	subscriptionsHash uint64
 }
 
-// readsChange says which topics a group gained and lost when readsVersion rose to version.
+// readsChange lists the topics that a group gained and lost when readsVersion rose to version.
 type readsChange struct {
 	version      int64
 	gained, lost []string
@@ -117,7 +119,7 @@ func (g *epochGroup) setCurrent(id string, deleted bool, c current) {
 	g.countSettled(&old, -1)
 	g.countSettled(&c, 1)
 	if g.kind == Share {
-		return // its partitions have no owner
+		return // the partitions of a share group have no exclusive owner
 	}
 	g.replaceOwned(mb, old.assigned, c.assigned)
 	g.replaceOwned(mb, old.revoking, c.revoking)
@@ -130,7 +132,8 @@ func (g *epochGroup) countSettled(c *current, by int) {
 	}
 }
 
-// replaceOwned updates owners for one of a member's two lists. A member is among the owners of a task once for each entry in its lists.
+// replaceOwned updates g.owners after a member's assigned or revoking list has changed. A member
+// appears among the owners of a task once for each entry in those two lists.
 func (g *epochGroup) replaceOwned(mb *epochMember, before, after assign.Tasks) {
 	lost := before.Without(after)
 	if len(lost) > 0 {
@@ -148,7 +151,8 @@ func (g *epochGroup) replaceOwned(mb *epochMember, before, after assign.Tasks) {
 	}
 }
 
-// replaceReads notes that a member, a regular expression or the topology names other topics than before.
+// replaceReads updates g.reads after the topics of a member, a regular expression or the topology
+// have changed.
 func (g *epochGroup) replaceReads(before, after []string) {
 	if slices.Equal(before, after) {
 		return

@@ -2,9 +2,10 @@ package group
 
 import "slices"
 
-// inputs names a version of what a group reads and of the cluster's topics. Whoever derives something from the two keeps the inputs
-// beside the result, and asks isCurrent before it uses that again. Each reader has inputs of its own, so that each of them notices
-// every change. The zero value is never current.
+// inputs identifies a version of the cluster's topics and of the set of topics that a group reads.
+// A cached result that depends on both is stored with its inputs, and validated with isCurrent
+// before each use. Each cache has its own inputs, so refreshing one cache cannot hide a change from
+// another. The zero value is never current.
 type inputs struct {
 	topicsVersion int64 // Cluster.TopicsVersion
 	readsVersion  int64 // epochGroup.readsVersion
@@ -15,8 +16,10 @@ func (m *Machine) inputsOf(g *epochGroup) inputs {
 	return inputs{topicsVersion: m.cluster.TopicsVersion, readsVersion: g.readsVersion}
 }
 
-// isCurrent reports whether the group reads the same topics as at the time of in, and none of them was created, deleted or grown since.
-// If only other topics have changed it moves in forward, so that each of them is looked at once.
+// isCurrent reports whether a result that was computed for the given inputs is still valid: the
+// group reads the same topics, and none of them has been created, deleted or given more partitions.
+// If only unrelated topics have changed, isCurrent advances the inputs, so that it examines each
+// change only once.
 func (m *Machine) isCurrent(g *epochGroup, in *inputs) bool {
 	if in.topicsVersion == 0 || in.readsVersion != g.readsVersion {
 		return false

@@ -4,7 +4,7 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// renewSession removes a member unless it sends a heartbeat within its session timeout.
+// renewSession restarts the timer that removes a member after a session timeout without heartbeats.
 func (m *Machine) renewSession(g *epochGroup, mb *epochMember) {
 	timeoutMs := m.limits(g).SessionTimeoutMs
 	if mb.classic != nil {
@@ -16,7 +16,8 @@ func (m *Machine) renewSession(g *epochGroup, mb *epochMember) {
 	m.timers.schedule(&mb.session, m.now+int64(timeoutMs), nil)
 }
 
-// expectRevocation removes a member that does not give up its tasks within its rebalance timeout.
+// expectRevocation restarts the rebalance timeout of a member that must revoke tasks, and otherwise
+// cancels it. The member is removed if the timeout expires.
 func (m *Machine) expectRevocation(g *epochGroup, mb *epochMember) {
 	m.timers.cancel(&mb.deadline)
 	if mb.state == unrevoked {
@@ -28,10 +29,12 @@ func (m *Machine) setDeadline(g *epochGroup, mb *epochMember, reason string) {
 	m.timers.schedule(&mb.deadline, m.now+int64(mb.rebalanceTimeoutMs), func() { m.timeOut(g, mb, &mb.deadline, reason) })
 }
 
-// heldGraceMs is how much longer a member gets, again and again, while a heartbeat of it waits for a job.
+// heldGraceMs is the step by which a member's timeout is extended while its heartbeat waits for a
+// job.
 const heldGraceMs = 1000
 
-// timeOut removes a member whose timer has fired, unless its next heartbeat may be among those that the coordinator holds.
+// timeOut removes a member whose timer has fired. If the coordinator itself is holding a heartbeat
+// of the member, timeOut extends the timer instead.
 func (m *Machine) timeOut(g *epochGroup, mb *epochMember, t *timer, reason string) {
 	if m.isHeld(g.id, mb.id) {
 		m.timers.schedule(t, m.now+heldGraceMs, nil)
@@ -55,7 +58,8 @@ func (m *Machine) leaveEpochGroup(g *epochGroup, b *memberHeartbeat) *failure {
 	return nil
 }
 
-// remove takes members out of their group. The others get the tasks with their next heartbeats.
+// remove removes members from their group. The remaining members take over the tasks with their
+// next heartbeats.
 func (m *Machine) remove(g *epochGroup, reason string, members ...*epochMember) {
 	for _, mb := range members {
 		m.eraseMember(g, mb)
@@ -73,7 +77,8 @@ func (m *Machine) remove(g *epochGroup, reason string, members ...*epochMember) 
 	}
 }
 
-// eraseMember deletes the records of a member. Kafka does not load them in another order.
+// eraseMember writes the tombstones of a member. Apache Kafka can load them only in this order:
+// current assignment, target, profile.
 func (m *Machine) eraseMember(g *epochGroup, mb *epochMember) {
 	m.timers.cancel(&mb.session)
 	m.timers.cancel(&mb.deadline)

@@ -10,16 +10,15 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// epochCommit is who commits offsets in an epoch group.
+// epochCommit contains the fields of an OffsetCommit or TxnOffsetCommit that an epoch group checks.
 type epochCommit struct {
 	member     string
 	epoch      int32
-	knowsEpoch bool                     // the request has a version for members with epochs
-	partitions iter.Seq2[string, int32] // of the request
+	knowsEpoch bool                     // the request's version supports member epochs
+	partitions iter.Seq2[string, int32] // yields each topic and partition of the request
 }
 
-// mayCommitIn checks a commit. A member's epoch rises while its commit is on the way. So an older epoch is accepted for partitions that
-// the member has had since then (KIP-1251).
+// mayCommitIn checks whether the sender of c may commit offsets in an epoch group.
 func (m *Machine) mayCommitIn(g *epochGroup, c epochCommit) *kerr.Error {
 	mb := g.members[c.member]
 	switch {
@@ -36,6 +35,11 @@ func (m *Machine) mayCommitIn(g *epochGroup, c epochCommit) *kerr.Error {
 	case c.epoch > mb.epoch:
 		return mb.stale()
 	}
+	// The commit has an older epoch. That is normal if the member's epoch rose while the commit was
+	// in flight (KIP-1251). But suppose that the member lost a partition after sending the commit:
+	// the commit could then overwrite the progress of the next owner, even if the partition has
+	// since come back. So the member must have owned each partition without a break since the
+	// commit's epoch.
 	for topic, partition := range c.partitions {
 		since, has := mb.since[assign.Task{Set: m.setOfTopic(g, topic), Partition: partition}]
 		if !has || c.epoch < since {
@@ -52,7 +56,8 @@ func (mb *epochMember) stale() *kerr.Error {
 	return kerr.StaleMemberEpoch
 }
 
-// setOfTopic returns the set of the tasks that read a topic, or "".
+// setOfTopic returns the assign.Task.Set of the tasks that read a topic: the subtopology in a
+// streams group, and otherwise the topic id. It returns "" for an unknown topic.
 func (m *Machine) setOfTopic(g *epochGroup, topic string) string {
 	if g.topology != nil {
 		return g.topologyIndex().Reader[topic]
@@ -75,7 +80,8 @@ func commitOf(c Caller, req *kmsg.OffsetCommitRequest) epochCommit {
 	}}
 }
 
-// mayCommitTransactionIn is mayCommitIn for TxnOffsetCommit, which knows the errors of epoch groups from version 6 on.
+// mayCommitTransactionIn is like mayCommitIn, but checks a TxnOffsetCommit. Versions before 6 get
+// ILLEGAL_GENERATION instead of STALE_MEMBER_EPOCH.
 func (m *Machine) mayCommitTransactionIn(g *epochGroup, req *kmsg.TxnOffsetCommitRequest) *kerr.Error {
 	err := m.mayCommitIn(g, epochCommit{req.MemberID, req.Generation, true, func(yield func(string, int32) bool) {
 		for _, t := range req.Topics {
@@ -92,7 +98,8 @@ func (m *Machine) mayCommitTransactionIn(g *epochGroup, req *kmsg.TxnOffsetCommi
 	return err
 }
 
-// mayFetch checks an OffsetFetch. Only members of epoch groups say who they are.
+// mayFetch checks the member id and epoch of an OffsetFetch. Only members of epoch groups send
+// these fields.
 func (m *Machine) mayFetch(req *kmsg.OffsetFetchRequestGroup) *kerr.Error {
 	g := m.epochGroups[req.Group]
 	if g == nil || g.kind == Share || req.MemberID == nil && req.MemberEpoch < 0 {
@@ -120,8 +127,9 @@ func (m *Machine) reads(g *group) func(topic string) bool {
 	}
 }
 
-// offsetsOf returns the entry that has the offsets of a group, or nil if the group does not exist. For an epoch group that is a simple
-// group, which its first offset creates.
+// offsetsOf returns the entry of m.groups that represents a group's offsets, or nil if the group
+// does not exist. An epoch group gets such an entry with its first offset. Until then offsetsOf
+// returns a temporary, empty entry.
 func (m *Machine) offsetsOf(id string) *group {
 	if m.groups[id] == nil && m.epochGroups[id] != nil {
 		return &group{id: id, live: newLive(m.wallMs)}

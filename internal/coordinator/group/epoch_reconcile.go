@@ -6,9 +6,12 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// reconcile moves a member one step towards its target. It first gives up what it must, in its old epoch. Then it takes the epoch of the
-// target, and each new task as soon as nobody else has it. So a task never has two owners. It reports whether the member's tasks have
-// changed.
+// reconcile moves a member one step towards its target, and reports whether its tasks have changed.
+// owned lists the tasks that the member reports, or is nil if it reports nothing.
+//
+// The member first revokes the tasks that are not in its target, and keeps its old epoch meanwhile.
+// It then moves to the target epoch, and receives each new task as soon as the previous owner has
+// released it.
 func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, resubscribed bool) (moved bool) {
 	stillHas := func(ts assign.Tasks) bool {
 		return len(ts) > 0 && (owned == nil || slices.ContainsFunc(owned, ts.HasInAnyRole))
@@ -19,13 +22,18 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 	}
 	target := m.targetOf(g, mb)
 	next := current{epoch: g.targetEpoch, previousEpoch: mb.epoch, since: mb.since}
-	// A copy of the state is not given up if it only changes its role. It stays as it is until the new role is free.
+	// A standby or warm-up task is not revoked if the target only changes its role. The member
+	// keeps the task in the old role until the new role is free.
 	lost, _ := mb.assigned.Without(target).Split(func(t assign.Task) bool { return t.Role == assign.Active || !target.HasInAnyRole(t) })
 	kept := mb.assigned.Without(lost)
 	switch {
 	case g.kind == Share:
 		next.assigned = target
 	case stillHas(lost):
+		// The member may still be processing the lost tasks. Listing them as revoking keeps the
+		// member in g.owners, so isFree denies the tasks to all other members until this member
+		// confirms the revocation or is removed. The list is stored in the member's record, so a
+		// task cannot get two owners after a failover either.
 		next.epoch = mb.epoch
 		next.state = unrevoked
 		next.assigned = kept
@@ -48,7 +56,8 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 	return moved
 }
 
-// blockage has everything that can end the wait of a member for tasks that others have.
+// blockage is a snapshot of the group's counters. A member that waits for other members' tasks
+// cannot make progress until one of these counters changes.
 type blockage struct {
 	epoch, targetEpoch int32
 	releases           int64
@@ -63,14 +72,15 @@ func (g *epochGroup) isBlocked(mb *epochMember) bool {
 	return mb.state == unreleased && mb.blocked == g.blockage()
 }
 
-// targetOf returns the target of a member, without the tasks that have ended or that it has unsubscribed from since that was computed.
+// targetOf returns a member's target. If the target is stale, targetOf omits the tasks that no
+// longer exist, or that the member no longer subscribes to.
 func (m *Machine) targetOf(g *epochGroup, mb *epochMember) assign.Tasks {
 	target := g.target[mb.id]
 	if g.epoch == g.targetEpoch {
 		return target
 	}
 	if g.kind == Streams {
-		if plan := m.planOf(g); isReady(plan) { // checkTasks would refuse a member that reports another task
+		if plan := m.planOf(g); isReady(plan) { // checkTasks refuses tasks that are not in the plan
 			target, _ = target.Split(func(t assign.Task) bool { return t.Partition < plan.Tasks[t.Set] })
 		}
 		return target
@@ -86,7 +96,8 @@ func (m *Machine) targetOf(g *epochGroup, mb *epochMember) assign.Tasks {
 	return subscribed
 }
 
-// isFree reports whether a member may get a task. One member at most has it active, and a process has it in one role at most.
+// isFree reports whether t may be assigned to mb now. A task may be active on at most one member,
+// and at most one member of a Streams process may hold it in any role.
 func (g *epochGroup) isFree(t assign.Task, mb *epochMember) bool {
 	return !slices.ContainsFunc(g.owners[t.As(assign.Active)], func(o *epochMember) bool {
 		return o != mb && (t.Role == assign.Active && o.holds(t) || o.process == mb.process)

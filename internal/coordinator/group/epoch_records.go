@@ -8,9 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Each kind of group has its own record types for the same five things. These functions choose among them.
+// Each kind of group has its own record types for the group epoch, the target epoch, and a member's
+// profile, target and current assignment. The functions below build the record for the group's
+// kind.
 
-// firstStreamsState is the stored number of the state settled in streams groups. The others count from 0.
+// firstStreamsState is added to a memberState in the records of streams groups, which number the
+// states from 1. Other groups number them from 0.
 const firstStreamsState = 1
 
 func (g *epochGroup) epochRecord(epoch int32, hash int64, configs []records.KeyValue) records.Record {
@@ -88,7 +91,9 @@ func (g *epochGroup) currentRecord(member string, c current) records.Record {
 	}
 }
 
-// tasks returns the tasks of one role for a record. If c has epochs of tasks, a task without one is new: it gets c's epoch.
+// tasks converts the tasks of one role to their stored form. Unless c.since is nil, it includes the
+// epoch in which each active task was assigned. A task that is missing from c.since is new, and
+// gets c.epoch.
 func (c *current) tasks(ts assign.Tasks, role assign.Role) (out []records.Tasks) {
 	for set, partitions := range ts.Sets(role) {
 		r := records.Tasks{Subtopology: set, Partitions: partitions}
@@ -137,8 +142,9 @@ func (c *current) readPartitions(list []records.Partitions) assign.Tasks {
 	}))
 }
 
-// readState sets the state of a member whose tasks have been read. For a state that only a later version knows it chooses one in which
-// the member reconciles with its next heartbeat, and in which it has a deadline for the tasks that it must give up.
+// readState sets c.state from its stored value. c.revoking must already be set. An unknown value,
+// written by a later version, maps to a state in which the member reconciles at its next heartbeat,
+// and has a deadline for any tasks that it must revoke.
 func (c *current) readState(stored int8) {
 	c.state = memberState(stored)
 	switch {
@@ -150,19 +156,22 @@ func (c *current) readState(stored int8) {
 	}
 }
 
-// fits reports whether a record can be written. One that cannot would make the whole partition load again.
+// fits reports whether r is small enough to be written. An oversized record would fail the append,
+// and make the shard reload all its groups.
 func (m *Machine) fits(r records.Record) bool {
 	encoded := records.Encode(r)
 	return len(encoded.Key)+len(encoded.Value) <= m.maxRecordBytes()
 }
 
-// tooLarge refuses what does not fit.
+// tooLarge returns the error for a part of a request that does not fit into a record.
 func tooLarge(what string) *failure {
 	return fail(kerr.InvalidRequest, "The %s is larger than max.message.bytes of %s. Make it smaller, or raise the limit.", what, ident.OffsetsTopic)
 }
 
-// divideIfLarge lets the records of a decision go into several batches if they do not fit into one: the assignment of a very large group.
-// Epochs are written after what they cover, so a coordinator that finds only the first batches decides the rest again.
+// divideIfLarge marks the current decision as divisible if its records exceed one batch, as the
+// assignment of a very large group can. That is safe because an epoch record is written after the
+// records that it covers. A coordinator that loads only the first batches finds the old epoch, and
+// decides the rest again.
 func (m *Machine) divideIfLarge() {
 	size := 0
 	for i := range m.out.Records {

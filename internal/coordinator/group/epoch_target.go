@@ -13,19 +13,21 @@ import (
 // targetSoft is the part of groupSoft that belongs to the group epoch and the target assignment.
 type targetSoft struct {
 	summary    topicsSummary
-	summaryFor inputs // what summary was made from
+	summaryFor inputs // the versions from which summary was computed
 
 	assigning  bool  // a target is being computed or stored
-	assignedMs int64 // targetMs by the monotonic clock
+	assignedMs int64 // when the target was stored, by the monotonic clock
 	movedMs    int64 // when the epoch or the target last changed
 }
 
-// updateEpoch raises the group epoch if the assignment is stale, or if the caller has a reason of its own. See epoch_hash.go.
+// updateEpoch raises the group epoch if changed is set, or if the inputs of the assignor have
+// changed. See epoch_hash.go.
 func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	m.planOf(g) // refreshes g.soft.plan, which epochRecord reads
 	hash := m.stateHash(g)
 	configs := m.assignmentConfigs(g)
-	// A failover can cut the records that pass the tasks of a static member on. The hash does not show that.
+	// A failover can keep only the first records of handOver, and so leave a static member without
+	// a target. The hash does not detect that case.
 	incomplete := g.targetEpoch >= g.epoch && len(g.target) < len(g.members)
 	if changed || incomplete || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
 		m.write(g.epochRecord(max(g.epoch, g.targetEpoch)+1, hash, configs))
@@ -34,8 +36,9 @@ func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	}
 }
 
-// maxInlineCost is the highest cost of an assignment that the event loop computes itself, so that the heartbeat that asked for it is
-// answered with it. That is about 1,000 partitions, and less than a millisecond.
+// maxInlineCost is the highest cost of an assignment that is computed in the event loop instead of
+// in a job. The heartbeat that triggers such an assignment receives it at once. The limit
+// corresponds to about 1,000 partitions, or less than a millisecond.
 const maxInlineCost = 10_000
 
 // memberCost is what each member adds to the cost of an assignment.
@@ -70,39 +73,45 @@ func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
 	m.start(cost, compute)
 }
 
-// leaveJoinEpoch raises a target epoch of 0, which a classic group has if it is upgraded before its first generation. A member that is
-// told that epoch while it waits for an assignment would send it back, and that means a join.
+// leaveJoinEpoch raises a target epoch of 0 to firstEpoch. A classic group gets target epoch 0 if
+// it is upgraded before its first generation. Members must never receive that epoch: they would
+// send it back, and a heartbeat with epoch 0 means a join.
 func (m *Machine) leaveJoinEpoch(g *epochGroup) {
 	if g.targetEpoch == joinEpoch {
-		m.updateEpoch(g, true) // it stays above the target epoch, so an assignment follows
+		m.updateEpoch(g, true) // keep the group epoch above the target epoch, so that an assignment follows
 		m.write(g.targetEpochRecord(firstEpoch, 0))
 	}
 }
 
-// nextTarget is the result of an assignor.
+// nextTarget is the target assignment that an assignor has computed from a snapshot of the group.
 //
-// The group goes on while a job runs, and its epoch may rise. The target is stored all the same, with the epoch of the snapshot: if it
-// were dropped, a group whose members come and go faster than its assignor runs would never get one. That is the state that any group is in
-// between a change and the next assignment. The group epoch is above the target epoch, so another assignment follows. Members that have
-// left get nothing, and targetOf keeps from the others what they no longer subscribe to.
+// The group epoch may rise while the assignor's job runs. The target is stored anyway, with the
+// epoch of the snapshot. Otherwise a group that changes faster than its assignor runs would never
+// get a target. Storing a stale target is safe, because every group has one between a change and
+// the next assignment: the group epoch is above the target epoch, so another assignment follows.
+// Members that have left are skipped, and targetOf filters out the topics that a member no longer
+// subscribes to.
 type nextTarget struct {
 	group   *epochGroup
 	epoch   int32
-	members []*epochMember // of the snapshot
-	tasks   []assign.Tasks // for each of members
+	members []*epochMember // the members at the time of the snapshot
+	tasks   []assign.Tasks // tasks[i] is the target of members[i]
 }
 
-// tasksPerWork is how many stored tasks count as one in stepWork.
+// tasksPerWork is the number of stored tasks that count as one unit of stepWork.
 const tasksPerWork = 4
 
-// apply stores the targets of the members, a large one in steps with other events between them. The epoch comes last.
+// apply stores the target of each member, and finally the target epoch. A large assignment takes
+// several decisions, with other events in between.
 //
-// Until then the stored targets are a mix of two assignments, in which a task may be twice. That gives no task two owners: a member takes
-// one only when isFree says so, which looks at what members have and not at targets. A coordinator that loads such a mix finds the target
-// epoch below the group epoch, and assigns again.
+// Until the last step, the stored targets are a mix of two assignments, so a task may appear in two
+// targets. The task still cannot get two owners, because isFree checks current assignments and not
+// targets. A coordinator that loads such a mix finds the target epoch below the group epoch, and
+// assigns again.
 func (n *nextTarget) apply(m *Machine) {
 	g := n.group
-	// The group may have been deleted or converted. Or it has been empty, which raises the target epoch too.
+	// Discard the result if the group was deleted or converted, or if it became empty meanwhile,
+	// which also raises the target epoch.
 	isWanted := func() bool { return m.epochGroups[g.id] == g && g.targetEpoch < n.epoch }
 	storeMember := func(i int) (work int) {
 		if !isWanted() {
@@ -123,8 +132,9 @@ func (n *nextTarget) apply(m *Machine) {
 	})
 }
 
-// storeTargetOf stores the target of a member of the snapshot. A static member may have been replaced since, which raises no epoch. Then
-// the target is that of its successor.
+// storeTargetOf stores the target of a member of the snapshot. If mb is a static member that has
+// since been replaced, its successor gets the target, because a replacement triggers no new
+// assignment.
 func (m *Machine) storeTargetOf(g *epochGroup, mb *epochMember, tasks assign.Tasks) {
 	for mb.successor != nil {
 		mb = mb.successor
@@ -139,8 +149,9 @@ func (m *Machine) storeTargetOf(g *epochGroup, mb *epochMember, tasks assign.Tas
 	}
 }
 
-// nextToAsk orders the members by their next heartbeat, so that a free partition goes to one that learns of it soon. Members that are
-// late come last: they may be dead.
+// nextToAsk returns the members in the order of their next expected heartbeat, so that the assignor
+// gives a free partition to a member that picks it up soon. Overdue members come last, because they
+// may be dead.
 func (m *Machine) nextToAsk(g *epochGroup, asking *epochMember) []*epochMember {
 	asking.dueMs = m.now
 	members := slices.AppendSeq(make([]*epochMember, 0, len(g.members)), maps.Values(g.members))
@@ -153,9 +164,10 @@ func (m *Machine) nextToAsk(g *epochGroup, asking *epochMember) []*epochMember {
 	return members
 }
 
-// What a task takes in the record of a member at most. Each set may be listed twice there: kept and revoked.
+// These are upper bounds of the bytes that tasks need in a member's record. A topic or subtopology
+// may appear twice in the record: as assigned and as revoking.
 const (
-	storedPartitionBytes = 8 // its number and its epoch
+	storedPartitionBytes = 8 // the partition number and its assignment epoch
 	storedSetBytes       = 16
 	storedTopicBytes     = 2 * (16 + storedSetBytes)
 )

@@ -12,16 +12,18 @@ type Event struct {
 	Request kmsg.Request
 	// NewMemberID is the id for a JoinGroup request without one. It is random, so it must come from outside.
 	NewMemberID string
-	// Guard belongs to a TxnOffsetCommit, see coordinator.Log.
+	// Guard is the verification token of a TxnOffsetCommit. See
+	// coordinator.Log.AppendTransactional.
 	Guard uint64
-	// DeletedTopics are topics whose offsets must be deleted. Request is nil then.
+	// DeletedTopics lists topics whose offsets must be deleted. Request must be nil for this field
+	// and the following fields to take effect.
 	DeletedTopics []string
-	// Trashed has the ids of those of them that went to the trash.
+	// Trashed maps each of DeletedTopics that went to the trash to its topic id.
 	Trashed map[string]metadata.UUID
-	// Finished is work that has been done. Request is nil then.
+	// Finished reports the result of Work that the machine has handed out.
 	Finished *Work
-	// Result is the result of a job. Request is nil then.
+	// Result is the result of a job.
 	Result outcome
-	// Summarize asks for a Summary of each group. Request is nil then.
+	// Summarize asks for a Summary of each group.
 	Summarize bool
 }

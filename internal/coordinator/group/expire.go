@@ -1,6 +1,7 @@
 package group
 
-// scheduleExpiry schedules a round over all groups. Later rounds follow every offsets.retention.check.interval.ms.
+// scheduleExpiry schedules the next check for expired offsets. The check then repeats every
+// offsets.retention.check.interval.ms.
 func (m *Machine) scheduleExpiry(at int64) { m.timers.schedule(&m.expiry, at, m.expire) }
 
 // expire deletes expired offsets, and empty groups without offsets. A round may take several decisions.
@@ -41,15 +42,19 @@ func (m *Machine) expireGroup(g *group) {
 	}
 }
 
-// retentionNowMs returns the time that the stored timestamps of offsets are compared with. That is the wall clock, but not later
-// than it would be without steps since the election: a clock that is set forward by mistake must not delete offsets.
+// retentionNowMs returns the current time for the purpose of expiring offsets. It is the wall
+// clock, capped at the time of the election plus the monotonic time since. A clock that is set
+// forward by mistake thus deletes no offsets.
 func (m *Machine) retentionNowMs() int64 {
 	return min(m.wallMs, m.electedAt.WallMs+m.now+m.stalls.lostMs-m.electedAt.MonotonicMs)
 }
 
-// retainedSince returns when the retention time of the group's offsets started (KIP-211): when the group became
-// empty. -1 means at each commit: for consumers that assign partitions themselves, for topics that the group no
-// longer subscribes to, and for groups from before that time was recorded. ok is false if no offset may expire.
+// retainedSince returns when the retention period of the group's offsets started, which is normally
+// when the group became empty (KIP-211). ok is false if no offset may expire.
+//
+// A result of -1 means that each offset's period starts at its commit. That applies to consumers
+// that assign partitions themselves, to topics that the group no longer subscribes to, and to old
+// group records without a timestamp.
 func (g *group) retainedSince() (ms int64, ok bool) {
 	l := g.live
 	switch {

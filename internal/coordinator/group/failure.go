@@ -9,7 +9,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// failure is an error with the text for the client. Where Kafka has a text, it is Kafka's.
+// failure is an error code with a message for the client. Messages match Apache Kafka's wherever
+// Kafka has the same error.
 type failure struct {
 	err  *kerr.Error
 	text *string

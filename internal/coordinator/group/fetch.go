@@ -11,12 +11,12 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// fetchOffsets answers for the groups of req.Groups. Topics are given by name. If there is also an id, it must be the
-// id of the topic for which the offset was committed.
+// fetchOffsets handles OffsetFetch. Topics are looked up by name. If the request also has a topic
+// id, offsets that were committed for another id are not returned.
 //
-// With RequireStable the newest offsets are returned, partitions with an offset in an open transaction get
-// UNSTABLE_OFFSET_COMMIT, and the answer waits until the offsets are committed (KIP-447). Without it, the committed
-// offsets are returned at once.
+// Without RequireStable, the reply contains the offsets whose records are committed, and is sent at
+// once. With RequireStable (KIP-447), it contains the newest offsets, and is held until their
+// records are committed.
 func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest) {
 	r := kmsg.NewPtrOffsetFetchResponse()
 	f := fetchingOffsets{Machine: m, stable: req.RequireStable}
@@ -38,9 +38,10 @@ func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest
 	m.inSteps(len(req.Groups), visit, reply)
 }
 
-// fetchingOffsets handles one OffsetFetch. If the request names something twice, the second answer is shorter: all
-// offsets of a group are returned once, and so is the metadata of an offset. Otherwise four bytes that name a
-// partition could cause an answer of four thousand, and a request could exhaust the memory.
+// fetchingOffsets is the state of one OffsetFetch. It limits the response to a request with
+// duplicates: the full list of a group's offsets is returned only once, and so is the metadata of
+// an offset. Otherwise each repeated partition number of 4 bytes could add 4 KB to the response,
+// and exhaust the memory.
 type fetchingOffsets struct {
 	*Machine
 	stable bool
@@ -109,7 +110,8 @@ func (m *fetchingOffsets) fetchAll(group string) []kmsg.OffsetFetchResponseGroup
 	return topics
 }
 
-// seen returns the offset that a fetch sees.
+// seen returns the newest offset if stable is set, and otherwise the newest offset whose record is
+// committed. s may be nil.
 func (s *slot) seen(stable bool) *offset {
 	switch {
 	case s == nil:
@@ -126,6 +128,9 @@ func (m *fetchingOffsets) fetchPartition(p place, s *slot, id [16]byte) kmsg.Off
 	none := ""
 	r.Partition, r.Offset, r.LeaderEpoch, r.Metadata = p.partition, -1, -1, &none
 	if m.stable && len(m.inTransactions[p.group][p]) > 0 {
+		// The open transaction may still commit. A consumer that started from the older offset
+		// would then process that transaction's input a second time, so it must retry until the
+		// marker has arrived.
 		r.ErrorCode = kerr.UnstableOffsetCommit.Code
 		return r
 	}

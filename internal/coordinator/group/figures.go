@@ -6,8 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Summaries describes the groups that this broker coordinates, in any order. Unlike ListGroups it only leaves out a partition that is
-// being loaded, so that the other groups keep their metrics.
+// Summaries describes the groups that this broker coordinates, in any order. Unlike ListGroups it
+// does not fail while a partition is loading. It skips that partition, so that the other groups
+// keep their metrics.
 func (s *Service) Summaries(done func([]Summary)) {
 	var all []Summary
 	collect := func(reply kmsg.Response, err error) {

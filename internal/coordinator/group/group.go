@@ -2,7 +2,7 @@ package group
 
 import "slices"
 
-// group is a consumer group: its stored metadata and its current state.
+// group is a classic or simple group: its stored metadata and its current state.
 type group struct {
 	id     string
 	stored *stored // nil: the group only has offsets and never had members (a simple group)
@@ -33,7 +33,7 @@ type storedMember struct {
 type live struct {
 	state       State
 	previous    State
-	timestampMs int64 // of the last change of state, -1 if unknown
+	timestampMs int64 // time of the last change of state, -1 if unknown
 
 	generation   int32
 	protocolType string // "" if the group never had members
@@ -41,7 +41,7 @@ type live struct {
 	leader       string // member id, "" without members
 
 	members   map[string]*member
-	joinOrder                   // used in records and responses
+	joinOrder                   // the order of the members in records and responses
 	static    map[string]string // instance id -> member id
 	offered   map[string]int    // protocol -> number of members that offer it
 	awaitJoin int               // number of members that wait for the end of the join phase
@@ -50,7 +50,7 @@ type live struct {
 	unsynced   map[string]struct{} // members that have not sent SyncGroup yet
 	topics     map[string]struct{} // topics that the members subscribe to; nil: unknown
 
-	newMemberAdded bool // since the initial rebalance delay started or was last extended
+	newMemberAdded bool // a member has joined since the initial delay started or was last extended
 	joinTimer      timer
 	syncTimer      timer
 }
@@ -160,7 +160,8 @@ func (l *live) rebalanceTimeoutMs() int64 {
 	return int64(longest)
 }
 
-// electJoined makes sure that the leader has joined. It returns false if no member has.
+// electJoined keeps the leader if it has joined the current rebalance, and otherwise elects the
+// oldest member that has. It returns false if no member has joined.
 func (l *live) electJoined() bool {
 	if leader := l.members[l.leader]; leader != nil && leader.awaitsJoin() {
 		return true

@@ -8,9 +8,10 @@ import (
 
 // outcome is the result of a job.
 type outcome interface {
-	// apply runs in the event loop as a decision of its own, so it may write records and start jobs. Any number of
-	// events may have happened since the job started: it must check that its group is still the same object, and that
-	// the result still fits. It is never called on another machine than the one that started the job.
+	// apply runs in the event loop as a separate decision, so it may write records and start jobs.
+	// It is only called on the machine that started the job. Other events may have happened since
+	// then, so apply must check that its group is still the same object, and that the result is
+	// still valid.
 	apply(*Machine)
 }
 

@@ -13,14 +13,15 @@ const (
 	// newMemberTimeoutMs limits how long the JoinGroup of a new member may wait. Its client cannot send heartbeats
 	// yet, so this detects that the client has gone (Kafka's NewMemberJoinTimeoutMs).
 	newMemberTimeoutMs = 5 * 60 * 1000
-	// memberIDRequiredFrom is the first version of JoinGroup in which a new member must send a second request with
-	// its assigned id. So a client that never does leaves no member behind (KIP-394).
+	// memberIDRequiredFrom is the first version of JoinGroup in which a new member must repeat its
+	// request with the id that it was assigned (KIP-394). A client that gives up after the first
+	// request thus leaves no member behind.
 	memberIDRequiredFrom = 4
 	// skipAssignmentFrom is the first version in which a returning static leader is told that it is the leader but
 	// must not assign partitions (KIP-814). In older versions it is told the id of a leader that no longer exists.
 	skipAssignmentFrom = 9
-	// maxProtocols is how many protocols a member may offer. Clients offer a few. The group keeps them, and later requests, however
-	// small, look through them.
+	// maxProtocols limits the protocols that a member may offer. Real clients offer only a few. The
+	// group stores the list, so a huge list would slow down every later request that searches it.
 	maxProtocols = 1000
 	// noGeneration is the generation in an error response.
 	noGeneration = -1
@@ -78,7 +79,7 @@ type joinAttempt struct {
 	caller    Caller
 	req       *kmsg.JoinGroupRequest
 	protocols []protocol
-	newID     string // for a member without an id
+	newID     string // random part of the member id, if the request has no id
 }
 
 func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRequest, newID string) {
@@ -93,8 +94,9 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		return
 	}
 	g, emptied := m.groups[req.Group], m.epochGroups[req.Group]
-	// These checks come first, so that a refused request does not end a group of another type. If there is no group at all, one
-	// without a protocol leaves an empty group behind, as in Kafka.
+	// Check the request before erasing an empty epoch group, so that a refused request cannot erase
+	// it. If no group exists, a request without a protocol is refused further down, and leaves an
+	// empty group behind, as in Kafka.
 	switch {
 	case req.MemberID != "" && (g == nil || emptied != nil):
 		m.refuseJoin(t, req.MemberID, kerr.UnknownMemberID)
@@ -103,7 +105,7 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		m.refuseJoin(t, req.MemberID, kerr.InconsistentGroupProtocol)
 		return
 	case emptied != nil:
-		m.eraseGroup(emptied) // it goes on as a classic group, with its offsets
+		m.eraseGroup(emptied) // the group continues as a classic group, and keeps its offsets
 	}
 	isNew := g == nil
 	before := len(m.out.Records)
@@ -123,8 +125,7 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		m.joinAgain(g, j)
 	}
 	if isNew && len(m.out.Records) == before {
-		// The group must be in the log, so that the assigned member id is valid after a failover and the group is
-		// listed.
+		// Write the new group to the log, so that it still exists and is listed after a failover.
 		m.out.Append(groupRecord(g.id, newLive(m.wallMs)))
 	}
 }
@@ -264,7 +265,8 @@ func (m *Machine) addMember(g *group, j *joinAttempt, id string) {
 	m.rebalanceOrComplete(g, "member "+id+" joins"+reasonOf(j.req.Reason))
 }
 
-// updateMember stores the data of a member that joins again. Its request then waits.
+// updateMember stores the protocols and timeouts of a rejoining member, and registers its JoinGroup
+// as waiting.
 func (m *Machine) updateMember(g *group, mb *member, j *joinAttempt) {
 	l := g.live
 	l.countProtocols(mb, -1)
@@ -287,14 +289,14 @@ func (m *Machine) answerJoin(g *group, mb *member, r *kmsg.JoinGroupResponse) {
 		if len(m.out.Records) > 0 {
 			m.out.Reply(mb.join, r)
 		} else {
-			m.out.ReplyNow(mb.join, r) // the new generation is not in a record yet
+			m.out.ReplyNow(mb.join, r) // nothing to wait for: a generation is stored only with its assignment
 		}
 		mb.join = 0
 		g.live.awaitJoin--
 	}
 }
 
-// failJoin answers it with an error.
+// failJoin answers the member's waiting JoinGroup, if any, with an error.
 func (m *Machine) failJoin(g *group, mb *member, memberID string, err *kerr.Error) {
 	if mb.awaitsJoin() {
 		m.refuseJoin(mb.join, memberID, err)

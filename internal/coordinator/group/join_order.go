@@ -1,7 +1,7 @@
 package group
 
-// joinOrder lists the members of a classic group in the order of joining. Removing one takes constant time, because thousands may
-// leave in one decision.
+// joinOrder is a doubly linked list of the members of a classic group, in the order of joining.
+// Removal must take constant time, because thousands of members may leave in one decision.
 type joinOrder struct {
 	oldest *member
 	newest *member
@@ -29,7 +29,7 @@ func (o *joinOrder) link(older, newer *member) {
 	}
 }
 
-// insert puts a member between two others, and so drops what was between them.
+// insert links mb between older and newer, replacing any members between them.
 func (o *joinOrder) insert(older, mb, newer *member) {
 	o.link(older, mb)
 	o.link(mb, newer)

@@ -10,8 +10,8 @@ import (
 // maxLoggedLeaves is how many members of one request are named in the log. A line costs more than the removal itself.
 const maxLoggedLeaves = 100
 
-// leaveGroup removes members, with a result for each. For versions before 3 the service has made a list of the single
-// member.
+// leaveGroup handles LeaveGroup, and replies with a result for each member. The Service has already
+// converted the single member of versions before 3 to a list.
 func (m *Machine) leaveGroup(t coordinator.Token, req *kmsg.LeaveGroupRequest) {
 	if g := m.epochGroups[req.Group]; g != nil && g.kind == Consumer {
 		m.out.Reply(t, m.leaveAsClassic(g, req))

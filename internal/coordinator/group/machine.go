@@ -10,26 +10,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Machine is the group coordinator of one partition of __consumer_offsets. It implements [coordinator.Machine].
+// Machine is the group coordinator of one partition of __consumer_offsets. It implements
+// [coordinator.Machine].
 //
-// Its hard state is rebuilt from the log: the stored part of each group, the offsets and the transactions. Its soft
-// state is the live part of each group and the timers. See live for what a failover costs.
+// Its hard state, which is rebuilt from the log, consists of the stored part of each group, the
+// offsets and the open transactions. The timers and the types live and groupSoft are soft state,
+// which is lost in a failover.
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
-	// countRebalance is told of each rebalance, as the logger is. No decision depends on it.
+	// countRebalance counts a rebalance for the metrics. No decision depends on it.
 	countRebalance func(groupType string)
 
 	groups       map[string]*group
 	offsets      map[string]offsets     // by group; offsets of a deleted group stay until the deletion is committed
-	epochGroups  map[string]*epochGroup // such a group hides the entry in groups, which then only stands for its offsets
+	epochGroups  map[string]*epochGroup // takes precedence over groups, whose entry then only represents the offsets
 	transactions map[int64]transaction  // by producer id
-	// groupsByTopic is an index of offsets.
+	// groupsByTopic maps each topic name to the groups that have offsets for it.
 	groupsByTopic map[string]map[string]struct{}
-	// inTransactions is an index of transactions, by group.
+	// inTransactions maps a group and partition to the producers that have an offset for it in an
+	// open transaction.
 	inTransactions map[string]map[place]producers
 	uncommitted    []change // ordered by position
-	position       int64    // of the last record or marker
+	position       int64    // position of the last applied record or marker
 
 	elected   bool
 	electedAt clock.Time
@@ -43,9 +46,9 @@ type Machine struct {
 	regexWork regexWork
 	oversized map[oversizedKey]oversized
 
-	// Only set during a decision.
-	now     int64 // for timers and ages: by the monotonic clock, without the time lost in stalls
-	wallMs  int64 // for timestamps that are stored
+	// begin sets the remaining fields for each decision.
+	now     int64 // monotonic time in ms for timers, excluding stalls of the event loop
+	wallMs  int64 // wall clock time for stored timestamps
 	cluster *Cluster
 	out     *coordinator.Effects[kmsg.Response]
 }
@@ -73,12 +76,12 @@ func (m *Machine) create(id string) *group {
 	return g
 }
 
-// Apply applies a record of the log. It skips unreadable records: refusing to load the partition would make all its
-// groups unavailable because of one.
+// Apply applies a record of the log. It skips an unreadable record, because failing the load would
+// make all groups of the partition unavailable.
 func (m *Machine) Apply(position int64, r coordinator.Record) {
 	m.position = position
 	if m.elected && isOfEpochGroup(r.Key) {
-		return // see write
+		return // Machine.write has already applied the record
 	}
 	e, err := decode(r.Key, r.Value)
 	if err != nil {
@@ -100,6 +103,8 @@ func (m *Machine) Apply(position int64, r coordinator.Record) {
 
 func (m *Machine) applyOffset(position int64, p place, o *offset, producer int64) {
 	if o != nil && producer != coordinator.NoProducer {
+		// The transaction may still abort, so keep the offset out of m.offsets until Mark sees a
+		// commit marker.
 		t := m.transactions[producer]
 		if t == nil {
 			t = transaction{}
@@ -114,6 +119,8 @@ func (m *Machine) applyOffset(position int64, p place, o *offset, producer int64
 		return
 	}
 	if o == nil {
+		// A tombstone also deletes the offsets in open transactions. Otherwise a later commit
+		// marker would bring the deleted offset back.
 		for id := range m.inTransactions[p.group][p] {
 			delete(m.transactions[id], p)
 			m.removeFromIndex(p, id)
@@ -126,7 +133,7 @@ func (m *Machine) applyGroup(id string, s *stored) {
 	g := m.groups[id]
 	if s == nil {
 		delete(m.groups, id)
-		if g != nil && len(m.places(g, nil)) > 0 { // it has become an epoch group, which keeps the offsets
+		if g != nil && len(m.places(g, nil)) > 0 { // the group has become an epoch group, and keeps its offsets
 			m.create(id)
 		}
 		return
@@ -144,7 +151,8 @@ func (m *Machine) begin(now clock.Time, out *coordinator.Effects[kmsg.Response])
 	m.out, m.cluster = out, m.config().Cluster
 }
 
-// Elected starts the stored groups. Their members have one session timeout for the next heartbeat.
+// Elected builds the soft state of the loaded groups. Every member gets a full session timeout,
+// because the log does not record when the previous coordinator last heard from it.
 func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[kmsg.Response]) {
 	m.begin(now, out)
 	m.elected, m.electedAt = true, now

@@ -16,7 +16,7 @@ type protocol struct {
 // member is one member of a generation.
 type member struct {
 	id                 string
-	instanceID         *string // static members (KIP-345)
+	instanceID         *string // nil unless the member is static (KIP-345)
 	clientID           string
 	clientHost         string
 	rebalanceTimeoutMs int32
@@ -29,10 +29,10 @@ type member struct {
 
 	join      coordinator.Token // the waiting JoinGroup request, or 0
 	sync      coordinator.Token // the waiting SyncGroup request, or 0
-	isNew     bool              // has not seen a generation yet: its client does not know the member id and cannot send heartbeats
+	isNew     bool              // the member's first JoinGroup is unanswered, so it cannot send heartbeats yet
 	heartbeat timer
 
-	older, newer *member // see joinOrder
+	older, newer *member // neighbours in the group's joinOrder
 }
 
 func (m *member) awaitsJoin() bool { return m.join != 0 }

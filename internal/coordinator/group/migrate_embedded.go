@@ -9,7 +9,8 @@ import (
 
 // Classic consumers send their subscriptions, and get their assignments, as bytes inside the requests.
 
-// newestEmbedded is the newest known version of those bytes. Later versions only append fields.
+// newestEmbedded is the newest known version of the embedded consumer protocol. Later versions only
+// append fields.
 const newestEmbedded = 3
 
 // parseSubscription reads the subscription of a member's first protocol. All its protocols have the same topics.

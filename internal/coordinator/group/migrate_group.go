@@ -8,8 +8,9 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// A group changes between the classic and the consumer protocol while it runs. It becomes a consumer group when the first member with
-// that protocol joins, and a classic group when the last one leaves. The offsets stay where they are.
+// A running group can migrate between the classic and the consumer protocol. It becomes a consumer
+// group when the first member with the consumer protocol joins, and a classic group again when the
+// last such member leaves. Its offsets are not affected.
 
 // endClassicGroup ends a classic group. Members that wait are told to join again.
 func (m *Machine) endClassicGroup(g *group) {
@@ -26,10 +27,11 @@ func (m *Machine) endClassicGroup(g *group) {
 	m.out.Append(groupTombstone(g.id))
 }
 
-// conversion is the change of a classic group into an epoch group. It waits until the heartbeat that asks for it is accepted.
+// conversion is a planned change of a classic group into an epoch group. It is carried out only if
+// the heartbeat that triggered it is accepted.
 type conversion struct {
 	classic *group
-	records []records.Record // of the members that go on; the epoch group has applied them already
+	records []records.Record // already applied to the new epoch group, but not yet appended
 }
 
 // convert replaces a classic group by g.
@@ -46,7 +48,8 @@ func (m *Machine) convert(c *conversion, g *epochGroup) {
 	}
 }
 
-// planUpgrade returns the consumer group that a classic group with members would become. Its generation is the epoch.
+// planUpgrade builds the consumer group that a classic group with members would become, without
+// changing the machine. The classic generation becomes the group epoch.
 func (m *Machine) planUpgrade(old *group, b *memberHeartbeat) (*epochGroup, *failure) {
 	refuse := func(why string) (*epochGroup, *failure) {
 		return nil, fail(kerr.GroupIDNotFound, "Cannot upgrade classic group %s to consumer group because %s.", old.id, why)
@@ -88,8 +91,9 @@ func (m *Machine) planUpgrade(old *group, b *memberHeartbeat) (*epochGroup, *fai
 	return g, nil
 }
 
-// lastAssignments returns a function that says what a member was last given. A rebalance that is interrupted clears the member's own
-// field, but a cooperative consumer still reads those partitions.
+// lastAssignments returns a function that looks up the last assignment of a member. It falls back
+// to the stored assignment, because an interrupted rebalance clears member.assignment while a
+// cooperative consumer still reads those partitions.
 func (g *group) lastAssignments() func(*member) []byte {
 	stored := map[string][]byte{}
 	if g.stored != nil {
@@ -105,10 +109,12 @@ func (g *group) lastAssignments() func(*member) []byte {
 	}
 }
 
-// unusedGenerations is more than a group goes through between two stored ones.
+// unusedGenerations is added to a generation to get a number that no member has. It exceeds the
+// number of generations that a group goes through between two of its records.
 const unusedGenerations = 1000
 
-// downgrade turns a consumer group into a classic group if it has only classic members, and reports whether it did. They rebalance then.
+// downgrade converts a consumer group that has only classic members into a classic group, and
+// starts a rebalance. It reports whether it converted the group.
 func (m *Machine) downgrade(g *epochGroup) bool {
 	if !m.cluster.Downgrade || len(g.members) == 0 || g.classicMembers < len(g.members) || len(g.members) > m.config().MaxSize {
 		return false
@@ -129,8 +135,10 @@ func (m *Machine) downgrade(g *epochGroup) bool {
 	}
 	l.protocol = new(l.selectProtocol())
 	l.topics = l.subscribedTopics()
-	// The stored assignment lacks the partitions of the member that left. So it gets a generation that nobody has: after a failover
-	// before the next one is stored, the members must rebalance.
+	// The stored assignment lacks the partitions of the member that left. If a failover interrupted
+	// the rebalance below, the next coordinator would load the group as Stable, and nobody would
+	// read those partitions. So store a generation that no member has, which forces all members to
+	// rejoin in that case.
 	l.generation += unusedGenerations
 	record := groupRecord(g.id, l)
 	l.generation = g.epoch

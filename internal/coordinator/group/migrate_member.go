@@ -11,8 +11,10 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// A classic member of a consumer group rebalances alone. Its Heartbeat tells it to join when it has a step to take. JoinGroup takes the
-// step, and SyncGroup returns the result. Its generation is its member epoch, and it is never the leader.
+// A classic member of a consumer group rebalances independently of the other members. Its Heartbeat
+// returns REBALANCE_IN_PROGRESS when it can move towards its target. Its JoinGroup then reconciles
+// it, and its SyncGroup returns the new assignment. Its generation is its member epoch, and it is
+// never the leader.
 
 // joinAsClassic handles JoinGroup in a consumer group with members.
 func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
@@ -93,10 +95,12 @@ func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) 
 		return err
 	}
 	m.renewSession(g, mb)
-	m.updateEpoch(g, false) // no leader watches the topics
+	m.updateEpoch(g, false) // detect changed topics, which in a classic group is the leader's task
 	epoch := g.epoch
 	if g.soft.assigning {
-		epoch = g.targetEpoch // a join would bring nothing newer, and an eager consumer gives up all its partitions for it
+		// Do not ask the member to rejoin until the new target is ready. An eager consumer would
+		// revoke all its partitions for nothing.
+		epoch = g.targetEpoch
 	}
 	if mb.epoch >= epoch && (mb.state == settled || g.waitsForOthers(mb)) {
 		return nil

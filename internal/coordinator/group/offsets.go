@@ -15,14 +15,15 @@ type offset struct {
 	committedMs int64
 	expiresMs   int64    // -1: the retention time of the broker applies
 	topicID     [16]byte // zero if unknown
-	position    int64    // of its record, to find the newer of two offsets
+	position    int64    // position of the offset's record; the higher position is the newer offset
 }
 
-// slot holds the offset of one partition. Decisions use latest. OffsetFetch returns visible, which follows when the
-// record is committed. So no client starts at an offset that a failover would revert.
+// slot holds a group's offset for one partition. latest is the last applied offset, which decisions
+// use. visible is the last offset whose record is committed, which OffsetFetch returns. So no
+// client starts at an offset that a failover could revert.
 type slot struct {
 	latest, visible *offset
-	changes         int // applied but not committed
+	changes         int // number of records that are applied but not yet committed
 }
 
 // offsets are the offsets of a group, by topic and partition.
@@ -53,7 +54,7 @@ func (o offsets) slot(topic string, partition int32) *slot {
 	return s
 }
 
-// place identifies a slot.
+// place identifies the offset of one group for one partition.
 type place struct {
 	group     string
 	topic     string
@@ -68,10 +69,12 @@ type change struct {
 	to       *offset
 }
 
-// transaction has the offsets that a producer has sent (TxnOffsetCommit) in its open transaction.
+// transaction contains the offsets that a producer has sent with TxnOffsetCommit in its open
+// transaction.
 type transaction map[place]*offset
 
-// setOffset applies the record of an offset, or the end of its transaction.
+// setOffset sets the latest offset of p, or deletes it if to is nil. The change becomes visible to
+// clients when position is committed.
 func (m *Machine) setOffset(position int64, p place, to *offset) {
 	of := m.offsets[p.group]
 	var s *slot
@@ -155,7 +158,10 @@ func (m *Machine) Mark(position int64, mark coordinator.Marker) {
 		if !mark.Commit {
 			continue
 		}
-		// A plain commit that was written after the offset in the transaction wins.
+		// The order of the offset records decides which offset wins, and not the order of the
+		// markers. Compaction keeps only the last record of a key, so any other rule would give a
+		// different result after compaction and a reload. The offset therefore keeps the position
+		// of its record, although it becomes visible only when the marker is committed.
 		if s := m.offsets[p.group].get(p.topic, p.partition); s == nil || s.latest == nil || s.latest.position < o.position {
 			written := o.position
 			m.setOffset(position, p, o)

@@ -5,7 +5,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// maxOversized limits the problems of a shard, because clients choose the names of groups.
+// maxOversized limits how many oversized records a shard reports as problems, because clients can
+// create any number of groups.
 const maxOversized = 10
 
 // oversizedKey names a part of a group that does not fit into a record.
@@ -16,11 +17,11 @@ type oversizedKey struct {
 
 type oversized struct {
 	detail  string
-	matters func() bool // false once the group, or that part, is gone
+	matters func() bool // returns false once the group or its oversized part no longer exists
 }
 
-// noteOversized notes that a part of a group was not stored whole. It is soft state: the next coordinator finds it again when it
-// has to store that part.
+// noteOversized records the health problem that a part of a group does not fit into a record. The
+// problem is soft state: the next coordinator detects it again when it tries to store that part.
 func (m *Machine) noteOversized(key oversizedKey, detail string, matters func() bool) {
 	if _, known := m.oversized[key]; !known && len(m.oversized) >= maxOversized {
 		return
@@ -31,14 +32,15 @@ func (m *Machine) noteOversized(key oversizedKey, detail string, matters func() 
 	m.oversized[key] = oversized{detail, matters}
 }
 
-// noteFits ends the problem of a part, if it has one. The name of the part comes in two pieces, which are rarely joined.
+// noteFits clears the problem that noteOversized recorded for the part kind+name, if any. The two
+// strings are passed separately to avoid concatenating them when there are no problems.
 func (m *Machine) noteFits(group, kind, name string) {
 	if len(m.oversized) > 0 {
 		delete(m.oversized, oversizedKey{group, kind + name})
 	}
 }
 
-// hasMembers reports whether a group is still the one of its name, and has members.
+// hasMembers reports whether g has members, and has not been deleted or replaced.
 func (m *Machine) hasMembers(g *epochGroup) bool {
 	return m.epochGroups[g.id] == g && len(g.members) > 0
 }

@@ -10,12 +10,13 @@ import (
 // their own.
 const consumerProtocolType = "consumer"
 
-// selectProtocol chooses the assignment protocol. Each member votes for its first protocol that all members offer, and the most
-// votes win. The group must have members.
+// selectProtocol chooses the assignment protocol. Each member votes for its first protocol that all
+// members offer, and the most votes win. The group must have members.
 //
-// In a tie Kafka takes the first entry of a Java HashMap of the votes, which is the one in the lowest bucket. The same choice here
-// keeps a group from changing its assignor when its coordinator moves between the two. Within a bucket Kafka's order depends on
-// random member ids; here the preference of the oldest member decides.
+// In a tie, Kafka takes the first entry of a Java HashMap of the votes. selectProtocol imitates
+// that order, so that a group keeps its assignor when its coordinator moves between Kafka and
+// gregor. Within one hash bucket Kafka's order depends on random member ids; here the preference of
+// the oldest member decides.
 func (l *live) selectProtocol() string {
 	votes := map[string]int{}
 	for _, m := range l.order {
@@ -81,7 +82,7 @@ func readSubscription(b []byte, into map[string]struct{}) bool {
 		if size > len(b)-2 || size > 1<<15-1 {
 			return false
 		}
-		if _, known := into[string(b[2:2+size])]; !known { // unlike an assignment, a lookup does not copy the name
+		if _, known := into[string(b[2:2+size])]; !known { // look up first, because only an insertion allocates the string
 			into[string(b[2:2+size])] = struct{}{}
 		}
 		b = b[2+size:]

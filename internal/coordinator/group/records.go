@@ -27,10 +27,10 @@ const (
 	groupValueVersion            = 3
 )
 
-// kmsg encodes a key or value as nil if one of its strings has more than 32,767 bytes, and a nil value is a tombstone.
-// That cannot happen here. Each string is a client's address, or comes unchanged from a request, in which package wire
-// refuses longer ones, or from a record that was written this way. Only member ids are put together, and
-// memberIDFits checks those.
+// kmsg encodes a key or value as nil if one of its strings exceeds 32,767 bytes, and a nil value
+// would be a tombstone. That cannot happen here. Every string is a client's address, or was copied
+// from a request or an earlier record, and package wire refuses requests with longer strings. Only
+// member ids are built by concatenation, and memberIDFits checks their length.
 
 // ErrBadRecord is returned for an invalid record of a known type.
 var ErrBadRecord = errors.New("group: malformed record")
@@ -39,13 +39,13 @@ var ErrBadRecord = errors.New("group: malformed record")
 type entry struct {
 	keyType int16
 	group   string
-	// For offsets.
+	// These fields are set for the record of an offset.
 	topic     string
 	partition int32
 	offset    *offset // nil: tombstone
-	// For groups.
-	stored *stored // nil: tombstone
-	// For epoch groups.
+	// stored is set for the record of a classic group, and is nil for its tombstone.
+	stored *stored
+	// record is set for the record of an epoch group.
 	record records.Record
 }
 

@@ -14,17 +14,19 @@ import (
 // Caller is the sender of a request.
 type Caller struct {
 	ClientID   string
-	ClientHost string // as "/127.0.0.1"
-	Version    int16  // of the request
+	ClientHost string // in Java's format, such as "/127.0.0.1"
+	Version    int16  // API version of the request
 
-	// Only regular expressions need these two.
+	// Principal is the authenticated user. Principal and Sees are only needed for subscriptions by
+	// regular expression.
 	Principal string
-	// Sees reports whether the client may describe a topic; nil: all. It is called by jobs. Its answers depend only on Principal,
+	// Sees reports whether the client may describe a topic. A nil Sees allows all topics. Jobs call
+	// it outside the event loop and cache its results, which must depend only on Principal,
 	// ClientHost and the ACLs.
 	Sees func(topic string) bool
 }
 
-// Config has the settings that the coordinator uses. Comments give their names.
+// Config contains the broker settings that the group coordinator uses.
 type Config struct {
 	MinSessionTimeoutMs      int32 // group.min.session.timeout.ms
 	MaxSessionTimeoutMs      int32 // group.max.session.timeout.ms
@@ -59,10 +61,10 @@ func DefaultConfig() Config {
 // Options are the arguments of NewService.
 type Options struct {
 	Config func() Config     // returns the current configuration; called for each request, so it must be fast
-	Clock  coordinator.Clock // nil: system clock
-	// WallClock returns the time for timestamps that are stored or shown. nil: that of Clock.
+	Clock  coordinator.Clock // defaults to the system clock
+	// WallClock returns the time for timestamps that are stored or shown. It defaults to Clock.Now.
 	WallClock func() time.Time
-	Logger    *slog.Logger // nil: no log
+	Logger    *slog.Logger // nil discards the log
 }
 
 // Service coordinates the groups in the partitions that this broker leads. All methods can be called from any
@@ -121,8 +123,9 @@ func (s *Service) PartitionFor(group string) int32 {
 	return coordinator.PartitionOf(group, n)
 }
 
-// OnTopicsDeleted deletes the offsets of deleted topics, or parks them for those that went to the trash. It must also be called,
-// without names, after any other change of the trash.
+// OnTopicsDeleted deletes the offsets of the named topics. Topics that are also in trashed can be
+// restored, so their offsets are kept under another name. It must also be called, without names,
+// after any other change of the trash.
 func (s *Service) OnTopicsDeleted(names []string, trashed map[string]metadata.UUID) {
 	for _, p := range s.runtime.Partitions() {
 		s.runtime.Submit(p, Event{DeletedTopics: names, Trashed: trashed}, func(kmsg.Response, error) {})

@@ -10,7 +10,7 @@ import (
 // Kind is a type of group whose assignment the coordinator computes.
 type Kind int8
 
-// The kinds.
+// The kinds of epoch groups.
 const (
 	Consumer Kind = iota // KIP-848
 	Share                // KIP-932
@@ -19,13 +19,14 @@ const (
 
 func (k Kind) String() string { return [...]string{"consumer", "share", "streams"}[k] }
 
-// Cluster is what consumer, share and streams groups depend on. It is immutable.
+// Cluster is an immutable snapshot of the metadata and settings that groups depend on.
 type Cluster struct {
 	Topics Topics
 	// TopicsVersion changes when a topic is created, deleted or gets partitions. It only rises, and it is not 0.
 	TopicsVersion int64
 	Changes       TopicChanges
-	// Trashed returns a topic in the trash, or nil. It may be nil itself.
+	// Trashed returns the topic with the given id if it is in the trash, and otherwise nil. The
+	// function is optional.
 	Trashed func(id metadata.UUID) *metadata.Topic
 	// WasDeleted reports whether a topic is known to be deleted for good. It is set together with Trashed.
 	WasDeleted func(id metadata.UUID) bool
@@ -34,7 +35,7 @@ type Cluster struct {
 	// AccessVersion changes when ACLs change.
 	AccessVersion int64
 
-	Enabled              [3]bool  // by Kind: the cluster has the feature, and the broker the protocol
+	Enabled              [3]bool  // for each Kind, whether both the cluster and this broker enable it
 	Assignors            []string // group.consumer.assignors; the first is the default
 	Upgrade, Downgrade   bool     // group.consumer.migration.policy
 	RegexRefreshMs       int64    // group.consumer.regex.refresh.interval.ms
@@ -46,7 +47,8 @@ type Cluster struct {
 	OffloadAll bool
 
 	Defaults *Settings
-	// ByGroup returns nil for a group without settings of its own. It may be nil itself.
+	// ByGroup returns the settings of a group, or nil if the group uses Defaults. The function is
+	// optional.
 	ByGroup func(group string) *Settings
 }
 
@@ -60,7 +62,7 @@ type Topics interface {
 
 // Settings are the settings of one group.
 type Settings struct {
-	Of [3]Limits // by Kind
+	Of [3]Limits // indexed by Kind
 
 	InitialDelayMs       int64    // streams.initial.rebalance.delay.ms
 	Standbys             int      // streams.num.standby.replicas
@@ -70,7 +72,7 @@ type Settings struct {
 	RackTags             []string // streams.rack.aware.assignment.tags
 }
 
-// Limits are the settings that each kind has.
+// Limits contains the settings that exist separately for each kind of group.
 type Limits struct {
 	SessionTimeoutMs, HeartbeatIntervalMs, AssignmentIntervalMs int32
 	MaxSize                                                     int
@@ -83,7 +85,7 @@ func (c *Cluster) settings(group string) *Settings {
 	return cmp.Or(c.ByGroup(group), c.Defaults)
 }
 
-// partitions returns 0 for a topic that does not exist.
+// partitions returns the number of partitions of a topic, or 0 if it does not exist.
 func (c *Cluster) partitions(topic string) int32 {
 	if t := c.Topics.Topic(topic); t != nil {
 		return int32(len(t.Partitions))

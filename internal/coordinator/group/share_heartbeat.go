@@ -7,7 +7,8 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// MaxShareMemberID is the length of a UUID as text.
+// MaxShareMemberID is the maximum length of a member id in a share group: the length of a UUID as
+// text.
 const MaxShareMemberID = 36
 
 // shareHeartbeat handles ShareGroupHeartbeat. Members share partitions, so each gets its target at once.

@@ -9,35 +9,42 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// stateLedger says which partitions of a share group have state at the share coordinators. A change takes three steps: the group stores
-// that it is initializing or deleting, the share coordinators do it, and the group stores that it is done. So no state is forgotten in a
-// failover, and no partition is assigned before it has state.
+// stateLedger records which partitions of a share group have state at the share coordinators. A
+// change takes three steps: the group stores its intent to initialize or delete state, the share
+// coordinators make the change, and the group stores that it is done. So a failover leaves no state
+// that the group does not know of, and no partition is assigned before it has state.
 //
-// A ledger is a copy to work on. Only its record changes the group.
+// A stateLedger is a working copy. Changes take effect only when storeLedger writes it.
 type stateLedger map[records.UUID]*ledgerTopic
 
-// ledgerTopic is one topic of a ledger. It is new, or it is being deleted, or it has partitions.
+// ledgerTopic is one topic of a ledger. Either isNew is set, or deleting is set, or the topic lists
+// partitions.
 type ledgerTopic struct {
 	name string
 
-	// isNew says that a member has subscribed to a topic which was not in the ledger. Only such a topic starts where
-	// share.auto.offset.reset says. It is stored as initializing with no partitions, so that it is still new after a failover.
+	// isNew is set from the first subscription to the topic until its state is initialized. Only
+	// the partitions of a new topic start at share.auto.offset.reset. A new topic is stored as
+	// initializing with no partitions, so that it is still new after a failover.
 	isNew    bool
 	deleting bool
 
-	// Both are sorted, and no partition is in both.
+	// initializing and initialized are sorted, disjoint lists of partitions.
 	initializing []int32
 	initialized  []int32
 }
 
-// readLedger returns the ledger of a record. Apache Kafka can leave a topic in several lists, and means this by it:
+// readLedger builds a ledger from its record. Apache Kafka can leave a topic in several lists of
+// the record, which readLedger interprets as follows:
 //
-//   - Initializing and initialized: a reset has failed. The partition has kept its position, and the group goes on from there.
-//   - Deleting and initialized: an initialization has ended after a deletion began. Kafka goes on delivering, and never resumes the
-//     deletion by itself. So the state may be in use and must stay. If it is gone, checkState notices that.
-//   - Deleting and initializing: the deletion came later, because an initialization takes the topic out of that list.
+//   - Initializing and initialized: a reset has failed. The partition has kept its position, and
+//     the group continues from there.
+//   - Deleting and initialized: an initialization finished after a deletion began. Kafka keeps
+//     delivering, and never resumes the deletion, so the state may be in use and must stay. If the
+//     state is gone, checkState detects that.
+//   - Deleting and initializing: the deletion came later, because an initialization removes the
+//     topic from the deleting list.
 //
-// A refused reset can also leave negative partitions.
+// A reset that Kafka refused can also leave negative partition numbers, which are ignored.
 func readLedger(r *records.ShareTopics) stateLedger {
 	l := stateLedger{}
 	for _, stored := range r.Initialized {
@@ -88,14 +95,16 @@ func (l stateLedger) record(group string) *records.ShareTopics {
 	return r
 }
 
-// beginInitializing notes that sorted partitions get state, unless they have it.
+// beginInitializing marks the given sorted partitions as initializing, unless they are already
+// initialized.
 func (t *ledgerTopic) beginInitializing(partitions []int32) {
 	t.isNew = false
 	t.deleting = false
 	t.initializing = union(t.initializing, without(partitions, t.initialized))
 }
 
-// endInitializing notes that sorted partitions have state, if they are still meant to.
+// endInitializing marks the given sorted partitions as initialized. It ignores partitions that are
+// no longer marked as initializing.
 func (t *ledgerTopic) endInitializing(partitions []int32) {
 	waiting := without(t.initializing, partitions)
 	t.initialized = union(t.initialized, without(t.initializing, waiting))
@@ -125,7 +134,8 @@ func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 		m.logger.Error("the partitions of a share group do not fit into a record, so it gets no more; raise the limit",
 			"group", g.id, "setting", "max.message.bytes of "+ident.OffsetsTopic)
 		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
-		// While the partitions are wanted, a heartbeat tries again after retryMs.
+		// Let the problem expire. If the group still needs the partitions, a heartbeat retries
+		// after retryMs and reports the problem again.
 		untilMs := g.soft.retryMs + m.cluster.InitializeRetryMs
 		m.noteOversized(oversizedKey{g.id, "ledger"}, "its partitions do not fit into a record, so it gets no more",
 			func() bool { return m.hasMembers(g) && m.now <= untilMs })

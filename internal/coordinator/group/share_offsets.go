@@ -10,14 +10,15 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// Kafka's texts for errors that need no more words.
+// These are Kafka's default messages for NON_EMPTY_GROUP and UNKNOWN_TOPIC_OR_PARTITION.
 const (
 	notEmptyText     = "The group is not empty."
 	unknownTopicText = "This server does not host this topic-partition."
 )
 
-// alterShareOffsets sets where an empty share group starts, and creates it if necessary. The new epoch fences partition leaders that
-// still have the old state.
+// alterShareOffsets resets the start offsets of an empty share group, and creates the group if
+// necessary. It raises the group epoch, which becomes the new state epoch and fences partition
+// leaders that still use the old state.
 func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *kmsg.AlterShareGroupOffsetsResponse, work *Work) *failure {
 	g, f := m.groupFor(&memberHeartbeat{kind: Share, group: req.GroupID})
 	switch {
@@ -27,7 +28,7 @@ func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *
 		return fail(kerr.NonEmptyGroup, notEmptyText)
 	}
 	l := m.ledger(g)
-	starts := map[records.UUID]map[int32]int64{} // of a partition that is named twice, the last offset counts
+	starts := map[records.UUID]map[int32]int64{} // if the request repeats a partition, the last offset wins
 	for _, t := range req.Topics {
 		r.Topics = append(r.Topics, m.acceptStarts(g, l, t, starts))
 	}
@@ -51,14 +52,16 @@ func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *
 	return nil
 }
 
-// acceptStarts answers for one topic of a reset, and adds the offsets that it accepts to starts.
+// acceptStarts validates the new start offsets of one topic, adds the valid offsets to starts, and
+// returns the topic's part of the response.
 func (m *Machine) acceptStarts(g *epochGroup, l stateLedger, t kmsg.AlterShareGroupOffsetsRequestTopic, starts map[records.UUID]map[int32]int64) kmsg.AlterShareGroupOffsetsResponseTopic {
 	rt := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
 	if topic := m.cluster.Topics.Topic(t.Topic); topic != nil {
 		rt.TopicID = topic.ID
 	}
 	size := m.cluster.partitions(t.Topic)
-	// A deletion that is on its way could remove the new offsets. One that has failed, or that an earlier coordinator began, cannot.
+	// A deletion in flight could arrive after the reset, and remove the new offsets. A deletion
+	// that has failed, or that an earlier coordinator began, cannot do that.
 	isBeingDeleted := l[rt.TopicID] != nil && l[rt.TopicID].deleting && m.now < g.soft.retryMs
 	for _, p := range t.Partitions {
 		rp := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}
@@ -78,14 +81,15 @@ func (m *Machine) acceptStarts(g *epochGroup, l stateLedger, t kmsg.AlterShareGr
 	return rt
 }
 
-// planReset notes new start offsets in a ledger, and returns the work for them.
+// planReset marks the partitions of starts as initializing in l, and returns the work that stores
+// their new start offsets.
 func (m *Machine) planReset(g *epochGroup, l stateLedger, starts map[records.UUID]map[int32]int64) Work {
 	w := Work{Group: g.id, Reset: true}
 	for _, id := range sortedIDs(starts) {
 		topic := m.cluster.Topics.TopicByID(id)
 		t := l.topic(id, topic.Name)
 		named := slices.Sorted(maps.Keys(starts[id]))
-		if t.deleting { // the reset takes the place of the deletion, except for the partitions that it does not name
+		if t.deleting { // finish the pending deletion for the partitions that are not reset
 			w.Delete = append(w.Delete, sharePartitions(topic, without(partitionsOf(topic), named), noStartOffset)...)
 		}
 		t.beginInitializing(named)
@@ -131,7 +135,8 @@ func (m *Machine) deleteShareOffsets(req *kmsg.DeleteShareGroupOffsetsRequest, r
 	return nil
 }
 
-// sharedPartitions lists the partitions that a group has state for. The share coordinators know the offsets.
+// sharedPartitions lists the partitions for which a share group has state. The response has no
+// offsets: the caller must get them from the share coordinators.
 func (m *Machine) sharedPartitions(req kmsg.DescribeShareGroupOffsetsRequestGroup) kmsg.DescribeShareGroupOffsetsResponseGroup {
 	r := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: req.GroupID}
 	g := m.epochGroups[req.GroupID]

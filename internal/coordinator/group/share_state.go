@@ -11,10 +11,12 @@ import (
 // stateCheckIntervalMs is how often a share group with members checks that its initialized partitions have their state.
 const stateCheckIntervalMs = 10 * 60 * 1000
 
-// prepareState returns what the share coordinators must do for a group with members.
+// prepareState returns the work that the share coordinators must do so that all subscribed
+// partitions of a share group have state.
 //
-// It derives that from the ledger, the subscriptions and the topics alone. soft.ledgerFor only remembers a comparison that found nothing
-// to do, so neither another event nor work that fails or is lost can make it overlook a partition.
+// The work is derived from the ledger, the subscriptions and the topics alone. Only the result
+// "nothing to do" is cached, in soft.ledgerFor. So work that fails or is lost is found again by a
+// later heartbeat.
 func (m *Machine) prepareState(g *epochGroup) Work {
 	if m.now < g.soft.retryMs {
 		return Work{}
@@ -24,7 +26,7 @@ func (m *Machine) prepareState(g *epochGroup) Work {
 	}
 	l := m.ledger(g)
 	if len(l) == 0 {
-		g.soft.checkMs = m.now + stateCheckIntervalMs // this coordinator will see all state being created
+		g.soft.checkMs = m.now + stateCheckIntervalMs // the group has no earlier state that could be missing
 	}
 	w := Work{Group: g.id, StateEpoch: g.epoch}
 	for _, name := range g.consumed() {
@@ -49,10 +51,11 @@ func (m *Machine) prepareState(g *epochGroup) Work {
 	return w
 }
 
-// subscribe notes that the group reads a topic, and returns the partitions that need state.
+// subscribe adds a subscribed topic to the ledger, and returns the partitions that need state.
 //
-// A partition of a topic that the group already knows starts at offset 0, as in Kafka 4.4 (KAFKA-20742). It was added later, or has lost
-// its state, so any other start could skip records that were written for this group.
+// If the group already knows the topic, a partition without state starts at offset 0, as in Kafka
+// 4.4 (KAFKA-20742). Such a partition was added later or has lost its state, so any other start
+// could skip records that were written for this group.
 func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
 	if l[topic.ID] == nil {
 		l.topic(topic.ID, topic.Name).isNew = true
@@ -60,7 +63,7 @@ func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
 	t := l[topic.ID]
 	switch {
 	case t.deleting:
-		return nil // afterwards it is new
+		return nil // the topic is added as new once the deletion has finished
 	case t.isNew:
 		return sharePartitions(topic, partitionsOf(topic), noStartOffset)
 	}
@@ -69,9 +72,10 @@ func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
 	return sharePartitions(topic, missing, 0)
 }
 
-// checkState asks whether the subscribed partitions still have their state: once after loading, and then rarely. A deletion that arrives
-// late, here or in Apache Kafka, can leave a partition initialized without state. Its leader would refuse all consumers for ever, and has
-// no way to tell the group.
+// checkState returns work that verifies that the subscribed partitions still have their state. It
+// does so once after loading, and then every stateCheckIntervalMs. A delayed deletion, from gregor
+// or Apache Kafka, can remove state that the ledger lists as initialized. The partition's leader
+// would then refuse all consumers forever, and has no way to notify the group.
 func (m *Machine) checkState(g *epochGroup) Work {
 	if m.now < g.soft.checkMs {
 		return Work{}
@@ -91,7 +95,8 @@ func (m *Machine) stateChecked(g *epochGroup, w *Work) {
 	if len(w.Missing) == 0 {
 		return
 	}
-	// The members may have left, and the state been deleted on purpose. A group that is then created again has the same epochs.
+	// If the group has changed since the check began, the state may have been deleted on purpose,
+	// so check again. Comparing epochs is not enough, because a recreated group repeats them.
 	if w.checker != g || w.StateEpoch != g.epoch {
 		g.soft.checkMs = 0
 		return
@@ -117,7 +122,7 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 		switch t := l[id]; {
 		case t == nil:
 		case !t.deleting:
-			g.soft.checkMs = 0 // this deletion may have come after the next initialization
+			g.soft.checkMs = 0 // a late deletion may have removed newer state, so check soon
 		case m.areAllPartitions(id, deleted):
 			delete(l, id)
 		}
@@ -127,7 +132,8 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 		if t == nil {
 			continue
 		}
-		// A new topic becomes known as a whole. Otherwise the partitions that have failed would look as if they were added later.
+		// A topic stays new until all its partitions are initialized. Otherwise the failed
+		// partitions would look as if they were added later, and would start at offset 0.
 		if t.isNew && m.areAllPartitions(id, done) {
 			t.beginInitializing(done)
 		}
@@ -135,8 +141,9 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 	}
 	m.storeLedger(g, l)
 
-	// An earlier group of this name may have left state with a later epoch, which would fence every reset. The group skips to that epoch,
-	// unless too few would be left after it.
+	// An earlier group with this id may have left state with a higher epoch, which would fence
+	// every reset. Skip ahead to that epoch, unless it is so high that the epoch could overflow
+	// later.
 	if w.FoundEpoch > g.epoch && w.FoundEpoch < math.MaxInt32/2 {
 		m.write(g.epochRecord(w.FoundEpoch, g.topicsHash, nil))
 	}

@@ -63,7 +63,8 @@ func (s *Service) OffsetFetch(c Caller, req *kmsg.OffsetFetchRequest, done func(
 	fetch.run(s, c, req.Groups, func(all []result) { done(&kmsg.OffsetFetchResponse{Groups: all}) })
 }
 
-// withoutDuplicates removes duplicate names: the description of a large group is a million times as long as its name.
+// withoutDuplicates returns the distinct group ids in their original order. Repeating the id of a
+// large group could otherwise make the response a million times as large as the request.
 func withoutDuplicates(groups []string) []string {
 	var wanted []string
 	seen := make(map[string]bool, len(groups))
@@ -94,8 +95,9 @@ func (s *Service) DescribeGroups(c Caller, req *kmsg.DescribeGroupsRequest, done
 	})
 }
 
-// DeleteGroups deletes empty groups and their offsets. A share group that has state fails and returns work. Ask again when that is
-// finished.
+// DeleteGroups deletes empty groups and their offsets. A share group that still has state gets an
+// error, and done receives the work that deletes the state. The caller must finish that work, and
+// then call DeleteGroups again.
 func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done func(*kmsg.DeleteGroupsResponse, []Work)) {
 	type result = kmsg.DeleteGroupsResponseGroup
 	var work []Work

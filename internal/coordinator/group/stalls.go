@@ -1,24 +1,27 @@
 package group
 
-// A stall is a time in which the machine could not hear its members: a decision or an append was slow, or the process or the whole
-// computer was paused. Their heartbeats then wait in the inbox or in socket buffers, or behind a request that has no answer yet. So
-// the clock of the machine's timers stops during a stall, and afterwards each member has as much time left as it had before.
+// A stall is a period in which the machine could not process heartbeats: a decision or an append
+// was slow, or the process or the whole computer was paused. Heartbeats then wait in the inbox, in
+// socket buffers, or behind an unanswered request. To avoid expiring live members, the clock of the
+// machine's timers stops during a stall, so each member has as much time left afterwards as before.
 //
-// The machine sees a stall as a long gap between two decisions. To tell that from having nothing to do, it asks for a tick every
-// clockCheckMs while any member has a deadline.
+// The machine detects a stall as a long gap between two decisions. To distinguish a stall from
+// idleness, it asks for a tick every clockCheckMs while any member has a deadline.
 const (
 	clockCheckMs = 500
-	// A longer gap between two decisions is a stall.
+	// maxGapMs is the longest gap between two decisions that does not count as a stall.
 	maxGapMs = clockCheckMs + 250
-	// A stall that begins within stallSeriesMs after the previous one counts as clockCheckMs, and not as nothing. So the clock gains at
-	// least that much from one stall to the next, and a dead member is removed even if the loop does nothing but stall. A member
-	// that lives still gets two turns of the loop for each second of its timeout.
+	// If a stall begins within stallSeriesMs of the previous stall, the machine's clock advances by
+	// clockCheckMs instead of standing still. So a dead member is eventually removed even if the
+	// event loop stalls all the time. A live member still gets two turns of the loop for each
+	// second of its timeout.
 	stallSeriesMs = 1000
 )
 
-// stalls measures the time that a machine has lost. Its times are those of the shard's monotonic clock.
+// stalls measures how long a machine was stalled. All times are read from the shard's monotonic
+// clock.
 type stalls struct {
-	lostMs    int64 // in total since the election
+	lostMs    int64 // total duration of the stalls since the election
 	decidedMs int64 // time of the last decision
 	lastEndMs int64 // end of the last stall; 0: none
 }
@@ -49,7 +52,8 @@ func (m *Machine) setNow(monotonicMs int64) {
 	m.now = monotonicMs - m.stalls.lostMs
 }
 
-// needsClockChecks reports whether any timer is set besides that of the expiry of offsets. Without members a machine sleeps.
+// needsClockChecks reports whether any timer other than the offset expiry is set. If not, stalls
+// are harmless, and the machine need not wake up to detect them.
 func (m *Machine) needsClockChecks() bool {
 	if m.expiry.set() {
 		return len(m.timers) > 1

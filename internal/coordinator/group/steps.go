@@ -6,12 +6,13 @@ import (
 	"slices"
 )
 
-// stepWork is how much one decision does of a task that concerns many groups. A group, an offset, a member and a record each count
-// as one. That takes about a millisecond.
+// stepWork is the budget of one decision when a long operation is cut into steps. Each group,
+// offset, member and record counts as one unit. A step takes about a millisecond.
 const stepWork = 1000
 
-// inSteps calls visit with each index below n, and then finish. If that is much work it takes several decisions, and other events
-// are handled between them. visit returns how many offsets or members it has looked at.
+// inSteps calls visit for each index from 0 to n-1, and then calls finish. Whenever stepWork is
+// used up, it continues in a later decision, so other events may be handled in between. visit
+// returns the number of offsets or members that it has examined.
 func (m *Machine) inSteps(n int, visit func(index int) (work int), finish func()) {
 	next := 0
 	step := &timer{}
@@ -28,7 +29,8 @@ func (m *Machine) inSteps(n int, visit func(index int) (work int), finish func()
 	step.fire()
 }
 
-// forEachGroup is inSteps for the sorted ids of all groups that exist now. A group may be gone when its turn comes.
+// forEachGroup is like inSteps, but visits the ids of all current groups in sorted order. A group
+// may have been deleted by the time its id is visited.
 func (m *Machine) forEachGroup(visit func(id string) (work int), finish func()) {
 	ids := make([]string, 0, len(m.groups)+len(m.epochGroups))
 	ids = slices.AppendSeq(ids, maps.Keys(m.groups))
@@ -36,7 +38,8 @@ func (m *Machine) forEachGroup(visit func(id string) (work int), finish func()) 
 	m.forGroups(ids, visit, finish)
 }
 
-// forGroups is forEachGroup for some ids, in any order and perhaps repeated.
+// forGroups is like forEachGroup, but visits only the given ids, which may be unsorted and contain
+// duplicates.
 func (m *Machine) forGroups(ids []string, visit func(id string) (work int), finish func()) {
 	walk := groupWalk{visit: visit, finish: finish}
 	if len(ids) <= stepWork {
@@ -51,7 +54,8 @@ func (m *Machine) forGroups(ids []string, visit func(id string) (work int), fini
 	})
 }
 
-// groupWalk is a call of forGroups whose ids are sorted.
+// groupWalk carries the arguments of forGroups, with the ids sorted. It is the outcome of the job
+// that sorts a long list.
 type groupWalk struct {
 	ids    []string
 	visit  func(id string) (work int)

@@ -9,25 +9,29 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Measurement asks how large the changelogs of a streams group's tasks are. The receiver gets the first and the end offsets of
-// [Measurement.Topics], and passes them to [Measurement.Sum].
+// Measurement is a request to measure the changelogs of a streams group's tasks, and later holds
+// the result. The broker looks up the start and end offsets of [Measurement.Topics], and passes
+// them to [Measurement.Sum].
 //
-// Kafka Streams learns where a changelog ends only from a record that it restores. So it cannot tell the lag of a warm-up task if one of
-// the task's changelogs is empty, or has had no record since the state on its disk was written. Then the coordinator asks the leaders.
+// Kafka Streams learns the end offset of a changelog only when it restores a record. So it cannot
+// report the lag of a warm-up task if a changelog is empty, or has no records beyond the state on
+// disk. In that case the coordinator asks the partition leaders.
 type Measurement struct {
 	plan      *topology.Plan
 	index     *topology.Index
 	startedMs int64
-	// A store that uses its source topic as its changelog is restored up to the committed offset. Only warm-up tasks have an entry.
+	// committed contains the committed offsets of source topics that also serve as changelogs. Such
+	// a changelog is restored only up to that offset. Only the partitions of warm-up tasks have
+	// entries.
 	committed map[ident.TopicPartition]int64
 	sizes     map[string][]changelogSize // by subtopology and partition; nil before Sum
 }
 
-// changelogSize has sums over the changelogs of a task.
+// changelogSize sums the end offsets and the record counts of all changelogs of a task.
 type changelogSize struct {
 	unknown bool
 	end     int64
-	records int64 // at most
+	records int64 // an upper bound, since compaction leaves gaps
 }
 
 // Topics returns the names of the changelogs.
@@ -35,7 +39,8 @@ func (c *Measurement) Topics() []string {
 	return slices.Concat(slices.Collect(maps.Values(c.index.Changelogs))...)
 }
 
-// Sum takes the offsets by topic and partition. Those that are not known are negative or missing.
+// Sum computes each task's changelog size from start and end offsets, which are indexed by topic
+// and partition. An unknown offset is negative or missing.
 func (c *Measurement) Sum(starts, ends map[string][]int64) {
 	c.sizes = make(map[string][]changelogSize, len(c.index.Changelogs))
 	for set, topics := range c.index.Changelogs {
@@ -63,13 +68,14 @@ func (c *Measurement) add(size *changelogSize, at ident.TopicPartition, starts, 
 	size.records += max(end-starts[p], 0)
 }
 
-// lag returns how many records a copy of a task's state must restore at most, if it is at an offset. c may be nil.
+// lag returns an upper bound of the records that a member must still restore for task t, given the
+// sum of its changelog offsets. c may be nil.
 func (c *Measurement) lag(t assign.Task, offset int64) (lag int64, known bool) {
 	if c == nil || t.Partition < 0 || int(t.Partition) >= len(c.sizes[t.Set]) {
 		return 0, false
 	}
 	size := c.sizes[t.Set][t.Partition]
-	if size.unknown || size.end == 0 && offset > 0 { // the changelogs were empty, but are no longer
+	if size.unknown || size.end == 0 && offset > 0 { // an offset in an empty changelog means that the measurement is stale
 		return 0, false
 	}
 	return min(size.records, size.end-offset), true
@@ -78,11 +84,13 @@ func (c *Measurement) lag(t assign.Task, offset int64) (lag int64, known bool) {
 // measurementTimeoutMs is how long a group waits for a measurement before it asks for another.
 const measurementTimeoutMs = 15_000
 
-// measurementIntervalMs is the least time between two measurements: a second, and five for the largest groups.
+// measurementIntervalMs returns the minimum time between two measurements: one second, rising to
+// five seconds for the largest groups.
 func measurementIntervalMs(plan *topology.Plan) int64 { return max(1000, int64(plan.TaskCount)/20) }
 
-// measureIfNeeded asks for a measurement if the member cannot tell the lag of a warm-up task. It covers all tasks of the group, so that
-// those with little state need not wait their turn for a warm-up.
+// measureIfNeeded returns a new Measurement if the member does not know the lag of one of its
+// warm-up tasks, and otherwise nil. The measurement covers all tasks of the group, so that tasks
+// with little state can move without waiting for a warm-up.
 func (m *Machine) measureIfNeeded(g *epochGroup, mb *epochMember) *Measurement {
 	if m.now < g.soft.measureMs || len(warmupsIn(g.target[mb.id])) == 0 {
 		return nil
@@ -117,7 +125,8 @@ func (m *Machine) noteCommitted(g *epochGroup, t assign.Task, c *Measurement) {
 	}
 }
 
-// measured stores a measurement. One of another plan may be of other topics, another group of the same name, or another coordinator.
+// measured stores a finished measurement. It ignores a measurement that was made for another plan,
+// because the topics, the group or the coordinator may have been replaced since.
 func (m *Machine) measured(g *epochGroup, c *Measurement) {
 	if c.plan != m.planOf(g) {
 		return
@@ -126,7 +135,8 @@ func (m *Machine) measured(g *epochGroup, c *Measurement) {
 	g.soft.measureMs = m.now + measurementIntervalMs(c.plan)
 }
 
-// recentMeasurement returns the last measurement, or nil if another would have followed by now had it still been needed.
+// recentMeasurement returns the last measurement, or nil if it is stale. A measurement is stale
+// once a group that still needed measurements would have made the next one.
 func (m *Machine) recentMeasurement(g *epochGroup) *Measurement {
 	c := g.soft.measurement
 	if c != nil && m.now-c.startedMs > measurementIntervalMs(c.plan)+2*int64(m.limits(g).HeartbeatIntervalMs) {

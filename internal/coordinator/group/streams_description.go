@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A topology description is the topology in the form that people read (KIP-1331). It is kept in memory only. A coordinator that has none
-// asks a member for it.
+// A topology description is the human-readable form of a topology (KIP-1331). It is kept only in
+// memory, so a new coordinator asks a member to send it again.
 
 // Values of TopologyDescriptionStatus.
 const (

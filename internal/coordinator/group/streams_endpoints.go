@@ -14,15 +14,18 @@ type (
 	topicPartitions = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointActivePartition
 )
 
-// endpointList says where the state of each partition can be queried (application.server). Each member needs it after each change, so
-// it is kept, and only the entries of the members that have changed are made again. Responses share it: it is replaced, never changed.
+// endpointList caches the endpoint (application.server) at which the state of each partition can be
+// queried. Every member needs the whole list after every change, so only the entries of changed
+// members are rebuilt. Responses share the entries, which must therefore never be modified in
+// place.
 type endpointList struct {
-	entries []endpointEntry // nil: it must be made again
+	entries []endpointEntry // nil if the list must be rebuilt
 	epoch   int32           // the endpointsEpoch that entries were made for
 	of      map[*epochMember]endpointEntry
 }
 
-// noteEndpoint is called after a heartbeat has perhaps changed the tasks or the endpoint of a member.
+// noteEndpoint invalidates the member's entry in the endpoint list if a heartbeat has changed its
+// tasks or its endpoint.
 func (g *epochGroup) noteEndpoint(mb *epochMember, before *records.Endpoint, moved bool) {
 	if mb.endpoint == nil && before == nil {
 		return
@@ -33,7 +36,8 @@ func (g *epochGroup) noteEndpoint(mb *epochMember, before *records.Endpoint, mov
 	}
 }
 
-// forgetEndpoints is called when the topics have changed. A task may have got another partition, though no task moves.
+// forgetEndpoints invalidates the whole endpoint list after the topics have changed. A task can
+// gain an input partition even if no task moves.
 func (g *epochGroup) forgetEndpoints() {
 	if len(g.soft.endpoints.entries) > 0 {
 		g.soft.endpointsEpoch++
@@ -75,7 +79,8 @@ func (m *Machine) endpointOf(g *epochGroup, mb *epochMember) endpointEntry {
 	return entry
 }
 
-// inputPartitions returns the partitions that the tasks of one role consume. A topic may have fewer than its subtopology has tasks.
+// inputPartitions returns the partitions that the tasks of one role consume. An input topic may
+// have fewer partitions than its subtopology has tasks.
 func (m *Machine) inputPartitions(g *epochGroup, tasks assign.Tasks, role assign.Role) (list []topicPartitions) {
 	for set, partitions := range tasks.Sets(role) {
 		for _, topic := range g.topologyIndex().Inputs[set] {

@@ -144,7 +144,8 @@ func checkStreams(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
 	return nil
 }
 
-// maxSubtopologyIDBytes limits an id that is compared and hashed for each task. Kafka Streams numbers its subtopologies.
+// maxSubtopologyIDBytes limits the length of a subtopology id, which is compared and hashed once
+// for each task. Kafka Streams uses small numbers as ids.
 const maxSubtopologyIDBytes = 255
 
 func checkSubtopologyID(id string) *failure {
@@ -154,7 +155,8 @@ func checkSubtopologyID(id string) *failure {
 	return nil
 }
 
-// checkStreamsLimits refuses lists that no topology can need, before they are sorted or stored.
+// checkStreamsLimits refuses task lists and ids that are longer than any valid topology needs. It
+// runs before the lists are sorted or stored.
 func checkStreamsLimits(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
 	owned := 0
 	for _, list := range [][]kmsg.TaskIDs{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {
@@ -178,14 +180,16 @@ func checkStreamsLimits(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
 	return nil
 }
 
-// askShutdown tells all members to end, until the group is empty.
+// askShutdown records a member's request to shut the application down. All heartbeat responses
+// carry the request until the group is empty.
 func (g *epochGroup) askShutdown(req *kmsg.StreamsGroupHeartbeatRequest) {
 	if req.ShutdownApplication && len(g.members) > 0 {
 		g.soft.shutdownBy = cmp.Or(g.soft.shutdownBy, req.MemberID)
 	}
 }
 
-// statuses returns what keeps a member or its group from working.
+// statuses returns the conditions that keep a member or its group from working, for the heartbeat
+// response.
 func (m *Machine) statuses(g *epochGroup, mb *epochMember, c Caller) (all []kmsg.StreamsGroupHeartbeatResponseStatus) {
 	add := func(code int8, format string, args ...any) {
 		all = append(all, kmsg.StreamsGroupHeartbeatResponseStatus{StatusCode: code, StatusDetail: *fail(nil, format, args...).text})

@@ -9,25 +9,25 @@ import (
 
 // streamsSoft is the part of groupSoft that only streams groups use.
 type streamsSoft struct {
-	derived derivedTopology // use topologyIndex and canonicalTopology
-	plan    *topology.Plan  // use planOf
-	planFor inputs          // what plan was made from
+	derived derivedTopology // cache of topologyIndex and canonicalTopology
+	plan    *topology.Plan  // cache of planOf
+	planFor inputs          // the versions from which plan was computed
 
-	delayUntilMs  int64  // no assignment before this time
-	shutdownBy    string // the member that asked all to shut down
+	delayUntilMs  int64  // end of the initial rebalance delay
+	shutdownBy    string // id of the member that requested the application's shutdown
 	creationError string // why internal topics could not be created
 
-	measurement *Measurement // of the changelogs of plan; use recentMeasurement
-	measureMs   int64        // no other measurement before this time
+	measurement *Measurement // the last changelog sizes; read it through recentMeasurement
+	measureMs   int64        // earliest time of the next measurement
 
 	endpointsEpoch int32
 	endpoints      endpointList
 
 	description *kmsg.TopologyDescription
-	describeMs  int64 // a member was asked for the description; ask no other before this time
+	describeMs  int64 // earliest time to ask another member for the description
 }
 
-// derivedTopology has what is computed from a topology alone, when it is first needed.
+// derivedTopology caches values that are lazily computed from a topology.
 type derivedTopology struct {
 	from      *records.StreamsTopology
 	index     *topology.Index

@@ -11,15 +11,14 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// The steps that the assignor takes, about.
+// These are estimates of the sticky assignor's work, in units of coordinator.Job.Cost.
 const (
-	taskCost      = 40 // for each copy of a task that it assigns
-	tagCost       = 10 // more for each tag
-	knownTaskCost = 10 // for each task that a member had, or has state of
+	taskCost      = 40 // cost of each active or standby copy of a task
+	tagCost       = 10 // additional cost of each rack tag
+	knownTaskCost = 10 // cost of each task that a member had before, or has state for
 )
 
-// taskAssignor takes a snapshot of a streams group, in time linear in its members. run computes the tasks of each member from that
-// snapshot alone, so a job may call it. cost estimates its steps.
+// taskAssignor is like partitionAssignor, but takes the snapshot of a streams group.
 func (m *Machine) taskAssignor(g *epochGroup, members []*epochMember) (cost int64, run func() []assign.Tasks) {
 	plan := m.planOf(g)
 	if !isReady(plan) {

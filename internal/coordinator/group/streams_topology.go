@@ -12,8 +12,9 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// acceptTopology checks the topology of a member that joins. It returns its record if the group has none yet, or is empty: then a new
-// version of the application may start. A running group does not change its topology.
+// acceptTopology checks the topology that a joining member has sent. It returns the record to
+// write, or nil if the group keeps its topology. The topology can change only while the group is
+// empty, which allows a new version of the application to start.
 func (m *Machine) acceptTopology(g *epochGroup, sent *kmsg.StreamsGroupHeartbeatRequestTopology) (*records.StreamsTopology, *failure) {
 	if sent == nil {
 		if g.topology == nil {
@@ -73,14 +74,15 @@ func Subtopologies(t *kmsg.StreamsGroupHeartbeatRequestTopology) []records.Subto
 	})
 }
 
-// planOf returns the plan of a group's topology for the current topics, or nil if it has no topology. It plans again only when the
-// topology or one of its topics has changed. That tells nobody else of the change: each reader of the topics notices it by itself.
+// planOf returns the plan of a group's topology for the current topics, or nil if the group has no
+// topology. The plan is cached until the topology or one of its topics changes. planOf does not
+// raise the group epoch: updateEpoch detects the change independently.
 func (m *Machine) planOf(g *epochGroup) *topology.Plan {
 	if g.topology == nil || m.isCurrent(g, &g.soft.planFor) {
 		return g.soft.plan
 	}
 	plan, err := topology.Resolve(g.topology.Subtopologies, m.cluster.partitions)
-	if err != nil { // it was accepted while its source topics were missing
+	if err != nil { // the topology could not be fully checked while its source topics were missing
 		plan = &topology.Plan{Problem: &topology.Status{Code: topology.IncorrectlyPartitioned, Detail: err.Error()}}
 	}
 	g.soft.plan = plan
@@ -93,8 +95,9 @@ func (m *Machine) planOf(g *epochGroup) *topology.Plan {
 
 func isReady(p *topology.Plan) bool { return p != nil && p.Problem == nil }
 
-// checkTasks refuses tasks that the topology does not have. A member may name those that it was given before their topic was created
-// again with fewer partitions: it cannot know yet, and the error would end its application.
+// checkTasks refuses a heartbeat that reports tasks which are not in the topology. It tolerates
+// tasks that the member received before their topic was recreated with fewer partitions: the member
+// cannot know of that yet, and the error would end its application.
 func (m *Machine) checkTasks(g *epochGroup, b *memberHeartbeat) *failure {
 	plan := m.planOf(g)
 	if !isReady(plan) {
@@ -113,7 +116,8 @@ func (m *Machine) checkTasks(g *epochGroup, b *memberHeartbeat) *failure {
 	return nil
 }
 
-// missingTopics returns the internal topics that do not exist, unless another heartbeat has just done that.
+// missingTopics returns the internal topics that the caller must create. It returns nil if a recent
+// heartbeat has already started to create them.
 func (m *Machine) missingTopics(g *epochGroup) []records.InternalTopic {
 	missing := m.planOf(g).Missing
 	if len(missing) == 0 || m.now < g.soft.retryMs {

@@ -17,31 +17,36 @@ import (
 // Kafka Streams 4.4 reports an offset for each task whose state its process has, except for those that the member runs. It reports an
 // end for each task that the member restores or keeps a copy of, which is math.MaxInt64 if it does not know it. See [Measurement].
 type progress struct {
-	offsets, ends  map[assign.Task]int64      // sums over the changelogs of a task
-	warmups        map[assign.Task]standstill // the warm-up tasks that it has; the key has the role Active
-	reports        bool                       // its client can report offsets: Kafka Streams from 4.4 on
-	knowsEndpoints bool                       // it has got the list from this coordinator, which counts the list's epochs from the start
+	offsets, ends map[assign.Task]int64      // for each task, the sums of its changelog offsets and end offsets
+	warmups       map[assign.Task]standstill // the member's warm-up tasks; keys have the role Active
+	reports       bool                       // the client can report offsets, as Kafka Streams 4.4 and later do
+	// knowsEndpoints is set once this coordinator has sent the endpoint list to the member.
+	// Comparing epochs is not enough, because each coordinator counts the list's epochs from 0.
+	knowsEndpoints bool
 }
 
-// standstill says since when a warm-up task has been at an offset.
+// standstill records the offset of a warm-up task, and when the task last made progress.
 type standstill struct{ offset, sinceMs int64 }
 
-// A warm-up must end, even if its member has got stuck, or its lag consists of aborted records that it will never restore. So it ends when
-// it has stood still for so many times streams.task.offset.interval.ms.
+// A warm-up must end even if its member is stuck, or its lag consists of aborted records that are
+// never restored. So it ends when it has made no progress for this many periods of
+// streams.task.offset.interval.ms.
 const (
 	intervalsWithUnknownLag = 2
 	intervalsWithKnownLag   = 10
 )
 
-// warmupOffsetIntervalMs is how often a member with a warm-up task reports its offsets, though never more often than it sends heartbeats.
-// By itself a client reports early only when it knows that it has caught up.
+// warmupOffsetIntervalMs is how often a member with a warm-up task is asked to report its offsets,
+// at most once for each heartbeat. The interval is short because a client reports ahead of time
+// only if it knows that it has caught up.
 const warmupOffsetIntervalMs = 500
 
 func warmupsIn(sorted assign.Tasks) assign.Tasks {
 	return sorted[sort.Search(len(sorted), func(i int) bool { return sorted[i].Role >= assign.Warmup }):]
 }
 
-// readOffsets returns nil for a list that is null, which means "as before".
+// readOffsets converts reported task offsets to a map, and refuses duplicates. It returns nil for a
+// null list, which means "unchanged".
 func readOffsets(list []kmsg.TaskOffset) (map[assign.Task]int64, *failure) {
 	if list == nil {
 		return nil, nil
@@ -56,7 +61,7 @@ func readOffsets(list []kmsg.TaskOffset) (map[assign.Task]int64, *failure) {
 	return offsets, nil
 }
 
-// readProgress returns what one heartbeat reports.
+// readProgress extracts the task offsets and end offsets from a heartbeat.
 func readProgress(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) (progress, *failure) {
 	offsets, f := readOffsets(req.TaskOffsets)
 	if f != nil {
@@ -66,7 +71,8 @@ func readProgress(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) (progress, *
 	return progress{offsets: offsets, ends: ends, reports: c.Version >= 1}, f
 }
 
-// noteProgress stores a report. What a member has reported before it joins again no longer holds.
+// noteProgress merges a report into the member's progress. If the member is rejoining, its earlier
+// reports are discarded.
 func (m *Machine) noteProgress(mb *epochMember, report progress, joins bool) {
 	if mb.progress == nil {
 		mb.progress = &progress{}
@@ -82,8 +88,8 @@ func (m *Machine) noteProgress(mb *epochMember, report progress, joins bool) {
 	m.watchWarmups(mb)
 }
 
-// watchWarmups notes which warm-up tasks of a member have begun or come further. A client copies no state while it restores active
-// tasks, so that time is no standstill.
+// watchWarmups records when each warm-up task of a member began or last made progress. A client
+// pauses its warm-ups while it restores active tasks, so that time counts as progress.
 func (m *Machine) watchWarmups(mb *epochMember) {
 	p := mb.progress
 	before := p.warmups
@@ -114,7 +120,8 @@ func (p *progress) restoresAny(assigned assign.Tasks) bool {
 	return false
 }
 
-// knownOffset returns a reported sum, unless that stands for "unknown".
+// knownOffset returns the offset that was reported for t. known is false if the offset is missing,
+// negative or math.MaxInt64.
 func knownOffset(reported map[assign.Task]int64, t assign.Task) (offset int64, known bool) {
 	offset, known = reported[t]
 	if !known || offset < 0 || offset == math.MaxInt64 {
@@ -123,8 +130,9 @@ func knownOffset(reported map[assign.Task]int64, t assign.Task) (offset int64, k
 	return offset, true
 }
 
-// lacksLag reports whether the member has a warm-up task whose end it does not know: it has said so, or has said nothing about a task
-// that it already had at graceMs.
+// lacksLag reports whether the member does not know the end offset of one of its warm-up tasks.
+// Either it has reported the task without a valid end, or it has reported nothing about a task that
+// it has had since the time graceMs.
 func (p *progress) lacksLag(graceMs int64) bool {
 	for t, s := range p.warmups {
 		_, knowsEnd := knownOffset(p.ends, t)
@@ -137,7 +145,8 @@ func (p *progress) lacksLag(graceMs int64) bool {
 	return false
 }
 
-// warmupSnapshot is a copy of all that says which tasks a member may take over. It does not change, so a job may read it.
+// warmupSnapshot contains the data that isWarm needs about one member. It is immutable, so a job
+// may read it.
 type warmupSnapshot struct {
 	progress
 	heard       bool // the member has sent a heartbeat to this coordinator
@@ -153,7 +162,8 @@ func (m *Machine) warmthOf(g *epochGroup, mb *epochMember) warmupSnapshot {
 	return warmupSnapshot{progress: *mb.progress, heard: true, measurement: m.recentMeasurement(g), settings: m.cluster.settings(g.id), nowMs: m.now}
 }
 
-// isWarm reports whether a member may take over a task that runs elsewhere. One whose client cannot report offsets always may.
+// isWarm reports whether the member has caught up enough to take over t from another member. A
+// client that cannot report offsets always counts as caught up.
 func (w *warmupSnapshot) isWarm(t assign.Task) bool {
 	if !w.heard {
 		return false

@@ -6,16 +6,17 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// Summary is what metrics tell about a group.
+// Summary describes a group for the metrics.
 type Summary struct {
 	ID      string
-	Type    string // as in ListGroups
+	Type    string // "classic", "consumer", "share" or "streams"
 	State   string
 	Members int
-	Epoch   int32 // the generation of a classic group; each rebalance raises it
+	Epoch   int32 // the group epoch, or the generation of a classic group
 }
 
-// summaries is the reply to Event.Summarize. No client gets it.
+// summaries is the reply to Event.Summarize. It embeds kmsg.Response only to fit the machine's
+// reply type, and is never sent to a client.
 type summaries struct {
 	kmsg.Response
 	groups []Summary

@@ -23,7 +23,9 @@ func (m *Machine) failSync(mb *member, err *kerr.Error) {
 	}
 }
 
-// answerSync sends a member its assignment when that is committed.
+// answerSync sends a member its assignment once the group's record is committed. With an earlier
+// reply, a failover could restore the previous generation while this member already reads its new
+// partitions.
 func (m *Machine) answerSync(g *group, t coordinator.Token, mb *member) {
 	r := kmsg.NewPtrSyncGroupResponse()
 	if g.live.protocolType != "" {
@@ -59,7 +61,7 @@ func (m *Machine) syncGroup(t coordinator.Token, req *kmsg.SyncGroupRequest) {
 		m.synced(g, mb)
 		m.answerSync(g, t, mb)
 	default:
-		m.failSync(mb, kerr.RebalanceInProgress) // an older request of this member; nobody waits for it
+		m.failSync(mb, kerr.RebalanceInProgress) // fail an earlier SyncGroup that the client has given up on
 		mb.sync = t
 		m.synced(g, mb)
 		if mb.id == l.leader {
@@ -68,7 +70,8 @@ func (m *Machine) syncGroup(t coordinator.Token, req *kmsg.SyncGroupRequest) {
 	}
 }
 
-// differ reports whether a request contradicts the group. Versions before 5 do not have these fields.
+// differ reports whether the protocol or protocol type of a SyncGroup differs from the group's.
+// given is nil before version 5.
 func differ(given, current *string) bool {
 	return given != nil && current != nil && *current != "" && *given != *current
 }
@@ -114,8 +117,9 @@ func (m *Machine) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssig
 	}
 }
 
-// maxRecordBytes is the maximum size of a record, with room for the batch. A larger one would fail the append, and with it
-// the requests of all groups of the partition. A very low limit still leaves room for small records.
+// maxRecordBytes returns the maximum size of a record: max.message.bytes minus room for the batch's
+// overhead, but at least half of that setting. A larger record would fail the append, and with it
+// the pending requests of all groups of the partition.
 func (m *Machine) maxRecordBytes() int {
 	batchBytes := m.config().OffsetsTopicMaxBatchSize
 	return max(batchBytes-1024, batchBytes/2)

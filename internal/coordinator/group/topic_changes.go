@@ -5,14 +5,16 @@ import (
 	"sort"
 )
 
-// maxTopicChanges is how many changed topics a [TopicChanges] remembers at least. It forgets the older half at twice as many.
+// maxTopicChanges is the number of changes that a [TopicChanges] keeps when it is trimmed. It is
+// trimmed when it has grown to twice that number.
 const maxTopicChanges = 2048
 
-// TopicChanges lists the topics that were last created, deleted or given partitions. With it a group finds out whether a change
-// concerns it at the cost of that change, and not at the cost of all its topics or those of the cluster. The zero value knows nothing.
+// TopicChanges lists the topics that were recently created, deleted or given more partitions. It
+// lets a group check whether a change affects it without scanning all its topics. The zero value
+// has no history, so Since reports every version as unknown.
 type TopicChanges struct {
 	after    int64   // the list has all changes after this TopicsVersion
-	versions []int64 // ascending; one for each name
+	versions []int64 // versions[i] is the TopicsVersion at which names[i] changed; ascending
 	names    []string
 }
 
@@ -26,8 +28,9 @@ func (c TopicChanges) Since(version int64) (names []string, known bool) {
 	return slices.Clip(c.names[first:]), true
 }
 
-// NoteTopicChanges sets a higher TopicsVersion, and notes which topics have changed with it. It is for the one who builds the next
-// Cluster from a copy of the newest. Older copies stay as they are: they share the list, but it only grows behind their end.
+// NoteTopicChanges raises TopicsVersion to version, and records the topics that have changed. It
+// may only be called on an unpublished copy of the newest Cluster. Older copies share the list of
+// changes, but are not affected, because entries are only appended beyond their length.
 func (c *Cluster) NoteTopicChanges(version int64, names []string) {
 	changes := &c.Changes
 	if changes.after == 0 {

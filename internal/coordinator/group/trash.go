@@ -9,20 +9,22 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A topic in the trash keeps its offsets. They cannot stay under its name, which a new topic may take. So they are parked under a name
-// that is made of the topic's id, in ordinary records that Apache Kafka and older releases load and let expire.
+// A topic in the trash keeps its offsets. They cannot stay under the topic's name, which a new
+// topic may take. So they are parked: moved to a name that is derived from the topic id. Parked
+// offsets are ordinary records, which Apache Kafka and older releases load and let expire.
 //
-// Where an offset belongs follows from its topic id and the metadata alone. So a coordinator that has missed the deletion, the restore or
-// both needs no history: it sweeps all groups after its election, and after each change of the trash. A move writes the new record before
-// the tombstone of the old one, and never onto the offset of another kept topic. So a failover after any record loses nothing.
+// The name under which an offset belongs, its home, follows from its topic id and the current
+// metadata alone. So a coordinator that has missed the deletion, the restore or both needs no
+// history. It sweeps all groups for misplaced offsets after its election, and after each change of
+// the trash.
 
 // resweepMs is the pause before another look at the groups that had misplaced offsets.
 const resweepMs = 20
 
-// trashSweep is the soft state of these moves.
+// trashSweep is the soft state of the sweep that parks and restores offsets.
 type trashSweep struct {
 	version int64           // the TrashVersion for which all groups were visited; -1 after an election
-	pending map[string]bool // the groups that may have misplaced offsets even so
+	pending map[string]bool // groups that must be visited again, because they may have misplaced offsets
 	running bool
 	next    timer
 }
@@ -47,8 +49,8 @@ func (c *Cluster) trashedTopic(id metadata.UUID) *metadata.Topic {
 	return c.Trashed(id)
 }
 
-// homeOf returns the name under which an offset belongs that is now stored under topic. It is "" for a parked offset whose topic has
-// left the trash for good.
+// homeOf returns the topic name under which o should be stored. topic is the name under which it is
+// stored now. The result is "" for a parked offset whose topic was permanently deleted.
 func (m *Machine) homeOf(topic string, o *offset) string {
 	if o == nil || o.topicID == metadata.ZeroUUID {
 		return topic
@@ -60,14 +62,18 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	switch {
 	case m.cluster.trashedTopic(o.topicID) != nil:
 		return parked
-	case topic == parked && m.cluster.WasDeleted(o.topicID): // else it expires: a snapshot of an older release only lacks the trash
+	// Drop a parked offset only if the deletion is recorded. A metadata snapshot of an older
+	// release omits the trash, so a topic that is merely missing may still come back. Its offset is
+	// left to expire.
+	case topic == parked && m.cluster.WasDeleted(o.topicID):
 		return ""
 	}
-	return topic // see isOutdated
+	return topic // the topic id is unknown; isOutdated hides the offset
 }
 
-// misplaced returns the places of a group that have an offset which belongs elsewhere, each with that name. A move counts until it is
-// committed, because OffsetFetch sees it only then.
+// misplaced returns the offsets of a group that are stored under the wrong topic name, each mapped
+// to the right name. An offset counts as misplaced until its move is committed, because OffsetFetch
+// sees the move only then.
 func (m *Machine) misplaced(group string) map[place]string {
 	found := map[place]string{}
 	check := func(p place, o *offset) {
@@ -113,21 +119,23 @@ func (m *Machine) sweepTrash() {
 	m.forEachGroup(m.moveOffsets, finish)
 }
 
-// sweepSoon starts a sweep in a decision of its own, which sees the records of the present one.
+// sweepSoon schedules a sweep as a separate decision, so that the sweep sees the records of the
+// current decision.
 func (m *Machine) sweepSoon() {
 	if m.cluster != nil && m.cluster.Trashed != nil {
 		m.timers.schedule(&m.trashSweep.next, m.now, m.sweepTrash)
 	}
 }
 
-// noteMisplaced is for a group that gets an offset after the sweep may have passed it.
+// noteMisplaced schedules another sweep of a group that has just received a misplaced offset. The
+// last sweep may already have visited the group.
 func (m *Machine) noteMisplaced(group string) {
 	addTo(&m.trashSweep.pending, group)
 	m.sweepSoon()
 }
 
-// moveOffsets takes each misplaced offset of a group one step further. An offset goes from one topic name to another by way of its parked
-// name, so two topics that have swapped their names do not wait for each other.
+// moveOffsets moves each misplaced offset of a group one step towards its home. An offset always
+// travels by way of its parked name, so two topics that have swapped their names cannot deadlock.
 func (m *Machine) moveOffsets(group string) (work int) {
 	delete(m.trashSweep.pending, group)
 	misplaced := m.misplaced(group)
@@ -135,7 +143,8 @@ func (m *Machine) moveOffsets(group string) (work int) {
 		addTo(&m.trashSweep.pending, group)
 		o := m.offsets[group].get(p.topic, p.partition).seen(true)
 		home := place{group, m.homeOf(p.topic, o), p.partition}
-		// A tombstone would take the offset out of an open transaction, whose output may still be committed.
+		// Wait for open transactions to end. The tombstone would delete a transaction's offset,
+		// although the transaction may still commit its output.
 		if home == p || len(m.inTransactions[group][p]) > 0 {
 			continue
 		}
@@ -144,18 +153,22 @@ func (m *Machine) moveOffsets(group string) (work int) {
 		case p.topic != parked:
 			m.copyOffset(p, *o, parked, o.topicID)
 		case isTaken:
+			// The destination still holds the offset of another topic, which must be parked first.
 			continue
 		case home.topic != "" && !m.hasOffsetOf(home, o.topicID):
 			m.copyOffset(p, *o, home.topic, o.topicID)
 		}
+		// The copy precedes the tombstone. If a failover keeps only the copy, the offset exists
+		// twice, and the next sweep finishes the move. The opposite order could lose the offset.
 		m.out.Divisible = true
 		m.out.Append(offsetTombstone(group, p.topic, p.partition))
 	}
 	return m.offsets[group].count()
 }
 
-// hasOffsetOf reports whether a place has an offset of a topic. That is not older than a parked one: a failover has cut a move in two, or
-// a coordinator without a trash has taken a commit.
+// hasOffsetOf reports whether p already has an offset for the topic with the given id. Such an
+// offset is at least as new as the parked offset: either a failover interrupted the move, or a
+// coordinator that does not know the trash accepted a commit.
 func (m *Machine) hasOffsetOf(p place, id metadata.UUID) bool {
 	o := m.offsets[p.group].get(p.topic, p.partition).seen(true)
 	return o != nil && o.topicID == id
@@ -169,8 +182,9 @@ func (m *Machine) copyOffset(from place, o offset, name string, id metadata.UUID
 	m.out.Append(offsetRecord(from.group, name, from.partition, &o))
 }
 
-// movingTopics returns the names that offsets of a group are about to leave or to reach. A request for such a topic is told to try
-// again: a commit could overwrite the only offset of a kept topic, and a consumer that got no offset would skip or repeat records.
+// movingTopics returns the topic names from or to which offsets of a group are about to move.
+// Requests for these topics get a retriable error. Otherwise a commit could overwrite the only
+// offset of a topic in the trash, and a consumer that found no offset would skip or repeat records.
 func (m *Machine) movingTopics(group string) (names map[string]bool) {
 	s := &m.trashSweep
 	if m.cluster == nil || m.cluster.Trashed == nil || s.version == m.cluster.TrashVersion && !s.pending[group] {

@@ -23,7 +23,7 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 	size, maxBytes := 0, m.maxRecordBytes()
 	for i := range req.Topics {
 		topic := &req.Topics[i]
-		if m.cluster.trashedTopic(topic.TopicID) != nil { // the request was checked before the deletion
+		if m.cluster.trashedTopic(topic.TopicID) != nil { // the topic was deleted after the broker checked the request
 			m.noteMisplaced(req.Group)
 		}
 		rt := &r.Topics[i]
@@ -40,7 +40,7 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 			}
 			record.ProducerID, record.ProducerEpoch = req.ProducerID, req.ProducerEpoch
 			size += bytes
-			if size > maxBytes { // at once: each record repeats the group id, so all may be a thousand times the request
+			if size > maxBytes { // checked after each record, to bound the memory as in commitOffsets
 				m.out.Records = m.out.Records[:0]
 				m.out.ReplyNow(t, refuseTxnCommit(req, kerr.InvalidCommitOffsetSize))
 				return
@@ -48,6 +48,9 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 			m.out.Append(record)
 		}
 	}
+	// The transaction may have ended since the broker verified it. The log checks the guard during
+	// the append, and refuses the batch in that case. Otherwise the offsets would land behind the
+	// marker, and stay pending or join the producer's next transaction.
 	m.out.Guard = guard
 	m.out.Reply(t, r)
 }
@@ -110,9 +113,10 @@ func (s *Service) TxnOffsetCommit(c Caller, req *kmsg.TxnOffsetCommitRequest, gu
 	})
 }
 
-// EndTransaction writes a transaction marker to a partition of __consumer_offsets. The offsets in the transaction
-// take effect or are dropped. done gets a Kafka error; or an error of the log, if the producer or its coordinator is
-// fenced; or neither.
+// EndTransaction writes a transaction marker to a partition of __consumer_offsets, which commits or
+// discards the offsets in the transaction. On success both arguments of done are nil. If the
+// producer or its coordinator is fenced, the second argument is the log's error. Any other failure
+// is passed as the first argument.
 func (s *Service) EndTransaction(partition int32, m coordinator.Marker, done func(*kerr.Error, error)) {
 	s.runtime.Mark(partition, m, func(err error) {
 		switch {

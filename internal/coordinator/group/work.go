@@ -6,29 +6,32 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// Work is what a decision needs from other nodes. It comes with the reply, when the decision is committed. The receiver does it, and
-// passes what has succeeded to [Service.Finished]. Work that is lost is given out again with a later heartbeat.
+// Work lists requests to other nodes, which a machine cannot send itself. The broker receives it
+// with a reply, once the decision is committed. The broker sends the requests, and reports the
+// parts that succeeded to [Service.Finished]. Work that is lost is handed out again with a later
+// heartbeat.
 type Work struct {
 	Group string
 
-	// For share coordinators. Deletions come first.
+	// These fields are requests to the share coordinators. Delete must be done before Initialize.
 	StateEpoch int32
 	Delete     []SharePartition
 	Initialize []SharePartition
-	Reset      bool             // Initialize replaces positions; otherwise a partition that has one keeps it
-	Check      []SharePartition // should have state; such work has nothing else to do
+	Reset      bool             // Initialize overwrites existing start offsets instead of keeping them
+	Check      []SharePartition // partitions whose state must be verified; never combined with other work
 	checker    *epochGroup      // the group that asked for Check; only its identity is used
 
-	// For the controller: internal topics of a streams group.
+	// Create lists the internal topics of a streams group that the controller must create.
 	Create []records.InternalTopic
 
-	// For the leaders of a streams group's changelogs. Such work has nothing else to do.
+	// Measure asks the partition leaders for the offsets of a streams group's changelogs. It is
+	// never combined with other work.
 	Measure *Measurement
 
-	// Only in Finished.
-	Error      string           // why the rest has failed
+	// The broker sets the remaining fields before it calls Service.Finished.
+	Error      string           // why a part of the work has failed, or ""
 	FoundEpoch int32            // the latest state epoch that a share coordinator had
-	Missing    []SharePartition // those of Check that have no state
+	Missing    []SharePartition // the partitions of Check that have no state
 }
 
 // SharePartition is a partition that a share group has state for.
@@ -39,7 +42,7 @@ type SharePartition struct {
 	StartOffset int64
 }
 
-// noStartOffset lets share.auto.offset.reset decide.
+// noStartOffset is the StartOffset of a partition whose start is chosen by share.auto.offset.reset.
 const noStartOffset = -1
 
 // IsEmpty reports whether there is nothing to do.

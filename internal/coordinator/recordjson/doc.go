@@ -1,7 +1,7 @@
-// Package recordjson prints records of the internal topics as JSON, by a description of their fields.
+// Package recordjson prints the records of the coordinators' topics as JSON, in the format of
+// Kafka's tools. Start at [TypesOf] and [Types.Decode].
 //
-//	records.txt  the descriptions, in every version
-//	schema.go    reads them
-//	json.go      a record as Kafka's JSON converters print it
-//	topic.go     which description a record of a topic has
+// Records are decoded by the schemas in records.txt, which describes every version of every record.
+// The package does not use the coordinators' own decoders, which keep only the fields that they
+// need. The input may be damaged, so every length is checked.
 package recordjson

@@ -10,11 +10,12 @@ import (
 	"gregor/internal/coordinator/txn"
 )
 
+// ErrShortRecord is returned for a record that is truncated or contains an invalid length.
 var ErrShortRecord = errors.New("lengths do not fit")
 
-// RecordJSON renders body, which is described by s, as Kafka's JSON
-// converters do: no spaces, tagged fields only if they differ from their
-// default, bytes in base64, ids as 22 characters.
+// RecordJSON renders body, whose schema is s, as Kafka's JSON converters do: without spaces, with
+// tagged fields only if they differ from their default, with bytes in base64, and with UUIDs as 22
+// characters. If inside is not nil, it may supply the JSON of a bytes field.
 func RecordJSON(s *Schema, body []byte, inside func(field string, value []byte) (string, bool)) (string, error) {
 	d := recordDecoder{p: body, decodeBytes: inside}
 	json := d.value(s, "")
@@ -24,11 +25,13 @@ func RecordJSON(s *Schema, body []byte, inside func(field string, value []byte) 
 	return json, nil
 }
 
-// recordDecoder is a cursor over a record; after the first error it gives nothing more.
+// recordDecoder is a cursor over a record. After the first error it sets bad, and its results must
+// be ignored.
 type recordDecoder struct {
 	p   []byte
 	bad bool
-	// decodeBytes may replace the JSON of a bytes field by that of what the bytes hold.
+	// decodeBytes optionally renders the contents of a bytes field. If it is nil or returns false,
+	// the field is printed in base64.
 	decodeBytes func(field string, value []byte) (string, bool)
 }
 
@@ -68,7 +71,7 @@ func (d *recordDecoder) number(size uint64) int64 {
 	return int64(binary.BigEndian.Uint64(b))
 }
 
-// length reads a length in the form that the type has; -1 is null.
+// length reads the length prefix of a string, bytes or array. It returns -1 for null.
 func (d *recordDecoder) length(s *Schema) int64 {
 	switch {
 	case s.Compact:
@@ -206,7 +209,8 @@ func (f *SchemaField) defaultJSON() string {
 	return f.fallback
 }
 
-// QuoteJSON escapes what JSON demands and no more.
+// QuoteJSON returns s as a JSON string. Unlike encoding/json, it escapes only the characters that
+// JSON requires.
 func QuoteJSON(s string) string {
 	const hex = "0123456789ABCDEF"
 	b := []byte{'"'}

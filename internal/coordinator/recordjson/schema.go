@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// The records of the internal topics are decoded by description, not by types: they are only printed.
+// descriptions contains the schemas of all records, in the syntax that schemaParser reads.
 //
 //go:embed records.txt
 var descriptions string
@@ -22,9 +22,10 @@ type Schema struct {
 	tagged   bool // a struct with a section of tagged fields
 }
 
+// SchemaField is a field of a struct.
 type SchemaField struct {
 	Name     string
-	Tag      int // -1: none
+	Tag      int // -1 unless the field is tagged
 	fallback string
 	Schema   *Schema
 }
@@ -36,6 +37,7 @@ type RecordSchema struct {
 	Versions map[int16]*Schema
 }
 
+// Records returns the schemas of records.txt by name.
 var Records = sync.OnceValue(func() map[string]*RecordSchema {
 	all := map[string]*RecordSchema{}
 	var current *RecordSchema
@@ -56,7 +58,8 @@ var Records = sync.OnceValue(func() map[string]*RecordSchema {
 	return all
 })
 
-// schemaParser reads one description; the text is our own, so a mistake in it panics in the first test.
+// schemaParser parses one schema of records.txt. It does not check for errors, because the text is
+// embedded and the tests parse all of it.
 type schemaParser struct{ s string }
 
 func (p *schemaParser) skipPrefix(prefix string) bool {

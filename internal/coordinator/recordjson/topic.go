@@ -10,10 +10,12 @@ import (
 // ErrUnknownType is the error of a key whose type has no description.
 var ErrUnknownType = errors.New("unknown record type")
 
-// Types has the names of the records of a coordinator's topic, without Key or Value, by their numbers.
+// Types maps each record type of a coordinator's topic to its name, without the suffix Key or
+// Value.
 type Types map[int16]string
 
-// TypesOf returns the types of a topic. It is empty unless the topic is that of a coordinator.
+// TypesOf returns the record types of a topic. The result is empty unless the topic belongs to a
+// coordinator.
 func TypesOf(topic string) Types {
 	types := Types{}
 	inTopic := false
@@ -34,7 +36,8 @@ type Decoded struct {
 	Key, Value    string // JSON; Value is "" in a tombstone
 }
 
-// Decode reads a record. Its key begins with its type, and its value with its version. With ErrUnknownType the result has the type.
+// Decode renders a record as JSON. The key begins with the record's type, and the value with its
+// version. If the error is ErrUnknownType, d.Type is still set.
 func (t Types) Decode(key, value []byte) (d Decoded, err error) {
 	if len(key) < 2 {
 		return d, ErrShortRecord
@@ -68,9 +71,9 @@ func (t Types) Decode(key, value []byte) (d Decoded, err error) {
 	return d, nil
 }
 
-// embeddedProtocol renders the members' subscriptions and assignments of a
-// classic group whose protocol type is consumer. Bytes that are nothing of the
-// kind stay bytes.
+// embeddedProtocol returns a function that renders the subscriptions and assignments in the record
+// of a classic group. It returns nil unless the group's protocol type is "consumer". The function
+// returns false for bytes that it cannot parse.
 func embeddedProtocol(group []byte) func(string, []byte) (string, bool) {
 	head := &Schema{Kind: "struct", Fields: []SchemaField{{Name: "protocolType", Tag: -1, Schema: &Schema{Kind: "string"}}}}
 	if binary.BigEndian.Uint16(group) >= 4 { // the first flexible version

@@ -1,5 +1,9 @@
-// Package records has the records that Kafka stores for consumer, share and streams groups, in __consumer_offsets and
-// __share_group_state. records.txt lists them, and records_gen.go is generated from it.
+// Package records encodes the records of consumer, share and streams groups, in the format that
+// Kafka uses in __consumer_offsets and __share_group_state.
+//
+// One Go struct holds the fields of both a record's key and its value. The structs are generated
+// from records.txt: edit that file, and run go generate. Callers must keep the strings of a key
+// within [MaxKeyString].
 package records
 
 import (
@@ -14,12 +18,12 @@ import (
 // UUID is a topic id.
 type UUID = [16]byte
 
-// MaxKeyString is the length of the longest string in a key.
+// MaxKeyString is the maximum length of a string in a key, in bytes.
 const MaxKeyString = 1<<15 - 1
 
-// Record has the fields of a key and of its value.
+// Record is a decoded record, with the fields of both its key and its value.
 type Record interface {
-	// Type is the number at the start of the key. Types 0 and 1 are those of __share_group_state.
+	// Type returns the number at the start of the key. Types 0 and 1 belong to __share_group_state.
 	Type() int16
 	GroupID() string
 
@@ -31,7 +35,7 @@ type Record interface {
 
 // Encode returns a record for the log.
 func Encode(r Record) coordinator.Record {
-	e := codec.Encoder{B: make([]byte, 2, 64)} // starts with version 0
+	e := codec.Encoder{B: make([]byte, 2, 64)} // the first two bytes are the value's version, 0
 	r.writeValue(&e)
 	encoded := Tombstone(r)
 	encoded.Value = e.B
@@ -46,7 +50,8 @@ func Tombstone(r Record) coordinator.Record {
 	return coordinator.Record{Key: e.B, ProducerID: coordinator.NoProducer}
 }
 
-// Decode returns nil for an unknown type. Of a tombstone it returns the fields of the key. The result shares no memory with the arguments.
+// Decode decodes a record. It returns nil and no error for an unknown type. For a tombstone only
+// the fields of the key are set. The result shares no memory with the arguments.
 func Decode(key, value []byte) (Record, error) {
 	d := codec.Decoder{B: key}
 	r := newRecord(d.Int16())

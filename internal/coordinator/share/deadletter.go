@@ -15,33 +15,38 @@ import (
 )
 
 const (
-	// maxRefusals is how often a letter is refused before its record is given up. The tries leave time for a change of the metadata
-	// that is on its way.
+	// maxRefusals is the number of refused writes after which records are archived without a dead
+	// letter. The retries leave time for a pending metadata change to arrive.
 	maxRefusals = 5
-	// aclPatience is how long a partition waits for a missing ACL. That is an operator's slip, which can be mended.
+	// aclPatience is how long a partition retries dead letters that are denied by ACLs, so that an
+	// operator can add the missing ACL.
 	aclPatience = 20 * time.Second
-	// archiveInterval is how often a long delivery archives the records that have their letters. Archiving walks the window, so it
-	// must not follow each batch: a small max.message.bytes makes as many batches as letters.
+	// archiveInterval is how often a long delivery archives the records whose letters are written.
+	// Archiving scans the whole window, which is too costly after every batch: with a small
+	// max.message.bytes, each letter is a batch of its own.
 	archiveInterval = time.Second
 	// rangesPerLine is how many ranges of offsets one log line names.
 	rangesPerLine = 200
 )
 
-// delivery takes records to the dead-letter queue. It belongs to one goroutine.
+// delivery is the state of one call of sendDeadLetters. It is used by one goroutine.
 type delivery struct {
 	p          *partition
-	dead       []flight.Dead // not archived yet; in the order of their offsets
-	next       int64         // the records of dead before this offset have a letter, or are given up
-	tooLarge   []flight.Dead // given up, and not logged yet
-	lostSome   bool          // records were given up
+	dead       []flight.Dead // the records that are not archived yet, sorted by offset
+	next       int64         // records before this offset have a letter, or were given up
+	tooLarge   []flight.Dead // records given up because their letter is too large; not logged yet
+	lostSome   bool          // at least one record was given up without a letter
 	archivedAt time.Time
-	rest       time.Duration // see deadReader.rest
+	rest       time.Duration // the pause before the next delivery; see deadReader.rest
 }
 
-// sendDeadLetters writes a letter for each record, and then archives the records. A letter may be written twice.
+// sendDeadLetters writes a letter for each dead record, and then archives the records. In that
+// order a failover can duplicate a letter, but cannot lose it.
 //
-// While the queue is unavailable the records stay in the window, so the group waits and loses no letter. If the queue is up and does
-// not take them, waiting would stop the partition for ever. Then the records are given up, and the log names them.
+// While the queue is unavailable, the records stay in the window, so the group waits and no letter
+// is lost. If the queue is available but refuses the letters, waiting would stop the partition
+// forever. In that case the records are given up: they are archived without a letter, and their
+// offsets are logged.
 func (p *partition) sendDeadLetters(dead []flight.Dead) {
 	d := &delivery{p: p, dead: dead, next: dead[0].First, archivedAt: time.Now()}
 	d.run()
@@ -98,8 +103,9 @@ func (d *delivery) run() {
 	}
 }
 
-// waitsForACL notes a refusal for a missing ACL, and reports whether to try again. The time counts from the first refusal since the
-// partition has written a letter: if each letter had a time of its own, the partition would hardly move.
+// waitsForACL records that an ACL denied a write, and reports whether to retry. The timeout starts
+// at the first denial after the last successful write. If it restarted for each letter, the
+// partition would hardly make progress.
 func (p *partition) waitsForACL(refusal error) bool {
 	if p.deniedSince.IsZero() {
 		p.deniedSince = time.Now()
@@ -111,8 +117,8 @@ func (p *partition) waitsForACL(refusal error) bool {
 	return time.Since(p.deniedSince) < aclPatience
 }
 
-// try writes letters until all are written or something fails. Each try takes the settings as they are by then, and keeps no record
-// in memory for the next.
+// try writes letters until all are written or an error occurs. Each call reads the current
+// settings, and reads the records from the log again.
 func (d *delivery) try() error {
 	q, err := d.p.queue()
 	if err != nil {
@@ -140,7 +146,7 @@ func (d *delivery) end() int64 {
 	return d.dead[len(d.dead)-1].Last + 1
 }
 
-// finish notes that the records up to an offset need nothing more.
+// finish marks the records up to and including offset as ready to be archived.
 func (d *delivery) finish(offset int64) {
 	d.next = offset + 1
 	if time.Since(d.archivedAt) >= archiveInterval {
@@ -148,7 +154,7 @@ func (d *delivery) finish(offset int64) {
 	}
 }
 
-// giveUpTooLarge finishes a record without a letter.
+// giveUpTooLarge gives up a record whose letter is too large for the queue.
 func (d *delivery) giveUpTooLarge(offset int64) {
 	last := len(d.tooLarge) - 1
 	if last >= 0 && d.tooLarge[last].Last == offset-1 {
@@ -159,7 +165,7 @@ func (d *delivery) giveUpTooLarge(offset int64) {
 	d.finish(offset)
 }
 
-// archive ends the records before next.
+// archive moves the dead records before d.next to the state Archived.
 func (d *delivery) archive() {
 	d.logGivenUp(d.tooLarge, errLetterTooLarge)
 	d.tooLarge = nil
@@ -210,7 +216,8 @@ func offsetsOf(dead []flight.Dead) string {
 	return strings.Join(words, ",")
 }
 
-// mayLog limits the lines that consumers can cause. Each share partition has a limit of its own, so none hides the lines of another.
+// mayLog rate-limits a class of log lines that consumers can trigger. Each share partition has its
+// own limit, so a noisy partition cannot suppress the lines of other partitions.
 func (p *partition) mayLog(class string) bool {
 	source := logging.Source{Principal: fmt.Sprintf("group %s, partition %s-%d", p.key.Group, p.replica.Topic(), p.key.Partition)}
 	return p.m.logLimit.Spend(source, class, 1)

@@ -14,30 +14,35 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// deadLetterSetting marks a topic that share groups may write to. Without it, whoever may configure a group could write to any topic.
+// deadLetterSetting is the topic setting that allows share groups to write dead letters to a topic.
+// Without this opt-in, anyone who may configure a group could write to any topic.
 const deadLetterSetting = "errors.deadletterqueue.group.enable"
 
-// These errors do not pass by themselves. All others do: they come from a broker, a disk or a connection that is down.
+// These errors are permanent. All other errors are treated as transient failures of a broker, disk
+// or connection.
 var (
 	// errNoQueue means that the settings do not allow the dead-letter queue.
 	errNoQueue = errors.New("the dead-letter queue cannot be used")
-	// errRefused means that the queue's leader or the controller has answered, and would give the same answer again.
+	// errRefused means that the queue's leader or the controller has returned an error that is not
+	// retriable.
 	errRefused = errors.New("the dead-letter queue is refused")
 	// errLetterTooLarge means that a letter does not fit even without the copy of its record.
 	errLetterTooLarge = errors.New("the dead-letter topic does not accept a record of this size; raise its max.message.bytes")
 )
 
-// queue is the partition that gets the letters of a share partition, with its settings at one time.
+// queue is the partition that receives the dead letters of a share partition, with a snapshot of
+// its settings.
 type queue struct {
 	topic     *metadata.Topic
 	partition int32
-	maxBytes  int // of a batch
+	maxBytes  int // maximum size of a batch
 	copies    bool
 	compacted bool
-	aheadMs   int64 // is added to the timestamps of letters
+	aheadMs   int64 // added to the timestamps of letters; see timestampAheadMs
 }
 
-// queue returns where the letters go. It creates the topic if it may.
+// queue looks up the dead-letter queue of p. If the topic is missing and the settings allow it,
+// queue creates the topic.
 func (p *partition) queue() (*queue, error) {
 	s := p.settings()
 	name := s.DeadLetterTopic
@@ -88,7 +93,8 @@ func (p *partition) checkQueueName(s *Settings) error {
 	return nil
 }
 
-// createQueue always returns an error: after a success the next try finds the topic in the metadata.
+// createQueue creates the dead-letter topic if the settings allow it. Even on success it returns a
+// transient error, so that the caller retries and finds the topic in the metadata.
 func (p *partition) createQueue(s *Settings) error {
 	name := s.DeadLetterTopic
 	if !s.DeadLetterCreate {
@@ -104,15 +110,16 @@ func (p *partition) createQueue(s *Settings) error {
 	return err
 }
 
-// timestampAheadMs keeps a letter from being too old when it arrives, in a topic that takes only recent timestamps.
+// timestampAheadMs returns how far to move a letter's timestamp into the future, so that a topic
+// with a small message.timestamp.before.max.ms still accepts the letter on arrival.
 func timestampAheadMs(v *config.Values) int64 {
 	const travelMs = 1000
 	missingMs := travelMs - v.Int64("message.timestamp.before.max.ms")
 	return max(0, min(missingMs, v.Int64("message.timestamp.after.max.ms")))
 }
 
-// isFinalAnswer reports whether a node has answered with an error that the protocol does not let a client retry. A failed login
-// between brokers is none: like a broken connection, it says nothing about the queue.
+// isFinalAnswer reports whether err is a Kafka error that a retry will not fix. A failed login
+// between brokers does not count: like a broken connection, it says nothing about the queue.
 func isFinalAnswer(err error) bool {
 	answer, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
@@ -138,7 +145,7 @@ func isTooLarge(err error) bool {
 		errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
-// markRefusal wraps the error of a write in errRefused if it does not pass by itself.
+// markRefusal wraps a permanent write error in errRefused, and returns other errors unchanged.
 func markRefusal(err error) error {
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):

@@ -14,22 +14,24 @@ import (
 // errRecordGone means that the log will not return a record again: it is deleted, truncated or damaged.
 var errRecordGone = errors.New("the record cannot be read")
 
-// deadReader finds dead records in the log. It reads each batch once, however many ranges lie in it, and holds one at a time.
+// deadReader reads dead records from the log. It reads each batch once, however many dead ranges
+// the batch contains, and keeps only one batch in memory.
 type deadReader struct {
 	p      *partition
-	left   []flight.Dead // the first contains next
+	left   []flight.Dead // the remaining ranges; left[0] contains the offset next
 	next   int64
-	found  func(letter) error // the key and the value are valid until it returns
-	passed int64              // bytes that were read or decoded on the way to the records
+	found  func(letter) error // receives each letter, and must copy the key and value to keep them
+	passed int64              // bytes read or skipped so far, as a measure of the work done
 }
 
 func newDeadReader(p *partition, dead []flight.Dead, found func(letter) error) *deadReader {
 	return &deadReader{p: p, left: dead, next: dead[0].First, found: found}
 }
 
-// rest returns how long the next delivery should wait. A consumer can reject the records of a large batch one by one, and each
-// delivery decodes that batch from its start. The pause is several times what that takes, so the rejections meanwhile share the next
-// reading, and the work grows with the time that the consumer takes, not with the square of the batch.
+// rest returns how long to pause before the next delivery of dead letters. A consumer can reject
+// the records of a large batch one by one, and each delivery decodes that batch from its start,
+// which would take quadratic time. The pause is several times the decoding time, so that many
+// rejections accumulate and share the next read.
 func (r *deadReader) rest() time.Duration {
 	const perByte = 20 * time.Nanosecond
 	return min(time.Duration(r.passed)*perByte, 5*time.Second)
@@ -80,10 +82,10 @@ func (r *deadReader) readBatch(b record.Batch) error {
 	return r.gap(b.NextOffset())
 }
 
-// isBefore reports whether a dead record before an offset is left.
+// isBefore reports whether the next dead record exists and has an offset below end.
 func (r *deadReader) isBefore(end int64) bool { return len(r.left) > 0 && r.next < end }
 
-// moveTo goes to the first dead record from an offset on.
+// moveTo advances to the first dead record at or after offset.
 func (r *deadReader) moveTo(offset int64) {
 	for len(r.left) > 0 && r.left[0].Last < offset {
 		r.left = r.left[1:]
@@ -99,7 +101,7 @@ func (r *deadReader) emit(key, value []byte) error {
 	return r.found(l)
 }
 
-// unreadable passes the dead records before an offset without their contents.
+// unreadable emits letters without key and value for the dead records before end.
 func (r *deadReader) unreadable(end int64) error {
 	for r.isBefore(end) {
 		if err := r.emit(nil, nil); err != nil {
@@ -109,8 +111,9 @@ func (r *deadReader) unreadable(end int64) error {
 	return nil
 }
 
-// gap handles the dead offsets before end, at which compaction has left no record. One that a consumer has rejected had a record
-// until then, so it gets a letter. The others were locked with their batch, and need not have had a record when it was delivered.
+// gap handles the dead offsets before end, whose records compaction has removed. An offset that a
+// consumer rejected did have a record, so it gets a letter. Other offsets get no letter: they were
+// locked as part of a batch, and may already have been gaps at that time.
 func (r *deadReader) gap(end int64) error {
 	for r.isBefore(end) {
 		until := min(end, r.left[0].Last+1)
@@ -133,8 +136,8 @@ func sizeOf(r record.Record) int {
 	return size
 }
 
-// batchAt returns the batch with an offset, or the next one if compaction has removed it. A remote record that cannot be read now is
-// not gone: its letter waits.
+// batchAt returns the batch that contains offset, or the next batch if compaction has removed it.
+// If the remote tier is unavailable, the error is not errRecordGone, so the caller retries.
 func (p *partition) batchAt(offset int64) (record.Batch, error) {
 	if offset < p.replica.StartOffset() {
 		return nil, errRecordGone

@@ -12,15 +12,16 @@ import (
 const (
 	// letterBatchBytes limits a batch of several letters, and with it the memory of a delivery.
 	letterBatchBytes = 1 << 20
-	// laterInBatchBytes is how much longer a record can be if it is not the first of its batch: its offset and its length grow.
+	// laterInBatchBytes is how much a record can grow if it is not the first of its batch, because
+	// its offset delta and length need longer varints.
 	laterInBatchBytes = 5
 )
 
-// letter is what the queue is told about a dead record.
+// letter is the message that the dead-letter queue receives about one dead record.
 type letter struct {
 	offset     int64
 	deliveries int16
-	rejected   bool   // otherwise it was delivered too often
+	rejected   bool   // true if a consumer rejected the record, false if it was delivered too often
 	key, value []byte // the copy of the record, or nil
 }
 
@@ -32,12 +33,12 @@ func (l letter) withoutCopy() letter {
 	return l
 }
 
-// letterWriter collects letters, and writes them in batches that the queue takes.
+// letterWriter collects letters, and writes them in batches within the queue's size limit.
 type letterWriter struct {
 	d       *delivery
 	q       *queue
 	pending []letter
-	bytes   int // an upper limit for the size of their batch
+	bytes   int // upper bound of the size of pending as one batch
 	builder *record.Builder
 }
 
@@ -45,7 +46,8 @@ func newLetterWriter(d *delivery, q *queue) *letterWriter {
 	return &letterWriter{d: d, q: q, bytes: record.HeaderSize, builder: record.NewBuilder(record.BuilderOptions{})}
 }
 
-// add takes the next letter. It leaves out a copy that does not fit, because the headers say where the record is.
+// add queues a letter, after flushing the batch if it is full. If the letter is too large, add
+// drops its copy of the key and value. The headers still identify the original record.
 func (w *letterWriter) add(l letter) error {
 	if !w.q.copies || len(l.key)+len(l.value) > w.q.maxBytes {
 		l = l.withoutCopy()
@@ -61,7 +63,7 @@ func (w *letterWriter) add(l letter) error {
 			return err
 		}
 	}
-	if alone > w.q.maxBytes { // nothing is pending, so the records finish in order
+	if alone > w.q.maxBytes { // earlier letters were just flushed, so records still finish in order
 		w.d.giveUpTooLarge(l.offset)
 		return nil
 	}
@@ -82,8 +84,10 @@ func (w *letterWriter) flush() error {
 	return err
 }
 
-// write has the leader commit letters. It may find a batch too large that is within max.message.bytes: the topic's compression can
-// make it longer, a segment may be shorter, or the leader has another default. Then it gets smaller ones.
+// write produces letters as one batch, and waits until it is committed. The leader may refuse the
+// batch as too large although it is within max.message.bytes: the topic's compression can enlarge
+// it, segments may be smaller, or the leader may have another default. In that case write splits
+// the batch and retries.
 func (w *letterWriter) write(letters []letter) error {
 	p := w.d.p
 	if err := p.ctx.Err(); err != nil {
@@ -111,7 +115,7 @@ func (w *letterWriter) write(letters []letter) error {
 	return nil
 }
 
-// encode puts letters into the builder in place of what it had, and returns the size of the batch.
+// encode resets the builder, appends letters to it, and returns the size of the batch.
 func (w *letterWriter) encode(letters ...letter) int {
 	w.builder.Reset(record.BuilderOptions{})
 	timestamp := time.Now().UnixMilli() + w.q.aheadMs
@@ -124,8 +128,9 @@ func (w *letterWriter) encode(letters ...letter) int {
 	return w.builder.Len()
 }
 
-// withOwnKey makes a letter fit for a compacted topic, which takes no record without a key. The key names the group and the record,
-// so compaction removes only a repetition of this letter. The value is never null, because that would be a tombstone.
+// withOwnKey gives a letter a key, which a compacted topic requires. The key identifies the group
+// and the dead record, so compaction removes only duplicates of this letter. A null value becomes
+// empty, because it would otherwise be a tombstone.
 func (w *letterWriter) withOwnKey(l letter) letter {
 	l.key = fmt.Appendf(nil, "%s:%d", w.d.p.key.String(), l.offset)
 	if l.value == nil {

@@ -1,35 +1,29 @@
-// Package share delivers the records of share groups (KIP-932) from the partitions that this broker leads.
+// Package share delivers the records of share groups (KIP-932) from the partitions that this broker
+// leads. Start at [Session.Fetch] and [Session.Acknowledge].
 //
-// A consumer acquires records for a time, and acknowledges each. Package flight decides what becomes of them. This package reads the log
-// for it, and stores its changes at the share coordinator. An acknowledgement is confirmed when it is stored.
-//
-// Lock order: source.mu, partition.mu, Session.mu. Manager.mu is held with none of them. partition.mu is held while the log is read, but
-// never while somebody waits for the remote tier.
-//
-// Files:
-//
-//	manager.go     the share partitions and sessions of this broker
-//	session.go     a consumer's session, and its acknowledgements
-//	fetch.go       its long poll; source.go: the quiet partitions that it leaves out
-//	partition.go   a share partition: its rounds and timers
-//	stored.go      its state at the share coordinator: loading, storing, comparing, new leader epochs
-//	notice.go      tells leaders that the stored state was reset or deleted
-//	read.go        from the log to the consumer
-//	deadletter.go  the dead-letter queue (KIP-1191): when to try again, and when to give records up
-//	               deadletter_queue.go: its settings and errors; deadletter_read.go: the records; deadletter_write.go: their letters
-//	problems.go    groups that wait or lose dead letters, for package health
-//	remote.go      requests to share coordinators and partition leaders, here or on other brokers
-//	               list_offsets.go: the offsets of whole topics, for metrics and the changelogs of streams groups
-//	               missing_state.go: which partitions of a group have lost their state
+// A share partition is the state of one group in one partition. Its window, a state machine of
+// package flight, tracks the records in flight. This package reads the log for the window, and
+// stores the window's changes at the share coordinator (package sharestate).
 //
 // # How a record is delivered
 //
-//  1. The group coordinator has the share coordinator create the partition's state unless it has one, and then assigns the
-//     partition.
-//  2. broker/78_share_fetch.go calls share at the partition's leader, which loads that state. It reads the headers of the next
-//     batches, share/flight locks their records, and the batches are copied into the response.
-//  3. An acknowledgement changes the state in memory. The consumer is answered when the share coordinator has committed the
-//     change.
-//  4. A broker that resets or deletes the state tells the leader, which compares its own with the share coordinator's
-//     (coordinator/share/notice.go).
+//  1. The group coordinator asks the share coordinator to initialize the share partition, and then
+//     assigns it to consumers.
+//  2. On the first ShareFetch the partition's leader loads that state. It scans the headers of the
+//     next batches, locks their records in the window, and copies the batches into the response.
+//  3. An acknowledgement changes the window in memory. The share partition's goroutine stores all
+//     changes so far in one round, and the consumer is answered when that round has ended.
+//  4. A record that is rejected or delivered too often is dead. If the group has a dead-letter
+//     queue (KIP-1191), a record about it, called a letter, is written to that topic.
+//
+// # Invariants
+//
+// An acknowledgement is confirmed only after the share coordinator has committed it. Locks are not
+// stored, so a new leader delivers all unacknowledged records again. If the stored state was reset
+// or deleted, the share partition is dropped and loaded again. A broker that makes such a change
+// must call [Manager.StateChanged].
+//
+// The lock order is source.mu, partition.mu, Session.mu. Manager.mu is never held together with any
+// of them. partition.mu is held while the local log is read, but never while waiting for the remote
+// tier.
 package share

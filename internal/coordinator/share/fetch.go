@@ -11,22 +11,23 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// Fetch is what a consumer asks for.
+// Fetch contains the parameters of a ShareFetch request.
 type Fetch struct {
 	MinBytes, MaxBytes    int
 	MaxRecords, BatchSize int64
-	Exact                 bool // no more than MaxRecords (KIP-1206)
+	Exact                 bool // never exceed MaxRecords, even to finish a batch (KIP-1206)
 	// Check returns an error for a partition that the consumer may not read.
 	Check func(ident.TopicIDPartition) error
-	// Access is comparable, and changes with the consumer's permissions. Then the partitions without changes are checked too.
+	// Access is a comparable value that changes whenever the consumer's permissions do. After a
+	// change, Check is also called for the idle partitions that a fetch normally skips.
 	Access any
 }
 
-// Fetched is what a consumer gets from one partition.
+// Fetched is the result of a fetch for one partition.
 type Fetched struct {
 	ident.TopicIDPartition
 	Err     error
-	Records []byte // whole batches; only the records in Ranges are the consumer's
+	Records []byte // whole batches, of which the consumer has acquired only Ranges
 	Ranges  []flight.Range
 }
 
@@ -36,24 +37,25 @@ type waker chan struct{}
 // Wake implements [replica.Waiter].
 func (w waker) Wake(*replica.Partition) { wake.Up(w) }
 
-// poll is one fetch.
+// poll is the state of one call of Session.Fetch.
 type poll struct {
 	Fetch
 	s         *Session
-	sources   int // of the session, also the quiet ones
+	sources   int // number of partitions in the session, including quiet ones
 	visits    []visit
 	wake      waker
-	activated []*source // not yet in visits; guarded by Session.mu
+	activated []*source // sources that woke up during this fetch; guarded by Session.mu
 }
 
-// visit is a source that a fetch looks at.
+// visit is the state of one partition of the session during one fetch.
 type visit struct {
 	src       *source
-	p         *partition // that wakes the fetch, or nil
+	p         *partition // the share partition that the fetch watches; nil until it is looked up
 	delivered bool
 }
 
-// Fetch acquires records. It waits for some until ctx ends. It returns only the partitions with records or an error.
+// Fetch acquires records, and waits until some are available or ctx ends. It returns only the
+// partitions with records or an error.
 func (s *Session) Fetch(ctx context.Context, f Fetch) []Fetched {
 	q := s.beginPoll(f)
 	defer q.end()
@@ -63,12 +65,13 @@ func (s *Session) Fetch(ctx context.Context, f Fetch) []Fetched {
 		if last || q.hasMinBytes(ready) {
 			out = q.acquire(ready, out)
 		}
-		// A partition that always fails must not make the consumer spin while others work.
+		// Most errors end the wait only if all partitions have failed. Otherwise one broken
+		// partition would make the consumer poll in a busy loop.
 		if last || len(out) == q.sources || slices.ContainsFunc(out, Fetched.isUrgent) {
 			if s.ctx.Err() == nil {
 				return out
 			}
-			s.Close() // again, for what was acquired meanwhile
+			s.Close() // the session ended during the fetch, so release the records just acquired
 		}
 		select {
 		case <-q.wake:
@@ -133,7 +136,8 @@ func (q *poll) ready() (ready []*visit, failed []Fetched) {
 	return ready, failed
 }
 
-// watch finds the partition of a source, which from now on wakes this poll.
+// watch checks the consumer's permission for a source, looks up its share partition, and registers
+// this poll to be woken by it.
 func (q *poll) watch(v *visit) error {
 	if v.p == nil {
 		if err := q.Check(v.src.TopicIDPartition); err != nil {

@@ -10,13 +10,15 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// ListOffsets returns the offsets for a timestamp of all partitions of some topics, with -1 where no leader has told it. It sends one
-// request to each other leader, and blocks.
+// ListOffsets looks up the offset for timestamp in every partition of the given topics. The offset
+// is -1 if the lookup fails. ListOffsets sends one request to each remote leader, and waits for the
+// responses.
 func (m *Manager) ListOffsets(ctx context.Context, topics []string, timestamp int64) map[string][]int64 {
 	return m.ListOffsetsWith(ctx, m.o.Send, topics, timestamp)
 }
 
-// ListOffsetsWith is ListOffsets over other connections, where its requests delay no acknowledgements.
+// ListOffsetsWith is like ListOffsets, but sends its requests with send. A caller can thus use
+// separate connections, on which the requests do not delay acknowledgements.
 func (m *Manager) ListOffsetsWith(ctx context.Context, send SendFunc, topics []string, timestamp int64) map[string][]int64 {
 	image := m.o.Image()
 	offsets := make(map[string][]int64, len(topics))

@@ -22,14 +22,15 @@ type Settings struct {
 	flight.Rules
 	ReadCommitted bool          // share.isolation.level
 	Earliest      bool          // share.auto.offset.reset=earliest
-	Back          time.Duration // share.auto.offset.reset=by_duration; without both: latest
+	Back          time.Duration // share.auto.offset.reset=by_duration; 0 without Earliest means latest
 
 	DeadLetterTopic  string // errors.deadletterqueue.topic.name
 	DeadLetterCopy   bool   // errors.deadletterqueue.copy.record.enable
 	DeadLetterPrefix string // errors.deadletterqueue.topic.name.prefix
 	DeadLetterCreate bool   // errors.deadletterqueue.auto.create.topics.enable
 
-	// DeadLetterMaxBytes is the largest batch that fits into a request to another broker; 0: any.
+	// DeadLetterMaxBytes is the size of the largest batch that fits into a request to another
+	// broker, or 0 for no limit.
 	DeadLetterMaxBytes int
 }
 
@@ -50,10 +51,10 @@ type Options struct {
 	Logger      *slog.Logger
 }
 
-// Manager has the share partitions and share sessions of a broker.
+// Manager owns the share partitions and share sessions of a broker.
 type Manager struct {
 	o       Options
-	clock   clock.Clock // for the locks of records
+	clock   clock.Clock // measures the duration of record locks
 	ctx     context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -85,10 +86,11 @@ func (m *Manager) Close() {
 	m.logLimit.Close()
 }
 
-// LockMs returns how long the consumers of a group have for their records.
+// LockMs returns how long acquired records stay locked for a consumer of the group.
 func (m *Manager) LockMs(group string) int32 { return int32(m.o.Settings(group).LockMs) }
 
-// partition returns a share partition that this broker leads. It starts to load one that is not in memory.
+// partition returns a share partition that this broker leads. If the share partition is not in
+// memory, it starts loading in the background.
 func (m *Manager) partition(group string, tp ident.TopicIDPartition) (*partition, error) {
 	r, err := m.o.Replicas.PartitionByID(tp.TopicID, tp.Partition)
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 // summariesPerRequest limits how long a request for summaries delays the acknowledgements behind it on its connection.
 const summariesPerRequest = 500
 
-// MissingState returns those of a group's partitions for which the share coordinator has no state. It asks again where it has got no
-// answer, until ctx ends. It blocks.
+// MissingState returns the subset of partitions for which the share coordinator has no state of the
+// group. It blocks, and retries failed lookups until ctx ends.
 func (m *Manager) MissingState(ctx context.Context, group string, partitions []ident.TopicIDPartition) map[ident.TopicIDPartition]bool {
 	missing := map[ident.TopicIDPartition]bool{}
 	unanswered := slices.Clone(partitions)
@@ -38,7 +38,8 @@ func (m *Manager) MissingState(ctx context.Context, group string, partitions []i
 	}
 }
 
-// summaries asks once for each partition, and leaves out those that fail. Each broker gets one request at a time.
+// summaries reads the state summary of each partition once, and omits the partitions whose lookup
+// fails. Each broker gets one request at a time.
 func (m *Manager) summaries(ctx context.Context, group string, partitions []ident.TopicIDPartition) map[ident.TopicIDPartition]sharestate.Result {
 	topic := m.o.Image().Topic(ident.ShareStateTopic)
 	if topic == nil {
@@ -70,7 +71,8 @@ func (m *Manager) summaries(ctx context.Context, group string, partitions []iden
 	return summaries
 }
 
-// askForSummaries returns nil if the broker does not answer.
+// askForSummaries sends req to the share coordinator on a broker. It returns nil if the request
+// fails.
 func (m *Manager) askForSummaries(ctx context.Context, broker int32, req kmsg.Request) *kmsg.ReadShareGroupStateSummaryResponse {
 	var resp kmsg.Response
 	if broker == m.o.NodeID {

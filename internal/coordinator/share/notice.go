@@ -11,17 +11,20 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// A notice tells the leader of share partitions that their stored state was reset or deleted.
+// noticeEpoch marks a request as a notice, which informs a partition leader that the stored state
+// of its share partitions was reset or deleted.
 //
-// Kafka's protocol has no request for that. So a notice is a ReadShareGroupStateSummary with noticeEpoch as the leader epoch. Apache
-// Kafka and earlier versions of gregor ignore that field, and answer with a summary or NOT_COORDINATOR.
+// Kafka's protocol has no such request. So a notice is a ReadShareGroupStateSummary with
+// noticeEpoch as the leader epoch. Apache Kafka and earlier versions of gregor ignore that field,
+// and answer with a summary or NOT_COORDINATOR.
 //
-// A notice makes the leader compare its state with the coordinator's, and no more: one that is late or repeated must not drop the locks
-// of the new state. If it is lost, the coordinator still refuses the writes of the old state, and the leader finds out with its next
-// write, with the next new session, or after idleTime.
+// A notice only makes the leader compare its state with the coordinator's. It does not drop the
+// state outright, because a late or repeated notice would then drop valid locks. If a notice is
+// lost, the coordinator still refuses writes that are based on the old state. The leader then
+// detects the change with its next write, with the next new session, or after idleTime.
 const noticeEpoch = -2
 
-// noticeTimeout is how long a change of the state waits for leaders that do not answer.
+// noticeTimeout is how long StateChanged waits for the leaders to answer.
 const noticeTimeout = 2 * time.Second
 
 // StateChanged tells the leaders of partitions that a group's state may have been reset or deleted. It blocks. A leader that has
@@ -30,7 +33,7 @@ func (m *Manager) StateChanged(ctx context.Context, group string, partitions []i
 	image := m.o.Image()
 	byLeader := map[int32][]ident.TopicIDPartition{}
 	for _, tp := range partitions {
-		m.distrust(group, tp) // also if the image names another leader: the replica may be ahead of it
+		m.distrust(group, tp) // even if the image names another leader, since the image may be stale
 		if !Exists(image, tp.TopicID, tp.Partition) {
 			continue
 		}

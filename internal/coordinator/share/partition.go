@@ -12,41 +12,43 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// partition is a share partition, for as long as no other broker leads it and its stored state is not replaced. Its goroutine works in
-// rounds: each stores all that has changed.
+// partition is a share partition in memory. It is dropped when this broker loses the leadership,
+// the stored state is replaced, or it is idle. Its goroutine works in numbered rounds: each round
+// stores all changes since the previous round at the share coordinator.
 type partition struct {
 	m       *Manager
 	key     sharestate.Key
 	replica *replica.Partition
-	term    int             // of the replica's leadership
+	term    int             // the replica's Leadership.Term when the partition was created
 	ctx     context.Context // ends when the partition is dropped
 	drop    context.CancelCauseFunc
 	work    waker
-	stored  storedState // only for the goroutine
+	stored  storedState // used only by the partition's goroutine
 
-	deniedSince time.Time // see waitsForACL; only for the one delivery of dead letters that runs
+	deniedSince time.Time // when ACLs began to deny dead letters; used only by sendDeadLetters
 
 	mu           sync.Mutex
-	leaderEpoch  int32          // that the coordinator knows; only the goroutine changes it
-	window       *flight.Window // nil until it is loaded
-	begun, ended int64          // rounds
+	leaderEpoch  int32          // the epoch that the coordinator knows; written only by the goroutine
+	window       *flight.Window // nil until the state is loaded
+	begun, ended int64          // numbers of the last round that has begun, and the last that has ended
 	roundEnd     chan struct{}  // closed at the end of the next round
 	compare      bool           // the next round compares the state with the coordinator's
 	servesAfter  int64          // no record is acquired until this round has ended
 	archiving    bool           // records are on their way to the dead-letter queue
 	alarmMs      int64          // when the goroutine wakes by itself, by the monotonic clock
 	used         time.Time
-	polls        map[replica.Waiter]*replica.Watch // and the sources that have been quiet
-	stopPending  func() bool                       // see wakeAfter; may be nil
+	polls        map[replica.Waiter]*replica.Watch // the long polls and quiet sources to wake after a change
+	stopPending  func() bool                       // cancels the notification that wakeAfter has registered; may be nil
 
-	remoteBytesUsed int // of the last remote read: see minRemoteBytes
+	remoteBytesUsed int // how much of the last remote read was used; see minRemoteBytes
 }
 
-// errStale drops a partition that the next request loads again.
+// errStale is the reason for dropping a share partition that the next request should simply load
+// again.
 var errStale = errors.New("the share partition must be loaded again")
 
-// idleTime is how long a partition without consumers stays in memory. One with consumers compares its state with the coordinator's when
-// it has stored nothing for that long.
+// idleTime is how long a share partition without consumers stays in memory. A share partition with
+// consumers compares its state with the coordinator's when it has stored nothing for that long.
 const idleTime = time.Minute
 
 func newPartition(m *Manager, key sharestate.Key, r *replica.Partition, leadership replica.Leadership) *partition {
@@ -64,7 +66,8 @@ func (p *partition) logger() *slog.Logger {
 	return p.m.o.Logger.With("group", p.key.Group, "topic", p.replica.Topic(), "partition", p.key.Partition)
 }
 
-// run returns why the partition must be dropped.
+// run loads the state, and then runs rounds until the partition must be dropped. It returns the
+// reason.
 func (p *partition) run() error {
 	if err := p.load(); err != nil {
 		return err
@@ -82,6 +85,8 @@ func (p *partition) run() error {
 		if err != nil {
 			return err
 		}
+		// beginRound has already marked the changes as saved. If storing them fails, the window is
+		// ahead of the coordinator for good, so the partition must be dropped.
 		if err := p.store(r); err != nil {
 			return err
 		}
@@ -97,15 +102,16 @@ func (p *partition) end(why error) {
 	p.wakePolls()
 }
 
-// round is what one round has to do.
+// round describes the requests that one round must send to the share coordinator.
 type round struct {
 	changes     sharestate.State
 	changed     bool
 	compare     bool
-	leaderEpoch int32 // in which the partition goes on
+	leaderEpoch int32 // the leader epoch that applies after the round
 }
 
-// beginRound expires locks, and takes the changes. It drops a partition that has nothing to do, or has had another leader.
+// beginRound expires locks, and collects the window's changes. It drops the partition if it is
+// idle, or if this broker's leadership was interrupted.
 func (p *partition) beginRound() (round, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -127,7 +133,8 @@ func (p *partition) beginRound() (round, error) {
 	return r, nil
 }
 
-// isIdle reports whether nothing would be lost without the partition, and no consumer has asked for a while. mu is held.
+// isIdle reports whether the partition has no locks or unsaved changes, and has been unused for
+// idleTime. The caller must hold mu.
 func (p *partition) isIdle() bool {
 	if p.archiving || p.window.Changed() || len(p.polls) > 0 || time.Since(p.used) < idleTime {
 		return false
@@ -160,7 +167,8 @@ func (p *partition) endRound(r round) time.Duration {
 	return time.Duration(p.alarmMs-p.m.clock.MonotonicMs()) * time.Millisecond
 }
 
-// refresh brings the window up to the settings and the time. mu is held.
+// refresh applies the current settings to the window, and releases expired locks. The caller must
+// hold mu.
 func (p *partition) refresh() {
 	p.window.Rules = p.settings().Rules
 	if p.window.Expire(p.m.clock.MonotonicMs()) {
@@ -183,14 +191,15 @@ func (p *partition) change(f func(*flight.Window) bool) {
 	}
 }
 
-// mayServe reports whether a session may acquire records now. If not, the polls are woken when it may.
+// mayServe reports whether the session of src may acquire records now. If not, the partition wakes
+// its polls when the round that they wait for has ended.
 func (p *partition) mayServe(src *source) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := src.checked.Load()
 	if c == nil || c.p != p {
 		c = &check{p: p, round: 1}
-		if p.window != nil { // otherwise the state is being read right now
+		if p.window != nil { // a partition that is still loading needs no comparison
 			c.round = p.requestComparison()
 		}
 		src.checked.Store(c)
@@ -202,7 +211,8 @@ func (p *partition) mayServe(src *source) bool {
 	return p.ended >= max(c.round, p.servesAfter)
 }
 
-// requestComparison has the state compared with the coordinator's, and returns the round that does it. mu is held.
+// requestComparison makes the next round compare the state with the coordinator's, and returns the
+// number of that round. The caller must hold mu.
 func (p *partition) requestComparison() int64 {
 	p.compare = true
 	p.work.Wake(nil)
@@ -227,7 +237,7 @@ func (p *partition) watch(w replica.Waiter) {
 	}
 }
 
-// unwatch does nothing if p is nil.
+// unwatch stops waking w. It does nothing if p is nil.
 func (p *partition) unwatch(w replica.Waiter) {
 	if p == nil {
 		return

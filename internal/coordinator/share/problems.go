@@ -7,8 +7,9 @@ import (
 	"gregor/internal/base/health"
 )
 
-// lossLasts is how long records without a dead letter are a problem, unless a later letter is written. Such records may be rare, and
-// nothing else shows whether the queue works again.
+// lossLasts is how long lost dead letters are reported as a health problem, unless a later letter
+// is written successfully. The time is long because dead records may be rare, and nothing else
+// shows whether the queue works again.
 const lossLasts = time.Hour
 
 // ReportProblems reports the share groups that wait for their dead-letter queue or their state, or have lost dead letters.
@@ -22,10 +23,11 @@ func (p *partition) subject() string {
 	return fmt.Sprintf("%s on %s-%d", p.key.Group, p.replica.Topic(), p.key.Partition)
 }
 
-// noteBlocked notes that the partition cannot go on, and will try again.
+// noteBlocked reports the health problem that the partition cannot make progress until a retry
+// succeeds.
 func (p *partition) noteBlocked(detail string) {
 	p.m.blocked.Note(health.GroupBlocked, p.subject(), detail)
 }
 
-// clearBlocked ends what noteBlocked has noted.
+// clearBlocked clears the problem that noteBlocked has reported.
 func (p *partition) clearBlocked() { p.m.blocked.Clear(health.GroupBlocked, p.subject()) }

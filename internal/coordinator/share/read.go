@@ -19,7 +19,8 @@ type extent struct{ at, size int64 }
 // headerChunk is how much is read at once to find the headers of batches.
 const headerChunk = 4 << 10
 
-// remoteTimeout limits one attempt of a goroutine that waits for the remote tier. A poll never does that.
+// remoteTimeout limits one blocking read from the remote tier. Only background goroutines make such
+// reads; fetches never do.
 const remoteTimeout = 30 * time.Second
 
 func (p *partition) readOptions(offset int64, maxBytes int, atLeastOne bool) replica.ReadOptions {
@@ -38,11 +39,12 @@ func (p *partition) available() int64 {
 		return 0
 	}
 	o := p.readOptions(offset, 0, false)
-	bytes, _ := replica.OnDisk(p.replica, func() (int64, error) { return p.replica.Available(&o), nil }) // a hung disk has none
+	bytes, _ := replica.OnDisk(p.replica, func() (int64, error) { return p.replica.Available(&o), nil }) // a hung disk counts as 0 bytes
 	return bytes
 }
 
-// read acquires records, and returns the batches that contain them. If it fails after it has acquired some, their locks expire.
+// read acquires records, and returns the batches that contain them. If reading fails after the
+// records were acquired, they stay locked until their locks expire.
 func (p *partition) read(g *flight.Grant, maxBytes int, atLeastOne bool) ([]byte, error) {
 	slice, extents, err := p.acquire(g, maxBytes, atLeastOne)
 	if slice.Len() == 0 {
@@ -82,11 +84,11 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if offset < p.replica.LocalStartOffset() {
 			o.MaxBytes = min(maxBytes, max(2*p.remoteBytesUsed, minRemoteBytes))
 		}
-		res, err := p.replica.ReadUnlessHung(o)     // sessions with other partitions need mu
+		res, err := p.replica.ReadUnlessHung(o)     // blocking with mu held would stall sessions that also read healthy disks
 		if errors.Is(err, replica.ErrFencedEpoch) { // the replica wakes the poll when it has its new role
 			err = nil
 		}
-		if errors.Is(err, log.ErrOffsetOutOfRange) { // the start has just moved, or the group was reset to an offset that is yet to come
+		if errors.Is(err, log.ErrOffsetOutOfRange) { // the log start has just moved, or the group was reset beyond the log end
 			err = nil
 		}
 		if res.Pending != nil {
@@ -99,7 +101,7 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if res.Remote {
 			p.remoteBytesUsed = bytesUsed(res.Slice, extents)
 		}
-		if extents != nil && !errors.Is(err, replica.ErrStorage) { // on a hung disk the records could not be read either
+		if extents != nil && !errors.Is(err, replica.ErrStorage) { // after a storage error, reading the acquired batches would fail too
 			return res.Slice, extents, nil
 		}
 		res.Slice.Close()
@@ -110,13 +112,16 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 	}
 }
 
-// minRemoteBytes is the least that is asked of the remote tier.
+// minRemoteBytes is the smallest size to which a read from the remote tier is reduced.
 //
-// A consumer asks for 50 MB, and acquires a few hundred records. A local read is only a range of a file, but a remote one is checked,
-// copied and counted for the quota. So a partition asks for no more than twice of what it has used the last time.
+// A consumer typically asks for 50 MB, but acquires only a few hundred records. A large local read
+// is free, because it only describes a range of a file. A remote read is verified, copied and
+// charged to the quota. So a partition requests at most twice the bytes that it used of its
+// previous remote read.
 const minRemoteBytes = 64 << 10
 
-// bytesUsed returns how far a scan has come.
+// bytesUsed returns how many bytes of slice a scan has consumed: up to the end of the last acquired
+// batch, or all bytes if it acquired nothing.
 func bytesUsed(slice log.Slice, acquired []extent) int {
 	if len(acquired) == 0 {
 		return slice.Len()
@@ -125,8 +130,9 @@ func bytesUsed(slice log.Slice, acquired []extent) int {
 	return int(last.at + last.size)
 }
 
-// wakeAfter has the polls woken when remote records have arrived. All polls want the first available record, so only the newest read
-// counts. mu is held.
+// wakeAfter arranges for the polls to be woken when a pending remote read completes. It replaces
+// any earlier registration, because all polls wait for the same first available record. The caller
+// must hold mu.
 func (p *partition) wakeAfter(pending log.Pending) {
 	p.forgetPending()
 	p.stopPending = pending.Notify(func() {
@@ -144,7 +150,8 @@ func (p *partition) forgetPending() {
 	}
 }
 
-// scan offers the batches of a read to the window. It looks at their headers only.
+// scan acquires the available records in the batches of a read, and returns the byte ranges of the
+// batches that contain them. It reads only batch headers.
 func (p *partition) scan(g *flight.Grant, res *replica.ReadResult, offset int64) (extents []extent, err error) {
 	scanner := record.NewScanner(p.replica.RecordsUnlessHung(res), headerChunk)
 	defer scanner.Close()

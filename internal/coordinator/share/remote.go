@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	firstPause = 10 * time.Millisecond // before a request is sent again; it doubles
+	firstPause = 10 * time.Millisecond // the first pause of the backoff between retries
 	// requestTimeout limits the wait for one response or commit. A retry goes to the current leader.
 	requestTimeout = 6 * time.Second
 	// produceTimeout is how long another broker may wait for its in-sync replicas.
@@ -55,7 +55,8 @@ func (m *Manager) send(ctx context.Context, broker int32, req kmsg.Request) (kms
 	return m.o.Send.to(broker).Request(ctx, req)
 }
 
-// State sends an event to its share coordinator. It tries again until there is one, or ctx ends.
+// State sends an event to its share coordinator, and returns the result. While the coordinator is
+// unavailable or has stale metadata, State retries until ctx ends.
 func (m *Manager) State(ctx context.Context, e sharestate.Event) sharestate.Result {
 	pauses := backoff.Backoff{First: firstPause, Max: time.Second / 2}
 	for {
@@ -98,7 +99,8 @@ func (m *Manager) stateOnce(ctx context.Context, e *sharestate.Event) (sharestat
 	}
 }
 
-// Coordinate answers a request of another broker to this broker's share coordinator, or takes its notice. It blocks.
+// Coordinate handles a request from another broker to this broker's share coordinator. It also
+// handles notices (see noticeEpoch). It blocks until all results are committed.
 func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 	partitions := int32(1) // without the topic nobody is the coordinator
 	if topic := m.o.Image().Topic(ident.ShareStateTopic); topic != nil {
@@ -118,7 +120,8 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 			r = <-results[0]
 			results = results[1:]
 		}
-		// A group coordinator of Apache Kafka sends no notices. The partitions that this broker leads need none.
+		// Apache Kafka's group coordinator sends no notices. For the partitions that this broker
+		// leads, treat its Initialize and Delete as notices too.
 		if isNotice(e) || e.Op == sharestate.Initialize || e.Op == sharestate.Delete {
 			m.distrust(e.Group, ident.TopicIDPartition{TopicID: e.TopicID, Partition: e.Partition})
 		}

@@ -20,20 +20,21 @@ const (
 	CloseEpoch = -1
 )
 
-// Session has the partitions that one consumer fetches from this broker. It ends with the connection that opened it, and then the
-// consumer's records are released. So they are delivered again at once when the consumer dies.
+// Session is the set of partitions that one consumer fetches from this broker. It ends with the
+// connection that opened it, which releases the consumer's records. So the records of a consumer
+// that dies are delivered again at once.
 type Session struct {
 	m             *Manager
 	group, member string
 	ctx           context.Context // ends with the session
 	end           context.CancelFunc
-	epoch         int32 // of the next request; guarded by Manager.mu
+	epoch         int32 // the epoch that the next request must have; guarded by Manager.mu
 
 	mu      sync.Mutex
 	sources map[ident.TopicIDPartition]*source
-	active  []*source // those that are not quiet, in the order of the last fetch
+	active  []*source // the sources that are not quiet, in the order of the last fetch
 	polls   []*poll
-	access  any // of the last fetch
+	access  any // Fetch.Access of the last fetch
 }
 
 // Session checks the epoch of a request and returns its session. conn ends with the request's connection.
@@ -88,7 +89,8 @@ func (s *Session) stopWatching() {
 	}
 }
 
-// maxSources limits the memory of a session. No broker leads as many partitions.
+// maxSources limits the number of partitions in a session, and thus its memory. No broker leads
+// that many partitions.
 const maxSources = 100_000
 
 // Update adds and removes partitions.
@@ -119,7 +121,7 @@ func (s *Session) remove(partitions []ident.TopicIDPartition) (removed []*source
 	for _, tp := range partitions {
 		if src := s.sources[tp]; src != nil {
 			delete(s.sources, tp)
-			src.quiet = false // so that a late wake does not bring it back
+			src.quiet = false // keeps a late Wake from adding the source to active again
 			removed = append(removed, src)
 		}
 	}
@@ -130,14 +132,15 @@ func (s *Session) remove(partitions []ident.TopicIDPartition) (removed []*source
 // has reports whether a source has not been removed. mu is held.
 func (s *Session) has(src *source) bool { return s.sources[src.TopicIDPartition] == src }
 
-// Receipt stands for acknowledgements that are applied, but perhaps not stored yet.
+// Receipt represents acknowledgements that are applied in memory, but may not be stored yet.
 type Receipt struct {
-	Err   error      // why they are refused
+	Err   error      // why the acknowledgements were refused, or nil
 	p     *partition // nil if nothing was applied
 	round int64
 }
 
-// Acknowledge applies valid acknowledgements.
+// Acknowledge applies acknowledgements, which must have passed flight.Valid. The caller must wait
+// on the Receipt before it confirms them to the consumer.
 func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Receipt {
 	p, err := s.m.partition(s.group, tp)
 	if err != nil {
@@ -153,6 +156,8 @@ func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Rece
 			return false
 		}
 		r.p = p
+		// A running round collected its changes before this acknowledgement, so only the next round
+		// stores it. Confirming any earlier could let a new leader deliver the records again.
 		r.round = p.begun + 1
 		return true
 	})
@@ -162,7 +167,10 @@ func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Rece
 // Wait waits until the acknowledgements are stored. If ctx ends first, they may still be stored later.
 func (r Receipt) Wait(ctx context.Context) error {
 	for r.p != nil {
-		isDropped := r.p.ctx.Err() != nil // read first: a round may end just before the partition is dropped
+		// Read isDropped before isStored. In the opposite order, the round could end and the
+		// partition be dropped between the two reads, and stored acknowledgements would be reported
+		// as failed.
+		isDropped := r.p.ctx.Err() != nil
 		r.p.mu.Lock()
 		isStored := r.p.ended >= r.round
 		next := r.p.roundEnd

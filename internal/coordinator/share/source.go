@@ -9,14 +9,18 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// A session may have thousands of partitions, of which few get records. So fetches leave out the quiet ones: those that have had nothing
-// to acquire for some fetches. A quiet source watches its partition as a long poll does, and becomes active with the first wake.
+// A session may have thousands of partitions (sources), of which few receive records. So fetches
+// skip the quiet sources, which had nothing to acquire for several fetches. A quiet source watches
+// its partition as a long poll does, and becomes active again when it is woken.
 //
-// No wake is lost, because a source first watches, then becomes quiet, and then looks at the partition once more. That look sees each
-// earlier change. Each later one that ends isDrained wakes the source: the replica does for new records and another role, the partition
-// for released records and its own end. A quiet source delivers nothing, so each delivery follows a Check of the same fetch.
+// No wake-up is lost, because a source first watches, then becomes quiet, and then checks isDrained
+// once more. That check sees every earlier change. Every later change wakes the source: the replica
+// does so for new records or a new role, and the share partition does so when records are released
+// or it is dropped. Permissions are not bypassed either: a quiet source delivers nothing, so every
+// delivery follows a Check in the same fetch.
 
-// quietAfter is the number of fetches without records after which a source may become quiet. It keeps busy ones from going back and forth.
+// quietAfter is the number of consecutive fetches without records after which a source may become
+// quiet. It keeps busy sources from switching back and forth.
 const quietAfter = 3
 
 // source is a partition of a session.
@@ -25,17 +29,18 @@ type source struct {
 	s       *Session
 	checked atomic.Pointer[check]
 
-	// Session.mu guards these.
+	// Session.mu guards emptyFetches and quiet.
 	emptyFetches int
 	quiet        bool
 
 	mu        sync.Mutex
-	watched   *partition // since it was first quiet
+	watched   *partition // the partition that wakes this source; nil until the source first becomes quiet
 	forgotten bool
 }
 
-// check is the round in which a partition compares its state with the coordinator's, before it serves a new session. An administrator
-// may have reset the group's offsets since the partition was loaded.
+// check identifies the round that must end before a share partition serves a new session. That
+// round compares the state with the coordinator's, because an administrator may have reset the
+// group's offsets since the partition was loaded.
 type check struct {
 	p     *partition
 	round int64
@@ -48,7 +53,8 @@ func (src *source) Wake(*replica.Partition) {
 	src.activate()
 }
 
-// activate gives a quiet source to the running fetches and to the next ones. Session.mu is held.
+// activate makes a quiet source active again, for running fetches as well as later fetches. The
+// caller must hold Session.mu.
 func (src *source) activate() {
 	if !src.quiet {
 		return
@@ -62,7 +68,7 @@ func (src *source) activate() {
 	}
 }
 
-// watch lets a partition wake the source, in place of any earlier one.
+// watch registers the source to be woken by p, instead of by the partition that it watched before.
 func (src *source) watch(p *partition) {
 	src.mu.Lock()
 	defer src.mu.Unlock()
@@ -74,7 +80,7 @@ func (src *source) watch(p *partition) {
 	p.watch(src)
 }
 
-// forget ends the watching for good.
+// forget stops watching the partition, and makes later calls of watch do nothing.
 func (src *source) forget() {
 	src.mu.Lock()
 	defer src.mu.Unlock()
@@ -83,7 +89,8 @@ func (src *source) forget() {
 	src.forgotten = true
 }
 
-// skipQuietSources leaves the sources of a fetch that has ended out of the next ones, if they have had nothing for a while.
+// skipQuietSources runs at the end of a fetch. It marks the sources that have had no records for
+// quietAfter fetches as quiet, so that later fetches skip them.
 func (q *poll) skipQuietSources() {
 	drained := slices.DeleteFunc(q.countEmpty(), func(v visit) bool { return !v.p.isDrained() })
 	if len(drained) == 0 {
@@ -100,7 +107,8 @@ func (q *poll) skipQuietSources() {
 	}
 }
 
-// countEmpty counts this fetch for its sources, and returns those that may become quiet.
+// countEmpty updates each source's count of consecutive empty fetches, and returns the sources that
+// have reached quietAfter.
 func (q *poll) countEmpty() (due []visit) {
 	q.s.mu.Lock()
 	defer q.s.mu.Unlock()
@@ -120,7 +128,8 @@ func (q *poll) markQuiet(drained []visit) {
 	s := q.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// Another fetch that runs would get a source twice when it wakes, and one that has run may have found other permissions.
+	// Do nothing if another fetch overlaps with this fetch. A running fetch would visit a source
+	// twice once the source is woken, and a finished fetch may have seen newer permissions.
 	if len(s.polls) > 0 || s.access != q.Access {
 		return
 	}
@@ -130,7 +139,8 @@ func (q *poll) markQuiet(drained []visit) {
 	s.active = slices.DeleteFunc(s.active, func(src *source) bool { return src.quiet })
 }
 
-// isDrained reports whether the partition works, and all its committed records have been acquired.
+// isDrained reports whether the partition is loaded, is led by this broker, and has no committed
+// record left to acquire.
 func (p *partition) isDrained() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -14,17 +14,20 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// storedState is what a partition knows about its state at the share coordinator.
+// storedState is a share partition's copy of the epoch and start offset that the share coordinator
+// has stored.
 type storedState struct {
 	epoch       int32
 	startOffset int64
-	confirmedMs int64 // when the coordinator last agreed, by the monotonic clock
+	confirmedMs int64 // time of the last successful request, by the monotonic clock
 }
 
-// batchesPerWrite limits the work of one request in the coordinator's event loop. So many batches take 100 KB.
+// batchesPerWrite limits the state batches in one write to about 100 KB, so that the write does not
+// hold up the coordinator's event loop.
 const batchesPerWrite = 5000
 
-// ask sends an event to the coordinator until it answers. The locks of the records outlast a change of coordinators.
+// ask sends a request to the share coordinator, and translates its error. It retries while the
+// coordinator is unavailable, so the window and its locks survive a failover of the coordinator.
 func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State) (sharestate.State, error) {
 	s.StateEpoch = p.stored.epoch
 	s.LeaderEpoch = leaderEpoch
@@ -33,13 +36,13 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 	case r.Err == nil:
 		p.stored.confirmedMs = p.m.clock.MonotonicMs()
 		return r.State, nil
-	case r.Err == kerr.FencedLeaderEpoch && p.replica.Leadership().Epoch > leaderEpoch: // this broker may lead again
+	case r.Err == kerr.FencedLeaderEpoch && p.replica.Leadership().Epoch > leaderEpoch: // this broker may also lead the newer epoch
 		return s, errStale
 	case r.Err == kerr.FencedLeaderEpoch:
 		return s, replica.ErrNotLeader
 	case r.Err == kerr.FencedStateEpoch, p.ctx.Err() != nil, r.Err == kerr.InvalidRequest && p.window != nil:
 		return s, errStale
-	case r.Err == kerr.InvalidRequest, r.Err == kerr.UnknownTopicOrPartition: // the group has not got the partition, or no longer has it
+	case r.Err == kerr.InvalidRequest, r.Err == kerr.UnknownTopicOrPartition: // the state is not initialized yet, or was deleted
 		return s, flight.Refusal{Err: kerr.UnknownTopicOrPartition, Text: r.Text}
 	}
 	p.noteBlocked("the share coordinator refuses its state: " + r.Err.Message + ": " + r.Text)
@@ -49,7 +52,7 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 	return s, flight.Refusal{Err: kerr.UnknownServerError, Text: r.Text}
 }
 
-// load reads the state. The start of a new partition is stored before any delivery: otherwise the next leader would choose a later one.
+// load reads the state from the share coordinator, and creates the window.
 func (p *partition) load() error {
 	s, err := p.ask(sharestate.Read, p.leaderEpoch, sharestate.State{})
 	if err != nil {
@@ -62,6 +65,9 @@ func (p *partition) load() error {
 		if err != nil {
 			return err
 		}
+		// Store the start offset before delivering anything. Otherwise the next leader would
+		// evaluate share.auto.offset.reset again, choose a later offset, and skip records that were
+		// never acknowledged.
 		if err := p.write(sharestate.State{StartOffset: s.StartOffset}); err != nil {
 			return err
 		}
@@ -95,17 +101,20 @@ func (p *partition) firstOffset() (int64, error) {
 	if err == nil && found.Offset < 0 {
 		found, err = p.replica.ListOffset(request.Latest, isolation, replica.NoEpoch)
 	}
-	if errors.Is(err, replica.ErrOffsetNotAvailable) { // a new leader; share consumers retry after this error, but not after that one
+	// A new leader does not know its high watermark yet. Share consumers do not retry
+	// OFFSET_NOT_AVAILABLE, so return an error that they do retry.
+	if errors.Is(err, replica.ErrOffsetNotAvailable) {
 		err = replica.ErrNotLeader
 	}
 	return found.Offset, err
 }
 
-// store does the part of a round that needs the coordinator.
+// store sends the requests of a round to the share coordinator.
 //
-// A comparison has two steps. The summary shows a reset, a deletion, and most states of a group that was created again. If such a state
-// happens to have the same epoch and start, the coordinator refuses the write, even an empty one, because no leader has read that state.
-// The summary comes first because Apache Kafka's coordinator would accept the write.
+// Comparing the state takes two requests. The summary reveals a reset, a deletion, and most cases
+// of a recreated group. If a recreated state happens to have the same epoch and start offset, the
+// write reveals it: the coordinator refuses even an empty write to a state that no leader has read.
+// The summary comes first, because Apache Kafka's coordinator would accept that write.
 func (p *partition) store(r round) error {
 	isNewEpoch := r.leaderEpoch != p.leaderEpoch
 	isOverdue := p.m.clock.MonotonicMs()-p.stored.confirmedMs >= idleTime.Milliseconds()
@@ -137,8 +146,9 @@ func (p *partition) compareSummary() error {
 	return nil
 }
 
-// write stores changes, with at least one request. If only the first requests succeed, no acknowledgement is confirmed, and what they
-// have stored is still true.
+// write stores changes, in several requests if they are large. It sends a request even if there are
+// no changes. A failure halfway is safe: no acknowledgement has been confirmed, and each stored
+// batch is valid without the others.
 func (p *partition) write(changes sharestate.State) error {
 	rest := changes.Batches
 	for {
@@ -155,13 +165,14 @@ func (p *partition) write(changes sharestate.State) error {
 	}
 }
 
-// continueIn tells the coordinator a new leader epoch of this broker. It returns an error unless the window, with its locks and counts,
-// is still the truth.
+// continueIn registers a new leader epoch of this broker with the coordinator. It returns an error
+// unless the window, with its locks and delivery counts, is still valid.
 //
-// Another broker may have led in an epoch that this replica never saw. But a leader reads the state before it delivers or stores
-// anything, and that read fences all earlier epochs. So if the read in the old epoch succeeds, no other leader has acted so far. After
-// the read in the new epoch, no leader of an epoch in between can store anything. If one has done so between the two reads, they differ,
-// and what it stored wins.
+// Another broker may have led in an intermediate epoch that this replica never saw. But a leader
+// reads the state before it delivers or stores anything, and that read fences all earlier epochs.
+// So if our read in the old epoch succeeds, no other leader has acted so far. After our read in the
+// new epoch, no intermediate leader can store anything. If such a leader stored something between
+// our two reads, the results differ, and the partition is loaded again.
 func (p *partition) continueIn(leaderEpoch int32) error {
 	before, err := p.ask(sharestate.Read, p.leaderEpoch, sharestate.State{})
 	if err != nil {

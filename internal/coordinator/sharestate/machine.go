@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Op is what an event asks for.
+// Op is the operation that an Event requests.
 type Op int8
 
 // The operations. The first five are Kafka's APIs 83 to 87.
@@ -42,27 +42,31 @@ type Event struct {
 	Key
 	State
 
-	// KeepPosition makes Initialize leave a partition alone that has a start offset. So it may be repeated, or arrive late.
+	// KeepPosition makes Initialize do nothing if the share partition already has a start offset.
+	// Such a request is harmless if it is repeated or arrives late.
 	KeepPosition bool
-	// CoordinatorEpoch is the leader epoch in which the group's coordinator has sent an Initialize or a Delete. nil: it has not said.
+	// CoordinatorEpoch is the leader epoch of the group coordinator that sent an Initialize or a
+	// Delete. It is nil if the sender did not include it.
 	CoordinatorEpoch *int32
 
-	only []Key // for snapshotAll: the share partitions of one step; nil: all
+	only []Key // limits snapshotAll to these share partitions; nil means all
 }
 
 // Result is the answer to an event.
 type Result struct {
 	Err  *kerr.Error
-	Text string // of the error; Kafka's
+	Text string // the error message, in Kafka's wording
 	State
 
-	written int // by snapshotAll: the number of its records
-	// remaining is set by snapshotAll if there are too many share partitions for one decision. They are in no order.
+	written int // number of records that snapshotAll has written
+	// remaining lists all share partitions, unsorted, if snapshotAll found too many for one
+	// decision. The caller must then submit them in chunks.
 	remaining []Key
 }
 
-// ProvesState reports whether the result of Summarize shows that the partition has state. The protocol has no field for that: it answers
-// for a partition without state as for one that was initialized in epoch 0 and never read.
+// ProvesState reports whether a result of Summarize proves that the share partition has state. The
+// protocol has no field for that: a missing state looks the same as a state that was initialized in
+// epoch 0 and never read.
 func (r Result) ProvesState() bool { return r.StartOffset >= 0 || r.StateEpoch > 0 }
 
 // Config has the settings of the coordinator.
@@ -72,7 +76,8 @@ type Config struct {
 	PruneInterval      time.Duration // share.coordinator.state.topic.prune.interval.ms
 	MaxBatchBytes      int           // max.message.bytes of the topic
 
-	// Exists reports whether the cluster has a partition, also in the trash.
+	// Exists reports whether a partition exists. Partitions of topics in the trash count as
+	// existing.
 	Exists func(topicID [16]byte, partition int32) bool
 	// CoordinatorEpoch returns the leader epoch of a group's partition of __consumer_offsets in this broker's metadata.
 	CoordinatorEpoch func(group string) int32
@@ -85,7 +90,8 @@ type Machine struct {
 	entries map[Key]*entry
 }
 
-// entry is a snapshot with the updates since.
+// entry is the current state of a share partition: its last snapshot with all later updates
+// applied.
 type entry struct {
 	State
 	snapshotEpoch int32
@@ -109,7 +115,8 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 	case *records.ShareSnapshot:
 		k := Key{r.Group, r.TopicID, r.Partition}
 		if e := m.entries[k]; isPartOf(r, e) {
-			// If the pruning has deleted the earlier snapshot, e has only the last updates.
+			// Merge the partial snapshot instead of ignoring it. If pruning has deleted the
+			// previous snapshot, e contains only the last updates.
 			e.Batches = mergeBatches(e.Batches, r.Batches, e.StartOffset)
 			return
 		}
@@ -129,12 +136,14 @@ func (m *Machine) applyUpdate(r *records.ShareUpdate) {
 	k := Key{r.Group, r.TopicID, r.Partition}
 	e := m.entries[k]
 	if e == nil {
-		// The snapshot was deleted. If that was pruning, a newer snapshot or a tombstone follows. If not, the update has the position.
+		// The update's snapshot is no longer in the log. If pruning deleted it, a newer snapshot or
+		// a tombstone follows. Otherwise the update still provides the start offset.
 		e = &entry{State: State{StartOffset: Unknown}, snapshotEpoch: r.SnapshotEpoch}
 		m.entries[k] = e
 	}
 	if r.StartOffset != Unknown {
-		// Only Kafka before 4.4 stores a start offset that goes back, and then delivers from there.
+		// Only Kafka before 4.4 writes updates that lower the start offset. It then delivers from
+		// the lower offset, so do the same.
 		e.StartOffset = min(e.StartOffset, r.StartOffset)
 	}
 	e.State = e.withPosition(State{LeaderEpoch: r.LeaderEpoch, StartOffset: r.StartOffset, Completed: r.Completed})
@@ -164,6 +173,9 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 		m.write(ev.Key, e, ev.State, now, out)
 	case ev.Op == Read:
 		r.State = e.read()
+		// Store the reader's leader epoch. The reply waits until that record is committed, so the
+		// previous leader cannot change the state after the new leader has received it, even across
+		// a failover of this coordinator.
 		m.write(ev.Key, e, State{LeaderEpoch: ev.LeaderEpoch, StartOffset: e.StartOffset, Completed: e.Completed}, now, out)
 	default:
 		r.State = e.read()
@@ -194,9 +206,12 @@ func (m *Machine) check(ev *Event, e *entry) Result {
 		return refuse(kerr.InvalidRequest, "The leader epoch cannot be a negative number.")
 	case ev.StateEpoch < 0:
 		return refuse(kerr.InvalidRequest, "The state epoch cannot be a negative number.")
-	// A reset from a former coordinator of the group must not follow a deletion by the present one: the next group of that name would
-	// adopt the position. The deletion waits until this broker's metadata has its epoch, so from then on the reset is known to be stale.
-	// A later leader of this partition has at least the same metadata.
+	// Fence former group coordinators. Suppose that the current coordinator deletes a group's
+	// state, and a delayed reset from its predecessor arrives afterwards: the next group with that
+	// id would inherit the position. The first case refuses the deletion until this broker's
+	// metadata has the new coordinator's epoch. So after the deletion, the second case always
+	// recognizes the reset as stale. A later leader of this partition has metadata that is at least
+	// as new.
 	case ev.CoordinatorEpoch != nil && *ev.CoordinatorEpoch > m.config().CoordinatorEpoch(ev.Group):
 		return refuse(kerr.CoordinatorLoadInProgress, "The share coordinator does not know the new coordinator of the group yet.")
 	case ev.CoordinatorEpoch != nil && *ev.CoordinatorEpoch < m.config().CoordinatorEpoch(ev.Group):
@@ -222,7 +237,8 @@ const tooLargeText = "Not even the smallest state fits into a record. Raise max.
 // snapshotsPerStep is how many share partitions get a snapshot in one decision. That takes about a millisecond.
 const snapshotsPerStep = 500
 
-// snapshotAll makes all earlier records unnecessary. It also deletes the state of deleted topics.
+// snapshotAll writes a snapshot of each share partition in keys, or of all share partitions if keys
+// is nil, so that their earlier records can be deleted. It writes tombstones for deleted topics.
 func (m *Machine) snapshotAll(keys []Key, now int64, out *effects) Result {
 	if keys == nil {
 		keys = slices.Collect(maps.Keys(m.entries))
@@ -234,7 +250,7 @@ func (m *Machine) snapshotAll(keys []Key, now int64, out *effects) Result {
 	out.Divisible = true
 	for _, k := range keys {
 		switch {
-		case m.entries[k] == nil: // it was deleted after an earlier step
+		case m.entries[k] == nil: // the state was deleted after the keys were listed
 		case m.batchesPerRecord(k) <= 0:
 			out.Records = nil
 			return Result{Err: kerr.MessageTooLarge, Text: tooLargeText}
@@ -251,7 +267,8 @@ func compareKeys(a, b Key) int {
 	return cmp.Or(cmp.Compare(a.Group, b.Group), bytes.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition))
 }
 
-// The rest of [coordinator.Machine] has nothing to do.
+// The remaining methods of [coordinator.Machine] do nothing, because the machine has no
+// transactions, timers or soft state.
 
 func (*Machine) Mark(int64, coordinator.Marker) {}
 func (*Machine) Committed(int64)                {}

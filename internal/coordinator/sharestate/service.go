@@ -13,8 +13,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Service coordinates the share partitions in the partitions of Topic that this broker leads. All methods can be called from any
-// goroutine. Only Close blocks.
+// Service runs the share coordinator for the partitions of __share_group_state that this broker
+// leads. It is safe for concurrent use. Only Close blocks.
 type Service struct {
 	runtime *coordinator.Runtime[Event, Result]
 	stop    context.CancelFunc
@@ -24,13 +24,13 @@ type Service struct {
 	led map[int32]*prunedLog
 }
 
-// prunedLog is a partition of Topic in one leader epoch.
+// prunedLog tracks the pruning of one partition of __share_group_state while this broker leads it.
 type prunedLog struct {
 	log          coordinator.Log
 	epoch        int32
 	deleteBefore func(offset int64)
-	from         int64 // no snapshot of the last round lies before this offset
-	to           int64 // the end of the log if nothing else has been written since
+	from         int64 // the log end before the last round of snapshots; earlier records are obsolete
+	to           int64 // from plus the records of that round; a longer log needs another round
 }
 
 // NewService starts a coordinator without partitions. The caller must call Close.
@@ -58,7 +58,8 @@ func (s *Service) Close() {
 	s.pruning.Wait()
 }
 
-// Elected must be called when this broker becomes leader of a partition of Topic.
+// Elected must be called when this broker becomes the leader of a partition of __share_group_state.
+// deleteBefore must delete the partition's records before an offset.
 func (s *Service) Elected(partition, epoch int32, log coordinator.Log, deleteBefore func(offset int64)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,7 +67,7 @@ func (s *Service) Elected(partition, epoch int32, log coordinator.Log, deleteBef
 	s.runtime.Elected(partition, epoch, log)
 }
 
-// Resigned must be called when it no longer is.
+// Resigned must be called when this broker is no longer the leader of a partition.
 func (s *Service) Resigned(partition, epoch int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,7 +77,8 @@ func (s *Service) Resigned(partition, epoch int32) {
 	s.runtime.Resigned(partition, epoch)
 }
 
-// Submit passes an event to a partition of Topic. The channel gets one result.
+// Submit passes an event to a partition of __share_group_state. The returned channel receives
+// exactly one result.
 func (s *Service) Submit(partition int32, e Event) <-chan Result {
 	result := make(chan Result, 1)
 	s.runtime.Submit(partition, e, func(r Result, err error) {
@@ -89,8 +91,10 @@ func (s *Service) Submit(partition int32, e Event) <-chan Result {
 	return result
 }
 
-// prune keeps the logs short. They cannot be compacted, because an update needs the updates before it. So each round writes a snapshot of
-// everything, and the next round deletes the records before them. By then the snapshots have reached the disk.
+// prune deletes obsolete records. The logs cannot be compacted, because an update does not replace
+// earlier updates with the same key. Instead each call writes a snapshot of every share partition,
+// and the next call deletes the records before those snapshots. The delay gives the snapshots time
+// to reach the disk.
 func (s *Service) prune() {
 	s.mu.Lock()
 	led := maps.Clone(s.led)
@@ -103,15 +107,20 @@ func (s *Service) prune() {
 		if end <= l.to {
 			continue
 		}
-		// The log's new end would also count updates that were written meanwhile, and no later round would prune those.
+		// Advance from only when all snapshots are committed, because the next call deletes
+		// everything before it. Compute to from the number of records, and not from the new log
+		// end: that would include concurrent updates, which would then never be pruned if the log
+		// became idle.
 		if written, ok := s.snapshotAll(partition); ok {
 			l.from, l.to = end, end+int64(written)
 		}
 	}
 }
 
-// snapshotAll writes a snapshot of each share partition, and returns the number of records. Many take several decisions, so that
-// acknowledgements do not wait. A share partition that is created meanwhile is not among them, but it begins with a snapshot.
+// snapshotAll writes a snapshot of each share partition, and returns the number of records. It uses
+// several decisions if there are many share partitions, so that acknowledgements are not delayed. A
+// share partition that is created meanwhile is skipped, which is safe because its first record is a
+// snapshot.
 func (s *Service) snapshotAll(partition int32) (written int, ok bool) {
 	first := <-s.Submit(partition, Event{Op: snapshotAll})
 	if first.Err != nil {

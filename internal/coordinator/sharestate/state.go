@@ -54,15 +54,16 @@ const Unknown = -1
 
 // State is the state of a share partition.
 type State struct {
-	StateEpoch  int32 // the group epoch at which it was initialized
+	StateEpoch  int32 // the group epoch at which the state was initialized
 	LeaderEpoch int32
-	StartOffset int64   // all records before it are done
+	StartOffset int64   // all earlier records are acknowledged or archived
 	Completed   int32   // how many records after StartOffset are done
 	Batches     []Batch // sorted; offsets between them were never delivered
 }
 
-// withPosition returns the state with the leader epoch, start offset and count of a write. These only move forward, as the records do, so
-// a write that arrives late or twice takes nothing back.
+// withPosition returns s updated with the leader epoch, start offset and completed count of the
+// write w. The epoch and the start offset never decrease, so a late or repeated write cannot undo
+// progress.
 func (s State) withPosition(w State) State {
 	if w.StartOffset >= s.StartOffset || w.StartOffset == Unknown {
 		s.Completed = w.Completed
@@ -72,10 +73,11 @@ func (s State) withPosition(w State) State {
 	return s
 }
 
-// combine returns sorted batches from start on that do not overlap.
+// combine merges batches into a sorted list without overlaps, and drops the offsets before start.
+// Where batches overlap, the batch with the most progress wins.
 func combine(batches []Batch, start int64) (out []Batch) {
 	slices.SortFunc(batches, func(a, b Batch) int { return cmp.Compare(a.First, b.First) })
-	var open []Batch // those that contain the offset at
+	var open []Batch // the batches that cover the current offset
 	for at := start; ; {
 		for ; len(batches) > 0 && batches[0].First <= at; batches = batches[1:] {
 			open = append(open, batches[0])

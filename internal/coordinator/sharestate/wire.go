@@ -8,11 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// These tagged fields of a partition in InitializeShareGroupState and DeleteShareGroupState stand for fields of Event. Apache Kafka and
-// earlier versions ignore them, like any tag that they do not know. The numbers are far from those that Kafka gives out.
+// These tagged fields carry Event.KeepPosition and Event.CoordinatorEpoch in the partitions of
+// InitializeShareGroupState and DeleteShareGroupState. Apache Kafka and earlier versions of gregor
+// ignore unknown tags. The numbers are far above the tags that Kafka assigns.
 const (
-	keepPositionTag     = 10_000 // without a value
-	coordinatorEpochTag = 10_001 // an int32
+	keepPositionTag     = 10_000 // the value is empty
+	coordinatorEpochTag = 10_001 // the value is an int32
 )
 
 func (e *Event) tags() (tags kmsg.Tags) {

@@ -10,7 +10,7 @@ import (
 
 const (
 	storedBatchBytes = 20  // the size of a Batch in a record
-	fixedRecordBytes = 200 // an upper limit for the rest of a record batch with one record, without the group id
+	fixedRecordBytes = 200 // upper bound of all other bytes of a one-record batch, except the group id
 )
 
 // batchesPerRecord returns how many batches of a share partition fit into one record. It is not positive if none does.
@@ -18,19 +18,21 @@ func (m *Machine) batchesPerRecord(k Key) int {
 	return (m.config().MaxBatchBytes - fixedRecordBytes - len(k.Group)) / storedBatchBytes
 }
 
-// isUnread reports whether no leader has read the state since it was initialized. A write then comes from a leader that still has an
-// earlier state. The state epoch does not always show that: a group that is deleted and created again counts its epochs anew.
+// isUnread reports whether no leader has read the state since it was initialized. A write to such a
+// state must come from a leader that still uses an earlier state. The state epoch does not always
+// reveal that, because a recreated group repeats its epochs.
 func (e *entry) isUnread() bool { return e.LeaderEpoch == Unknown }
 
-// read returns the state for an answer, which outlives the next write.
+// read returns a copy of the state for a reply. Later writes do not change the copy.
 func (e *entry) read() State {
 	s := e.State
-	s.LeaderEpoch = max(s.LeaderEpoch, 0) // as Kafka answers for a state that is unread
+	s.LeaderEpoch = max(s.LeaderEpoch, 0) // Kafka reports epoch 0 if no leader has read the state
 	s.Batches = slices.Clone(s.Batches)
 	return s
 }
 
-// write appends the records of a write: the change, or from time to time the whole state if that fits into one record.
+// write appends the records for the change w. Normally these are updates. After UpdatesPerSnapshot
+// updates it writes a snapshot instead, if the whole state fits into one record.
 func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 	next := e.withPosition(w)
 	next.Batches = nil
@@ -55,12 +57,15 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 	}
 }
 
-// rewrite appends records that make all earlier ones of a share partition unnecessary.
+// rewrite writes the whole state of a share partition again, so that its earlier records can be
+// deleted.
 //
-// A state that does not fit into one record becomes a snapshot of its first batches, and updates with the others. Apache Kafka and
-// earlier versions read that like any snapshot with updates. A failure may cut the updates off, and the snapshot alone would then take
-// confirmed acknowledgements back. So it keeps the snapshot epoch, which every other snapshot raises, and by that isPartOf knows that it
-// replaces nothing. The earlier records are deleted only after all of these are committed.
+// A state that does not fit into one record is written as a snapshot of its first batches, followed
+// by updates with the rest. Apache Kafka and earlier versions of gregor read that like any snapshot
+// with updates. But a failover may lose the updates, and the partial snapshot alone would undo
+// confirmed acknowledgements. So a partial snapshot keeps the snapshot epoch, which every complete
+// snapshot raises. Apply recognizes it by that (see isPartOf), and merges it into the state instead
+// of replacing the state. The earlier records are deleted only after all new records are committed.
 func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
 	perRecord := m.batchesPerRecord(k)
 	if len(e.Batches) <= perRecord {
@@ -75,7 +80,7 @@ func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
 	}
 }
 
-// isPartOf reports whether a snapshot has only the first batches of the state of an entry, which may be nil. See rewrite.
+// isPartOf reports whether r is a partial snapshot of e, as written by rewrite. e may be nil.
 func isPartOf(r *records.ShareSnapshot, e *entry) bool {
 	return e != nil && len(r.Batches) > 0 && r.SnapshotEpoch == e.snapshotEpoch && r.StateEpoch == e.StateEpoch && r.StartOffset == e.StartOffset
 }
@@ -106,8 +111,9 @@ func tombstone(k Key) coordinator.Record {
 	return records.Tombstone(&records.ShareSnapshot{Group: k.Group, TopicID: k.TopicID, Partition: k.Partition})
 }
 
-// mergeBatches merges written batches into the stored ones, in place. It combines only those between the first and the last written
-// offset, so that a small write to a large state is cheap.
+// mergeBatches merges written batches into the stored batches, in place. It recombines only the
+// stored batches between the first and the last written offset, so that a small write to a large
+// state is cheap.
 func mergeBatches(stored, written []Batch, start int64) []Batch {
 	stored = stored[sort.Search(len(stored), func(i int) bool { return stored[i].Last >= start }):]
 	if len(stored) == 0 {
@@ -118,7 +124,7 @@ func mergeBatches(stored, written []Batch, start int64) []Batch {
 	if len(written) == 0 {
 		return stored
 	}
-	// Neighbours are included, because they may be joined.
+	// Include adjacent stored batches, because they may merge with a written batch.
 	from := sort.Search(len(stored), func(i int) bool { return stored[i].Last+1 >= written[0].First })
 	to := sort.Search(len(stored), func(i int) bool { return stored[i].First-1 > written[len(written)-1].Last })
 	return slices.Replace(stored, from, to, combine(slices.Concat(stored[from:to], written), start)...)

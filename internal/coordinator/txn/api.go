@@ -10,9 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// InitProducerID returns the producer id and the next epoch of a transactional id. expected is the id and epoch that the producer
-// claims, or nil for a new producer. Errors are those of version 4; older clients know INVALID_PRODUCER_EPOCH instead of
-// PRODUCER_FENCED.
+// InitProducerID passes the producer id and the next epoch of a transactional id to done. expected
+// is the id and epoch that the producer claims, or nil for a new producer. Error codes follow
+// version 4 of the request: for older versions the caller must map PRODUCER_FENCED to
+// INVALID_PRODUCER_EPOCH.
 func (s *Service) InitProducerID(id string, timeoutMs int32, expected *Producer, done func(Producer, *kerr.Error)) {
 	none := Producer{noProducerID, noProducerEpoch}
 	switch {
@@ -37,7 +38,8 @@ func (s *Service) InitProducerID(id string, timeoutMs int32, expected *Producer,
 	})
 }
 
-// withID submits an event. If the machine needs a new producer id, it gets one and submits the event again.
+// withID submits an event. If the machine replies with needsID, withID allocates a producer id, and
+// submits the event again.
 func (s *Service) withID(id string, event func(newID int64) Event, done func(Reply, *kerr.Error)) {
 	partition := s.PartitionFor(id)
 	s.runtime.Submit(partition, event(noProducerID), func(r Reply, err error) {
@@ -51,7 +53,7 @@ func (s *Service) withID(id string, event func(newID int64) Event, done func(Rep
 		}
 		s.producerID(func(newID int64, err error) {
 			if err != nil {
-				done(nil, kerr.CoordinatorLoadInProgress) // the same error as without a transactional id
+				done(nil, kerr.CoordinatorLoadInProgress) // a retriable error, which idempotent producers get in this case too
 				return
 			}
 			s.runtime.Submit(partition, event(newID), func(r Reply, err error) {
@@ -65,9 +67,10 @@ func (s *Service) withID(id string, event func(newID int64) Event, done func(Rep
 	})
 }
 
-// AddPartitions adds partitions to a producer's transaction. version is the transaction version: 2 if a broker asks
-// because the producer writes, 0 if the producer itself asks. mayWait says that the answer may wait for the markers of
-// the previous transaction.
+// AddPartitions adds partitions to a producer's transaction. version is the transaction version: 2
+// if a broker adds them on behalf of a write, and 0 if the producer asks itself. If mayWait is set,
+// the request may wait for the markers of the previous transaction instead of failing with
+// CONCURRENT_TRANSACTIONS.
 func (s *Service) AddPartitions(id string, p Producer, partitions []ident.TopicPartition, version int16, mayWait bool, done func(*kerr.Error)) {
 	if id == "" {
 		done(kerr.InvalidRequest)
@@ -119,8 +122,9 @@ func (s *Service) VerifyPartitions(id string, p Producer, partitions []ident.Top
 	})
 }
 
-// EndTxn commits or aborts a producer's transaction. done gets the producer of the next transaction; a client with
-// transaction version 1 keeps the one it has. Errors are those of version 2.
+// EndTxn commits or aborts a producer's transaction. done receives the producer id and epoch for
+// the next transaction, which change only with transaction version 2. Error codes follow version 2
+// of the request.
 func (s *Service) EndTxn(id string, p Producer, commit bool, version int16, done func(Producer, *kerr.Error)) {
 	none := Producer{noProducerID, noProducerEpoch}
 	if id == "" {
@@ -179,7 +183,7 @@ func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTr
 		switch {
 		case err == nil:
 			resp.TransactionStates = append(resp.TransactionStates, r.([]kmsg.ListTransactionsResponseTransactionState)...)
-		case coordinator.Code(err) != kerr.NotCoordinator: // otherwise another broker has the partition and is asked too
+		case coordinator.Code(err) != kerr.NotCoordinator: // a partition that has moved is listed by its new leader
 			resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code
 		}
 	}, func() {

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describe answers at once. The answer may not be committed yet.
+// describe replies at once with the state of a transactional id, even if that state is not
+// committed yet.
 func (m *Machine) describe(to coordinator.Token, e *describe) {
 	r := described(e.id)
 	t := m.txns[e.id]
@@ -32,9 +33,9 @@ func (m *Machine) describe(to coordinator.Token, e *describe) {
 // filter selects transactional ids for ListTransactions.
 type filter struct {
 	anyState   bool
-	states     []State // each once
-	producers  []int64 // sorted; empty: all
-	durationMs int64   // only transactions that have been open longer; negative: all
+	states     []State // the wanted states, without duplicates
+	producers  []int64 // the wanted producer ids, sorted; empty means all
+	durationMs int64   // selects transactions that started more than this long ago; negative means all
 }
 
 func (f *filter) wants(t *transaction, now int64) bool {

@@ -5,15 +5,25 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Doubt is a transaction that is open in a log which may have missed its marker (decision 44). Until the leader of that log has a
-// ruling, it takes no records of the producer.
+// Doubt describes a transaction that is open in a log which may have missed its marker
+// (docs/decisions, number 44). The log's leader refuses the producer's records until it has a
+// ruling.
 type Doubt struct {
-	Producer     Producer
-	Partition    ident.TopicPartition // with the name under which the records were written
-	Renamed      bool                 // no marker can reach the log
-	First        Position             // of its first record; the leader epoch may be a later one
-	MayBeSkipped bool                 // the metadata may have lacked the partition since then; otherwise only the end of the log may be lost
-	FromTrash    bool                 // the log is known to have been away
+	Producer Producer
+	// Partition has the topic name under which the records were written.
+	Partition ident.TopicPartition
+	// Renamed is set if the topic now has another name, so that the coordinator's markers cannot
+	// reach it.
+	Renamed bool
+	// First is the position of the transaction's first record. Its leader epoch may be later than
+	// the record's.
+	First Position
+	// MayBeSkipped is set if the partition may have been missing from the metadata since that
+	// record, so that a coordinator may have skipped its marker. Otherwise a marker can only have
+	// been lost with the end of the log.
+	MayBeSkipped bool
+	// FromTrash is set if the topic was deleted and then restored from the trash.
+	FromTrash bool
 }
 
 // Ruling is a coordinator's answer to a Doubt. The numbers are sent between brokers.
@@ -21,15 +31,15 @@ type Ruling int8
 
 // The rulings.
 const (
-	RuledNothing  Ruling = iota // no coordinator with the producer has answered
-	RuledRunning                // the marker will come as usual
+	RuledNothing  Ruling = iota // no coordinator that knows the producer has answered
+	RuledRunning                // the transaction is still open, and its marker will come as usual
 	RuledCommit                 // the leader commits the records, with the producer's next epoch
-	RuledAbort                  // the leader aborts the records; no transaction that may have them still runs
-	RuledCommitV1               // RuledCommit with the same epoch
-	RuledAborting               // RuledAbort that needs no warning, because the coordinator is sending the same marker
+	RuledAbort                  // the leader aborts the records; their transaction is no longer running
+	RuledCommitV1               // like RuledCommit, but the marker keeps the producer's epoch
+	RuledAborting               // like RuledAbort, but needs no warning: the coordinator is aborting anyway
 )
 
-// rule answers only when its aborts, and all else that the rulings rest on, are committed.
+// rule replies with a ruling for each doubt whose producer this machine knows.
 func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 	m.out.Divisible = true
 	byProducer := m.ownersOf(e.doubts)
@@ -42,18 +52,23 @@ func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 		}
 		ruling, mayBeSame := t.ruleOn(d)
 		rulings[i] = ruling
+		// The leader will abort its records. If they may belong to the running transaction, abort
+		// that transaction as a whole. Otherwise it could later commit without those records.
 		if ruling == RuledAbort && mayBeSame && !t.state.preparing() && !fenced[t] {
 			m.logger.Info("aborting a transaction, because a partition cannot continue it after a restore, a recovery or a loss of records",
 				"transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch, "topic", d.Partition.Topic, "partition", d.Partition.Partition)
 			fenced[t] = true
-			m.countEnd(outcomeTimedOut) // as for each abort that no producer has caused
+			m.countEnd(outcomeTimedOut) // the metrics count all aborts that no producer caused as timeouts
 			m.fence(t)
 		}
 	}
+	// A leader's marker cannot be undone. So the reply waits until the aborts above, and all state
+	// that the rulings rest on, are committed.
 	m.out.Reply(to, rulings)
 }
 
-// ownersOf returns the transactional ids that have the producer ids of some doubts, or have just used them up.
+// ownersOf maps the producer id of each doubt to the transaction that has it as its current or
+// previous producer id, or to nil.
 func (m *Machine) ownersOf(doubts []Doubt) map[int64]*transaction {
 	owners := map[int64]*transaction{}
 	for _, d := range doubts {
@@ -70,7 +85,8 @@ func (m *Machine) ownersOf(doubts []Doubt) map[int64]*transaction {
 	return owners
 }
 
-// ruleOn also reports whether the doubted records may belong to the producer's present transaction.
+// ruleOn decides a doubt about the producer of t. mayBeSame reports whether the records in doubt
+// may belong to the producer's current transaction.
 func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	if t.producerID != d.Producer.ID {
 		if t.state == CompleteCommit && exhausted(d.Producer.Epoch) {
@@ -84,7 +100,7 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	switch {
 	case t.history.committed.contains(d.Producer.Epoch), isNextEpoch && t.commitsAsV2(d.Partition):
 		return RuledCommit, false
-	case isSameEpoch && !d.MayBeSkipped && t.history.hasOnlyCommitsAfter(d.First): // neither a fencing nor a skipped abort has a position
+	case isSameEpoch && !d.MayBeSkipped && t.history.hasOnlyCommitsAfter(d.First): // the history omits aborts that fenced the producer or skipped this log
 		return RuledCommitV1, false
 	case t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (isSameEpoch || isNextEpoch):
 		return RuledAborting, true
@@ -93,10 +109,15 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	case t.state == Ongoing && isSameEpoch && t.contains(d.Partition) && !d.Renamed:
 		return RuledRunning, true
 	}
-	return RuledAbort, isSameEpoch // also without a transaction, whose start the coordinator's own log may have lost
+	// With the same epoch, the producer must be fenced even if no transaction is open here: the
+	// coordinator's own log may have lost the start of the transaction.
+	return RuledAbort, isSameEpoch
 }
 
-// commitsAsV2 is for the record of an older coordinator, which has no history. With transaction.version=0 it has no version either.
+// commitsAsV2 reports whether the last transaction was committed with transaction version 2,
+// judging by its state alone. That is needed for records of older coordinators, which store no
+// history. With transaction.version=0 a record lacks the client's version too, so the absence of
+// stints stands in for it.
 func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	if t.version >= epochBump {
 		return t.state == PrepareCommit || t.state == CompleteCommit
@@ -104,8 +125,12 @@ func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	return t.state == PrepareCommit && t.contains(p) && !t.hasStints()
 }
 
-// ruleOnV1 is for a producer whose transactions share an epoch. If the marker of the doubted one was left out, the stint of its records was
-// over by then. So a transaction that has added the partition in that stint is the doubted one, unless a marker was written and lost.
+// ruleOnV1 is like ruleOn, but for a version 1 producer, whose transactions share an epoch.
+//
+// A marker is skipped only while the partition is missing from the metadata, which ends a stint.
+// Any later transaction therefore added the partition in a later stint. So if the current
+// transaction added the partition in the stint of the records in doubt, the records belong to it,
+// unless their marker was written and then lost.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)
 	isSameTopic := added.Topic == d.First.Topic
@@ -113,11 +138,11 @@ func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	switch {
 	case t.epoch != d.Producer.Epoch, d.MayBeSkipped && isLater, t.history.hasAbortAfter(d.First):
 		return RuledAbort, false
-	case d.FromTrash: // its markers may have gone to the metadata, where they have no positions
+	case d.FromTrash: // outcomes stored for a topic in the trash are missing from the history
 		return RuledAbort, found
 	case !found: // the coordinator's own log may have lost that the partition was added
 		return RuledAbort, true
-	case d.MayBeSkipped && !isSameTopic && added != Stint{}: // one transaction can write to two topics of a name
+	case d.MayBeSkipped && !isSameTopic && added != Stint{}: // a transaction can write to both a topic and its recreated successor
 		return RuledAbort, true
 	case t.state == Ongoing:
 		return RuledRunning, true

@@ -16,7 +16,7 @@ type outcome int
 
 const (
 	outcomeCommitted outcome = iota
-	outcomeAborted           // by its producer
+	outcomeAborted           // the producer asked for the abort
 	outcomeTimedOut
 	outcomeFenced // another producer has taken its transactional id
 )
@@ -32,6 +32,8 @@ func (m *Machine) endTxn(to coordinator.Token, e *endTxn) {
 	case verdict.err != nil:
 		m.out.ReplyNow(to, endReply{err: verdict.err, producer: Producer{noProducerID, noProducerEpoch}})
 	case verdict.repeated:
+		// The decision was made by an earlier request, but the record that completed it may be
+		// uncommitted, so this reply waits too.
 		m.out.Reply(to, endReply{producer: Producer{t.producerID, t.epoch}})
 	case e.version >= epochBump && exhausted(t.epoch) && e.newID < 0:
 		m.out.ReplyNow(to, needsID{})
@@ -57,8 +59,9 @@ func (t *transaction) checkEnd(e *endTxn) verdict {
 	return t.checkEndV1(e.producer, e.commit)
 }
 
-// checkEndV1 is for clients with transaction version 1. Their epoch does not change, so a repeated request cannot be
-// distinguished from one for a transaction that has not started.
+// checkEndV1 checks an EndTxn of transaction version 1. The epoch does not change between
+// transactions, so a retry cannot be distinguished from a request to end a transaction that has not
+// started.
 func (t *transaction) checkEndV1(p Producer, commit bool) verdict {
 	switch {
 	case p.ID != t.producerID:
@@ -75,8 +78,8 @@ func (t *transaction) checkEndV1(p Producer, commit bool) verdict {
 	return verdict{err: kerr.InvalidTxnState}
 }
 
-// checkEndV2 is for transaction version 2, where the epoch shows whether a request is repeated: it has the producer
-// epoch from before the end of the transaction.
+// checkEndV2 checks an EndTxn of transaction version 2. Ending a transaction raises the epoch, so a
+// retry is recognized by its previous epoch.
 func (t *transaction) checkEndV2(p Producer, commit bool) verdict {
 	bumped := p.Epoch == t.epoch-1
 	rotated := t.previousID == p.ID && p.Epoch == math.MaxInt16-1 && t.epoch == 0
@@ -121,9 +124,9 @@ func completeOf(commit bool) State {
 	return CompleteAbort
 }
 
-// end records the decision, sends the markers, and returns the producer of the next transaction. newID is its
-// producer id if no epoch is left for the current one. -1 means that there is none yet, so the client must ask for
-// one.
+// end writes the decision to commit or abort, and returns the producer id and epoch for the next
+// transaction. newID replaces the producer id if its epochs are exhausted, and is -1 if no new id
+// was allocated.
 func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) Producer {
 	s := t.become(prepareOf(commit), m.now.WallMs)
 	s.version = version
@@ -164,17 +167,26 @@ func (m *Machine) fence(t *transaction) {
 	if version >= epochBump {
 		s.version, t.lastEpoch = version, t.epoch
 	}
+	// Raise the epoch in the same record as the abort. From now on the coordinator refuses the old
+	// producer, and each partition does so once it has the marker, which carries the new epoch.
+	// Otherwise the producer could go on writing, and commit only the second half of its
+	// transaction. Clients never get the highest epoch, so there is room for this step.
 	if s.epoch < math.MaxInt16 {
 		s.epoch++
 	}
 	m.prepare(t, &s)
 }
 
-// prepare writes a decision. A transaction without partitions is complete at once.
+// prepare writes a PrepareCommit or PrepareAbort record, and queues the markers. A transaction
+// without partitions is completed at once.
 func (m *Machine) prepare(t *transaction, s *stored) {
 	m.store(t.id, s)
 	if len(s.partitions) > 0 {
 		t.sent = s.markers(t.id)
+		// Send holds the markers until the record above is committed. Suppose that a commit marker
+		// left earlier, and a failover then lost the record. The next coordinator would find the
+		// transaction open and abort it at its timeout, although one partition has committed it. If
+		// a failover loses the markers instead, Elected sends them again.
 		m.out.Send(t.sent)
 		return
 	}
@@ -192,6 +204,9 @@ func (s *stored) markers(id string) *Markers {
 
 // complete ends a transaction whose markers are written.
 func (m *Machine) complete(to coordinator.Token, e *markersWritten) {
+	// Compare the pointer, and not the contents. The sender retries this event, and with version 1
+	// the next transaction can have equal markers. A late duplicate must not complete that
+	// transaction before its own markers are written.
 	if t := m.txns[e.markers.TransactionalID]; t != nil && t.state.preparing() && t.sent == e.markers {
 		s := t.completed(m.now.WallMs)
 		s.history = s.history.withMarkersOf(&t.stored, e.positions)

@@ -11,7 +11,7 @@ import (
 // written.
 type Event interface{ event() }
 
-// Reply is what a machine answers, or what it sends: *Markers.
+// Reply is a machine's reply to an Event, or a *Markers for the outbox.
 type Reply any
 
 // initProducer is an InitProducerId with a transactional id. The reply is an initReply or needsID.
@@ -19,7 +19,7 @@ type initProducer struct {
 	id        string
 	timeoutMs int32
 	expected  *Producer // the id and epoch that the producer claims (KIP-360); nil for a new producer
-	newID     int64     // for an id that needs a new producer id; -1: not requested yet
+	newID     int64     // an unused producer id, or -1 until the machine has replied with needsID
 }
 
 // needsID asks for the same event again with a new producer id, which only the controller can assign.
@@ -36,13 +36,14 @@ type addPartitions struct {
 	producer   Producer
 	partitions []ident.TopicPartition
 	verifyOnly bool
-	mayWait    bool  // for the markers of the previous transaction
+	mayWait    bool  // the request may wait for the markers of the previous transaction
 	version    int16 // transaction version
 }
 
 type addReply struct {
 	err *kerr.Error
-	// missing is set by a verification without err. It says which partitions are not in the transaction.
+	// missing[i] is true if partition i of the request is not in the transaction. It is set only
+	// for a successful verifyOnly request.
 	missing []bool
 }
 
@@ -52,12 +53,12 @@ type endTxn struct {
 	producer Producer
 	commit   bool
 	version  int16 // transaction version
-	newID    int64 // see initProducer
+	newID    int64 // an unused producer id, or -1 until the machine has replied with needsID
 }
 
 type endReply struct {
 	err      *kerr.Error
-	producer Producer // of the next transaction
+	producer Producer // the id and epoch for the next transaction
 }
 
 // describe is a DescribeTransactions for one id. The reply is its state.
@@ -66,7 +67,8 @@ type describe struct{ id string }
 // list is a ListTransactions. The reply is a []kmsg.ListTransactionsResponseTransactionState.
 type list struct{ filter filter }
 
-// askRulings is an Inquiry. The reply is a map[int]Ruling, for the doubts whose producers the machine has.
+// askRulings carries the doubts of an Inquiry. The reply is a map[int]Ruling, keyed by the index of
+// the doubt. It omits producers that the machine does not know.
 type askRulings struct{ doubts []Doubt }
 
 // countOpen asks about the open transactions. The reply is an openReply.
@@ -74,13 +76,13 @@ type countOpen struct{}
 
 type openReply struct {
 	count    int
-	oldestMs int64 // how long the oldest has been open
+	oldestMs int64 // age of the oldest open transaction
 }
 
 // markersWritten says that each partition of a transaction has its marker or is deleted. The reply is nil.
 type markersWritten struct {
 	markers   *Markers   // the same pointer as was sent, because markers of an earlier transaction may be equal
-	positions []Position // those that the leaders have reported
+	positions []Position // where the markers were written, as far as the leaders have reported it
 }
 
 func (*initProducer) event()   {}

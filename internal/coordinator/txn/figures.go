@@ -2,14 +2,14 @@ package txn
 
 import "time"
 
-// Figures are what metrics tell about the transactions that a broker coordinates.
+// Figures contains the metrics of the transactions that a broker coordinates.
 type Figures struct {
 	Open       int
 	OldestOpen time.Duration
-	Ending     int // decided, but not all markers are written
+	Ending     int // transactions that are decided, but still wait for markers
 }
 
-// Figures looks at the partitions that are loaded.
+// Figures collects the metrics of all loaded partitions, and passes them to done.
 func (s *Service) Figures(done func(*Figures)) {
 	s.sender.mu.Lock()
 	all := &Figures{Ending: len(s.sender.pending)}

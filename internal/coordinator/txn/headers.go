@@ -7,8 +7,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// What only gregor stores about a transaction is in headers of its record, because a value of version 0 has no tagged fields. Apache Kafka
-// ignores them.
+// These record headers store gregor's additions to the state of a transaction. They are not tagged
+// fields, because a value of version 0 has none. Apache Kafka ignores the headers.
 const (
 	stintsHeader  = "gregor.stints"
 	abortsHeader  = "gregor.aborts"
@@ -16,7 +16,8 @@ const (
 	epochsHeader  = "gregor.epochs"
 )
 
-// withHeaders ends with the first header for which the record has no room. So it never has the commits without the aborts.
+// withHeaders returns r with headers for the stints and the history of s. If a header does not fit
+// into the record, that header and all later headers are omitted.
 func (m *Machine) withHeaders(r coordinator.Record, s *stored) coordinator.Record {
 	used := 0
 	add := func(key string, value []byte) {
@@ -29,6 +30,8 @@ func (m *Machine) withHeaders(r coordinator.Record, s *stored) coordinator.Recor
 	if s.hasStints() {
 		add(stintsHeader, s.stints)
 	}
+	// The aborts must come before the commits. If a record had only the commits, a ruling could
+	// commit records that were in fact aborted.
 	add(abortsHeader, s.history.aborts)
 	add(commitsHeader, s.history.commits)
 	return r

@@ -5,20 +5,23 @@ import (
 	"slices"
 )
 
-// history is what a coordinator remembers of a producer's earlier transactions, for a log that has lost their markers (decision 44).
+// history records the outcomes of a producer's earlier transactions, so that the coordinator can
+// rule on a log that has lost their markers (docs/decisions, number 44).
 type history struct {
-	committed epochRange // of version 2, where each transaction has its own epoch
-	commits   positions  // of version 1: the last commit marker in each log
-	aborts    positions  // and the last abort marker
+	committed epochRange // version 2: the latest unbroken range of epochs that committed
+	commits   positions  // version 1: the last commit marker in each log
+	aborts    positions  // version 1: the last abort marker in each log
 }
 
-// Each record of a producer repeats its history. Aborts get more room: they are rare, and a forgotten one can expose records.
+// These limit the positions in a history, which every record of the producer repeats. Aborts get
+// more room: they are rare, and forgetting an abort can expose aborted records to consumers.
 const (
 	maxCommits = 100
 	maxAborts  = 1000
 )
 
-// inNextEpoch drops the positions, which count only within an epoch.
+// inNextEpoch returns the history without its marker positions, which are valid only within one
+// producer epoch.
 func (h history) inNextEpoch() history { return history{committed: h.committed} }
 
 // withCommitOf returns the history after the decision to commit a transaction of version 2.
@@ -52,7 +55,7 @@ func (h history) hasOnlyCommitsAfter(p Position) bool {
 	return slices.ContainsFunc(h.commits.decode(), p.precedes) && !h.hasAbortAfter(p)
 }
 
-// epochRange has the producer epochs from the first one to just below the second.
+// epochRange is the half-open range [from, to) of producer epochs.
 type epochRange struct{ from, to int16 }
 
 func (r epochRange) contains(epoch int16) bool { return r.from <= epoch && epoch < r.to }

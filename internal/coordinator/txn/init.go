@@ -38,7 +38,7 @@ func (m *Machine) initProducer(to coordinator.Token, e *initProducer) {
 	}
 }
 
-// lastEpoch returns the epoch of a producer that continues, or -1 for a new one.
+// lastEpoch returns the epoch that the producer claims, or -1 for a new producer.
 func (e *initProducer) lastEpoch() int16 {
 	if e.expected == nil {
 		return noProducerEpoch
@@ -52,8 +52,9 @@ func (t *transaction) mayInit(expected *Producer) bool {
 	return expected == nil || expected.ID == t.producerID || expected.ID == t.previousID && exhausted(expected.Epoch)
 }
 
-// repeats reports whether the producer repeats the request that gave it its epoch. The last epoch is never assigned
-// to a client: it fences a producer whose transaction timed out.
+// repeats reports whether an InitProducerId is a retry of the request that assigned the current
+// epoch. The epoch math.MaxInt16 is excluded: it only serves to fence a producer, and must never be
+// returned to a client.
 func (t *transaction) repeats(expected *Producer) bool {
 	return expected != nil && expected.Epoch != t.epoch && expected.Epoch == t.lastEpoch && t.epoch != math.MaxInt16
 }
@@ -76,7 +77,7 @@ func (m *Machine) firstProducer(to coordinator.Token, e *initProducer) {
 func (m *Machine) giveProducer(to coordinator.Token, t *transaction, e *initProducer, p Producer, lastEpoch int16) {
 	s := t.become(Empty, m.now.WallMs)
 	if p == (Producer{t.producerID, t.epoch}) {
-		s.previousID = t.previousID // as in the first request
+		s.previousID = t.previousID // a retry must store the same state as the first request
 	}
 	s.history = t.history.inNextEpoch()
 	if p.ID != t.producerID {
@@ -86,6 +87,8 @@ func (m *Machine) giveProducer(to coordinator.Token, t *transaction, e *initProd
 	s.nextID, s.partitions, s.startMs = noProducerID, nil, noTimestamp
 	t.lastEpoch = lastEpoch
 	m.store(t.id, &s)
+	// Reply only when the new epoch is committed. Otherwise a coordinator that lost the record
+	// could give the same epoch to a second producer, and neither would be fenced.
 	m.out.Reply(to, initReply{producer: p})
 	m.logger.Debug("assigned a producer id", "transactional_id", t.id, "producer_id", p.ID, "epoch", p.Epoch)
 }

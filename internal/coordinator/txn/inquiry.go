@@ -12,13 +12,16 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// inquiryTag is a tagged field of ours in the brokers' versions of AddPartitionsToTxn. It has an Inquiry or its Answer as JSON.
+// inquiryTag is a gregor-specific tagged field in the inter-broker versions of AddPartitionsToTxn.
+// It contains an Inquiry or an Answer as JSON.
 const inquiryTag = 26520
 
-// InquiryTimeout is how long an Answer waits for a shard whose writes are slow. Then it has the rulings of the other shards.
+// InquiryTimeout is how long Inquire waits for slow shards. After that it sends an incomplete
+// Answer with the rulings of the other shards.
 const InquiryTimeout = 4 * time.Second
 
-// Inquiry brings doubts to all coordinators on a broker, because a log does not know the transactional ids of its producers.
+// Inquiry asks all coordinator shards of a broker to rule on doubts. A leader must ask every shard,
+// because its log has only producer ids, and shards are chosen by transactional id.
 type Inquiry struct {
 	Shards []int32 // partitions of __transaction_state
 	Doubts []Doubt
@@ -30,7 +33,8 @@ type Answer struct {
 	Complete bool // each shard has answered
 }
 
-// Request returns the request that carries the inquiry. Apache Kafka would never answer it, because it has no transaction.
+// Request returns the request that carries the inquiry. It must not be sent to Apache Kafka, which
+// never answers a request with an empty list of transactions.
 func (q Inquiry) Request() *kmsg.AddPartitionsToTxnRequest {
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
 	setJSON(&req.UnknownTags, q)

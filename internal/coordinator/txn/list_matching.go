@@ -9,15 +9,17 @@ import (
 	"gregor/internal/base/pattern"
 )
 
-// An id may have 32,767 characters, and there may be millions. So besides the limits of the pattern itself, matching has a limit: about
-// a third of a second, plus some steps for each byte.
+// These limit the work of matching a pattern against all transactional ids, of which there may be
+// millions with up to 32,767 characters each. The budget is about a third of a second, plus a few
+// steps for each byte of the ids.
 const (
 	maxMatchSteps        = 30_000_000
 	maxMatchStepsPerByte = 10
 )
 
-// ListMatching is [Service.List] for a request with a pattern, which must match whole ids. It blocks: the pattern is compiled and matched
-// in the caller's goroutine, and for one request at a time, so that it takes no time from an event loop and one CPU at most.
+// ListMatching is like [Service.List], but returns only ids that match the request's pattern as a
+// whole. It blocks. The pattern is compiled and matched in the caller's goroutine, one request at a
+// time, so matching never delays an event loop and uses at most one CPU.
 func (s *Service) ListMatching(ctx context.Context, req *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
 	if s.matching.Lock(ctx) != nil {
 		return &kmsg.ListTransactionsResponse{ErrorCode: kerr.CoordinatorNotAvailable.Code}

@@ -21,21 +21,21 @@ import (
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
-	// countEnd is told of each decision to end a transaction, as the logger is. No decision depends on it.
+	// countEnd counts the end of a transaction for the metrics. No decision depends on it.
 	countEnd func(outcome)
-	// holdsUpRestore is that of [Trash]. It reads the present metadata, as config does.
+	// holdsUpRestore is Trash.HoldsUpRestore, which reads the current metadata.
 	holdsUpRestore func(producerID int64, partitions []ident.TopicPartition) bool
-	// presentStint is Options.Stint, which reads the metadata too.
+	// presentStint is Options.Stint, which reads the current metadata.
 	presentStint func(ident.TopicPartition) Stint
 
 	txns     map[string]*transaction
 	ongoing  map[string]*transaction // transactions in state Ongoing
-	abortAt  int64                   // next check for transactions that have timed out; 0: not elected yet
+	abortAt  int64                   // time of the next check for timed-out transactions; 0 while loading
 	aborting round
 	expire   expiry
 	waiters  waiters
 
-	now clock.Time                  // of the current or the last decision
+	now clock.Time                  // time of the current or last decision
 	out *coordinator.Effects[Reply] // only set during a decision
 }
 
@@ -51,8 +51,8 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	}
 }
 
-// Apply applies a record of the log. It skips unreadable records: refusing to load the partition would make all its
-// transactional ids unavailable because of one.
+// Apply applies a record of the log. It skips an unreadable record, because failing the load would
+// make all transactional ids of the partition unavailable.
 func (m *Machine) Apply(_ int64, r coordinator.Record) {
 	id, s, err := decode(r.Key, r.Value)
 	if err != nil {
@@ -73,7 +73,7 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 		t = &transaction{id: id, lastEpoch: noProducerEpoch}
 		m.txns[id] = t
 	}
-	if m.abortAt != 0 { // the record is of the last decision
+	if m.abortAt != 0 { // the record comes from a decision, and not from loading
 		t.changedNow(s, m.now.MonotonicMs)
 	}
 	t.stored = *s
@@ -99,6 +99,9 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[Reply]) {
 		t := m.txns[id]
 		t.loadedAt(now)
 		if t.state.preparing() {
+			// The log does not record which markers the previous coordinator has delivered, so send
+			// all of them. A duplicate is harmless, because mayAdd keeps the producer from starting
+			// another transaction until this transaction is complete.
 			t.sent = t.markers(id)
 			out.Send(t.sent)
 		}

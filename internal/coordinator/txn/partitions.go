@@ -46,6 +46,9 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 		s.stints = t.stintsWith(all, m.presentStint)
 	}
 	m.out.Append(m.withHeaders(r, &s))
+	// Reply only when the record is committed. If the producer wrote first and a failover lost the
+	// record, the partition would never get a marker, and would block read_committed consumers
+	// forever.
 	m.out.Reply(to, addReply{})
 }
 
@@ -61,12 +64,14 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 	case p.Epoch != t.epoch:
 		return kerr.ProducerFenced
 	case t.state.preparing():
+		// Markers are still in flight. If the next transaction could start, such a marker could
+		// land behind its records, and end it with the outcome of the previous transaction.
 		return kerr.ConcurrentTransactions
 	}
 	return nil
 }
 
-// fits reports whether a record with some more bytes fits into a batch of the topic.
+// fits reports whether r, enlarged by more bytes, fits into a batch of __transaction_state.
 func (m *Machine) fits(r coordinator.Record, more int) bool {
 	const overhead = 128 // of a batch with one record
 	return len(r.Key)+len(r.Value)+more+overhead <= m.config().MaxBatchBytes

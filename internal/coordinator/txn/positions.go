@@ -10,7 +10,8 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// Position is a place in a log. Only that tells the transactions of a version 1 producer apart, because they share an epoch.
+// Position identifies a record in a partition's log. The transactions of a version 1 producer share
+// an epoch, so only their positions distinguish them.
 type Position struct {
 	Topic       uint32 // a checksum of the topic's id
 	Partition   int32
@@ -18,7 +19,7 @@ type Position struct {
 	Offset      int64
 }
 
-// NewPosition returns a position in the topic with an id.
+// NewPosition returns the position of an offset in the given topic and partition.
 func NewPosition(topicID [16]byte, partition, leaderEpoch int32, offset int64) Position {
 	return Position{checksumOf(topicID), partition, leaderEpoch, offset}
 }
@@ -29,18 +30,21 @@ func (p Position) sharesLogWith(q Position) bool {
 	return p.Topic == q.Topic && p.Partition == q.Partition
 }
 
-// precedes compares the epochs first, because an unclean election assigns offsets a second time.
+// precedes reports whether p comes before q in the same log. It compares the leader epochs first,
+// because offsets are reused after an unclean election.
 func (p Position) precedes(q Position) bool {
 	return p.sharesLogWith(q) && (p.LeaderEpoch < q.LeaderEpoch || p.LeaderEpoch == q.LeaderEpoch && p.Offset < q.Offset)
 }
 
 const (
-	// positionTag is a tagged field of ours in a partition of the response to WriteTxnMarkers. Apache Kafka ignores it.
+	// positionTag is a gregor-specific tagged field in each partition of a WriteTxnMarkers
+	// response. It contains the marker's Position. Apache Kafka ignores it.
 	positionTag   = 26520
 	positionBytes = 20
 )
 
-// positions are encoded, because most are only copied from one record to the next.
+// positions is a list of Position in its stored encoding. It is kept encoded because it is usually
+// just copied from one record to the next.
 type positions []byte
 
 func (all positions) with(p Position) positions {
@@ -62,7 +66,8 @@ func (all positions) decode() (decoded []Position) {
 	return decoded
 }
 
-// updatedBy keeps one position for each log, the newest first.
+// updatedBy returns newer, followed by the existing positions of all other logs, truncated to limit
+// entries.
 func (all positions) updatedBy(newer []Position, limit int) (updated positions) {
 	if len(newer) == 0 {
 		return all
@@ -76,14 +81,15 @@ func (all positions) updatedBy(newer []Position, limit int) (updated positions) 
 	return updated
 }
 
-// ReportPosition tells the coordinator where a marker is, if it needs to know that.
+// ReportPosition adds the position of a written marker to the response for the coordinator. It does
+// nothing for transaction version 2, which needs no positions.
 func ReportPosition(m *kmsg.WriteTxnMarkersRequestMarker, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition, at Position) {
 	if m.TransactionVersion < epochBump {
 		answer.UnknownTags.Set(positionTag, make(positions, 0, positionBytes).with(at))
 	}
 }
 
-// positionIn returns the position of ReportPosition, or none.
+// positionIn returns the position that ReportPosition has added to a response, or an empty list.
 func positionIn(answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) []Position {
 	encoded, _ := tagged.Value(&answer.UnknownTags, positionTag)
 	return positions(encoded).decode()

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// ReportProblems reports the partitions of the coordinator that cannot be loaded or written, and those of other topics that wait
-// for a marker.
+// ReportProblems reports the partitions of __transaction_state that cannot be loaded or written,
+// and the partitions to which markers cannot be delivered.
 func (s *Service) ReportProblems(report health.Report) {
 	s.runtime.ReportProblems(ident.TransactionsTopic, report)
 	s.sender.reportProblems(report)
@@ -29,7 +29,7 @@ func (s *sender) reportProblems(report health.Report) {
 // markerWait describes the transactions that wait for their markers in one partition.
 type markerWait struct {
 	transactions int
-	since        time.Time // of the oldest
+	since        time.Time // when the first of these transactions began to fail
 	cause        string
 }
 

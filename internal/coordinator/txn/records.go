@@ -88,7 +88,7 @@ func recordOf(id string, s *stored, transactionVersion int16) coordinator.Record
 		v.Version = 1
 		v.PreviousProducerID, v.NextProducerID, v.NextProducerEpoch, v.ClientTransactionVersion = s.previousID, s.nextID, s.nextEpoch, s.version
 	}
-	if s.state != Empty { // Kafka has null in this state
+	if s.state != Empty { // in state Empty, Kafka writes a null list of topics
 		v.Topics = make([]kmsg.TxnMetadataValueTopic, 0, 1)
 	}
 	for _, p := range s.partitions {

@@ -60,7 +60,7 @@ type senderKey struct {
 	id        string
 }
 
-// markerDelivery are the markers of one transaction.
+// markerDelivery tracks the delivery of the markers of one transaction.
 type markerDelivery struct {
 	key       senderKey
 	epoch     int32 // coordinator epoch
@@ -69,15 +69,16 @@ type markerDelivery struct {
 	positions []Position
 	dropped   bool
 
-	failures     map[ident.TopicPartition]string // why markers that remain have failed last; nil before the first failure
+	failures     map[ident.TopicPartition]string // the last error of each undelivered marker; nil before the first failure
 	failingSince time.Time
 }
 
-// marker is the marker for one partition. Without a partition, it is the notice that all markers are written.
+// marker is the marker of a transaction for one partition. In sender.retries, a marker without a
+// partition stands for the report to the machine that all markers are written.
 type marker struct {
 	of      *markerDelivery
 	to      ident.TopicPartition
-	topicID [16]byte // of the topic that had the name when the marker was routed; zero if it is not known
+	topicID [16]byte // the topic's id when the marker was routed; zero if unknown
 }
 
 type brokerQueue struct {
@@ -108,14 +109,17 @@ func (s *sender) do(f func()) {
 	}
 }
 
-// send starts to deliver the markers of a transaction. A coordinator that reloads in the same epoch sends its markers
-// again. As long as some of the earlier ones are not delivered, it is the same transaction, and their delivery
-// continues.
+// send starts to deliver the markers of a transaction.
 func (s *sender) send(partition, epoch int32, m *Markers) {
 	s.do(func() {
 		key := senderKey{partition, m.TransactionalID}
 		if old := s.pending[key]; old != nil {
 			if old.epoch == epoch && len(old.remaining) > 0 {
+				// The shard has reloaded in the same epoch, and sends its markers again. This is
+				// the same transaction, because a transaction cannot complete while markers remain.
+				// Continue the old delivery: with two deliveries, one could complete the
+				// transaction while a marker of the other is still in flight. Keep the new pointer,
+				// which the new machine expects in markersWritten.
 				old.markers = m
 				return
 			}
@@ -170,7 +174,7 @@ func (s *sender) route(p marker) {
 	present, wait := s.trash.StoreEnd(p.of.key.partition, p.of.markers, p.to)
 	p.topicID = present
 	switch {
-	case wait, !exists && present != [16]byte{}: // the topic may have come back between the two looks
+	case wait, !exists && present != [16]byte{}: // the topic may have been restored between Leader and StoreEnd
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
 		s.logger.Info("no transaction marker needed: the partition was deleted", "topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.of.key.id)
@@ -185,12 +189,13 @@ func (s *sender) route(p marker) {
 		}
 		q.waiting = append(q.waiting, p)
 		if len(q.waiting) == 1 {
-			s.calls = append(s.calls, func() { s.do(func() { s.ask(q) }) }) // together with other markers that are queued now
+			s.calls = append(s.calls, func() { s.do(func() { s.ask(q) }) }) // deferred, so that markers routed now share one request
 		}
 	}
 }
 
-// ask sends everything that waits for a broker. The caller must hold mu.
+// ask sends up to maxMarkers queued markers to a broker, unless a request to it is already in
+// flight. The caller must hold mu.
 func (s *sender) ask(q *brokerQueue) {
 	if q.busy {
 		return
@@ -233,6 +238,9 @@ func markersRequest(batch []marker) *kmsg.WriteTxnMarkersRequest {
 			at[p.of] = i
 			m := kmsg.NewWriteTxnMarkersRequestMarker()
 			m.ProducerID, m.ProducerEpoch, m.Committed = p.of.markers.Producer.ID, p.of.markers.Producer.Epoch, p.of.markers.Commit
+			// A partition refuses a marker with an older coordinator epoch than the producer's last
+			// marker had. So a delayed marker of a deposed coordinator cannot end a later
+			// transaction.
 			m.CoordinatorEpoch, m.TransactionVersion = p.of.epoch, int8(p.of.markers.TransactionVersion)
 			req.Markers = append(req.Markers, m)
 		}
@@ -291,8 +299,9 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 			log.Info("another coordinator has taken over the transaction", "coordinator_epoch", p.of.epoch)
 			s.forget(p.of)
 		case code == kerr.InvalidProducerEpoch.Code:
-			// The producer has already written with a later epoch, which it got after the end of this transaction. So
-			// none of its records are pending there.
+			// The producer has already written to the partition with a later epoch, which it got
+			// after the end of this transaction. So no records of this transaction are pending
+			// there.
 			log.Warn("no transaction marker written: the partition has a later epoch of the producer, so the transaction has already ended there")
 			s.delivered(p)
 		case code == kerr.UnsupportedForMessageFormat.Code, code == kerr.UnsupportedVersion.Code:
@@ -317,8 +326,9 @@ func (s *sender) delivered(p marker) {
 	}
 }
 
-// report reports that all markers of a transaction are written. It retries until the machine has the event. The
-// caller must hold mu.
+// report notifies the machine that all markers of a transaction are written. It retries until the
+// machine has handled the event, or this broker is no longer the coordinator. The caller must hold
+// mu.
 func (s *sender) report(x *markerDelivery) {
 	if x.dropped {
 		return
@@ -345,7 +355,7 @@ func (s *sender) retry(p marker) {
 	}
 }
 
-// retryNow sends all waiting markers again.
+// retryNow resets the backoff, and immediately resends the markers that wait for a retry.
 func (s *sender) retryNow() {
 	s.do(func() {
 		if s.cancel != nil {

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Config has the settings that the coordinator uses. Comments give their names.
+// Config contains the broker settings that the transaction coordinator uses.
 type Config struct {
 	MaxTimeoutMs       int32 // transaction.max.timeout.ms
 	IDExpirationMs     int64 // transactional.id.expiration.ms
@@ -43,12 +43,14 @@ type Options struct {
 	// ProducerID calls done once with a new producer id, or with an error.
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
-	Trash      Trash                            // nil: every deletion is final
-	Stint      func(ident.TopicPartition) Stint // the present one; it must not block; nil: unknown
-	Clock      coordinator.Clock                // nil: system clock
-	// WallClock returns the time for timestamps that are stored or shown. nil: that of Clock.
+	Trash      Trash // if nil, every topic deletion is final
+	// Stint returns the current stint of a partition, and must not block. If it is nil, all stints
+	// are unknown.
+	Stint func(ident.TopicPartition) Stint
+	Clock coordinator.Clock // defaults to the system clock
+	// WallClock returns the time for timestamps that are stored or shown. It defaults to Clock.Now.
 	WallClock func() time.Time
-	Logger    *slog.Logger // nil: no log
+	Logger    *slog.Logger // nil discards the log
 }
 
 // Service coordinates the transactions in the partitions of __transaction_state that this broker leads. All methods
@@ -132,8 +134,8 @@ func (s *Service) PartitionFor(id string) int32 {
 	return coordinator.PartitionOf(id, n)
 }
 
-// LeadersChanged sends markers that wait for a leader at once. It must be called when partition leaders change or
-// topics are deleted.
+// LeadersChanged immediately retries all undelivered markers. It must be called when partition
+// leaders change or topics are deleted.
 func (s *Service) LeadersChanged() { s.sender.retryNow() }
 
 // written tells the machine that the markers of a transaction are written.

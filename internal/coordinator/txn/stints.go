@@ -7,14 +7,15 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Stint is a time in which the metadata has had a partition without a break, so that no coordinator has left out a marker for it. A
-// transaction of version 1 stores the stint in which it has added each partition (decision 44). The zero Stint is an unknown one.
+// Stint identifies a period during which a partition was continuously present in the metadata, so
+// that no coordinator skipped a marker for it. A version 1 transaction stores the stint in which it
+// added each partition (docs/decisions, number 44). The zero value means unknown.
 type Stint struct {
 	Topic uint32 // a checksum of the topic's id
-	Since int32  // a leader epoch
+	Since int32  // the leader epoch at which the period began
 }
 
-// NewStint returns a stint of the topic with an id.
+// NewStint returns the stint of a topic's partition that began in the leader epoch since.
 func NewStint(topicID [16]byte, since int32) Stint {
 	return Stint{checksumOf(topicID), since}
 }
@@ -23,7 +24,8 @@ func unknownStint(ident.TopicPartition) Stint { return Stint{} }
 
 const stintBytes = 8
 
-// stintOf also reports whether the transaction has the partition.
+// stintOf returns the stint in which the transaction added p, or the zero Stint if that is unknown.
+// found reports whether p is in the transaction.
 func (s *stored) stintOf(p ident.TopicPartition) (stint Stint, found bool) {
 	i, found := slices.BinarySearchFunc(s.partitions, p, ident.TopicPartition.Compare)
 	if !found || !s.hasStints() {
@@ -37,7 +39,8 @@ func (s *stored) hasStints() bool {
 	return len(s.partitions) > 0 && len(s.stints) == len(s.partitions)*stintBytes
 }
 
-// stintsWith returns the stints of the transaction when it has more partitions. Those that it has already keep theirs.
+// stintsWith returns the encoded stints for the partitions in all. Partitions that are already in
+// the transaction keep their stints, and new partitions get their present stint.
 func (s *stored) stintsWith(all []ident.TopicPartition, present func(ident.TopicPartition) Stint) []byte {
 	encoded := make([]byte, len(all)*stintBytes)
 	for i, p := range all {
@@ -55,8 +58,10 @@ func (s Stint) putAt(encoded []byte, i int) {
 	binary.BigEndian.PutUint32(encoded[i*stintBytes+4:], uint32(s.Since))
 }
 
-// followNewTopics replaces the stints of partitions whose names have gone to other topics, when the transaction begins to write there.
-// A leader verifies nothing while it has a doubt, so this never makes a later transaction pass for the doubted one.
+// followNewTopics updates the stint of each verified partition whose topic was recreated since the
+// transaction added it, because the transaction is about to write to the new topic. A leader
+// verifies nothing while it has a doubt about the producer, so the update cannot make a later
+// transaction look like the transaction in doubt.
 func (m *Machine) followNewTopics(t *transaction, verified []ident.TopicPartition) {
 	if !t.hasStints() {
 		return

@@ -9,7 +9,8 @@ import (
 // maxPerStep limits how many transactions one decision of a round handles.
 const maxPerStep = 500
 
-// changedNow restarts the timeouts that a new state of a transaction restarts.
+// changedNow restarts the expiry time of t before next is applied. If next starts a transaction, it
+// also starts the transaction timeout.
 func (t *transaction) changedNow(next *stored, monotonicMs int64) {
 	t.updatedMs = monotonicMs
 	if next.state == Ongoing && t.state != Ongoing {
@@ -17,20 +18,23 @@ func (t *transaction) changedNow(next *stored, monotonicMs int64) {
 	}
 }
 
-// loadedAt continues the timeouts that an earlier coordinator has started. Only the wall clock tells how long they have run. A
-// timestamp in the future counts as now, so that a clock that was set back keeps no transaction open.
+// loadedAt converts the stored timestamps of a loaded transaction to the monotonic clock, so that
+// its timeouts continue after a failover. A timestamp in the future counts as now, so that a clock
+// that was set back keeps no transaction open.
 func (t *transaction) loadedAt(now clock.Time) {
 	t.startedMs = now.MonotonicOf(min(t.startMs, now.WallMs))
 	t.updatedMs = now.MonotonicOf(min(t.updateMs, now.WallMs))
 }
 
-// round is a check that handles many transactional ids in several decisions.
+// round is one pass of a periodic check over the transactional ids. It may be spread over several
+// decisions.
 type round struct {
 	remaining []string // ids that were due when the round began
 }
 
-// step handles the next ids of a round, or begins one, and reports whether the round has ended. Only the ids that are due are
-// sorted, and only once. due is asked again before handle, because other events happen between two steps.
+// step calls handle for the next maxPerStep ids of the round, and reports whether the round has
+// ended. If no round is running, it first collects and sorts the ids that are due. It checks due
+// again before each call, because other events happen between two steps.
 func (r *round) step(all map[string]*transaction, due func(*transaction) bool, handle func(*transaction)) (ended bool) {
 	if len(r.remaining) == 0 {
 		for id, t := range all {

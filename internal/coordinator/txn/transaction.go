@@ -24,15 +24,18 @@ type Producer struct {
 type transaction struct {
 	id string
 	stored
-	// lastEpoch is the previous epoch, if the same producer had that one too; otherwise -1. It distinguishes a
-	// repeated request from one of a fenced producer. It is soft state, because Kafka's records do not have it: after
-	// a failover, a client that repeats its InitProducerId is fenced and must start again.
+	// lastEpoch is the previous epoch if the same producer instance held it, and otherwise -1. It
+	// distinguishes a retry from a request of a fenced producer. It is soft state, because Kafka's
+	// records have no field for it: after a failover, a client that retries its InitProducerId is
+	// fenced and must start again.
 	lastEpoch int16
-	// sent are the markers that are being sent. This is soft state too: a new coordinator sends them again.
+	// sent contains the markers that are being delivered. It is soft state: a new coordinator sends
+	// the markers again.
 	sent *Markers
-	// waiting are the requests that wait for those markers, in the order of arrival.
+	// waiting lists the requests that wait until the markers are written, in the order of arrival.
 	waiting []*waiter
-	// startedMs and updatedMs are startMs and updateMs by the monotonic clock, for the timeouts. They are soft state as well.
+	// startedMs and updatedMs are the stored startMs and updateMs, converted to the monotonic clock
+	// for the timeouts.
 	startedMs int64
 	updatedMs int64
 }
@@ -46,15 +49,16 @@ type stored struct {
 	epoch      int16
 	timeoutMs  int32
 	partitions []ident.TopicPartition // sorted
-	stints     []byte                 // of the partitions, in their order; it may be empty
+	stints     []byte                 // one encoded Stint for each of partitions; may be empty
 	history    history
 	startMs    int64 // start of the transaction, -1 if there is none
 	updateMs   int64
 	version    int16 // transaction version of the client
-	nextEpoch  int16 // of nextID with two-phase commit (KIP-939), which is not supported; always -1
+	nextEpoch  int16 // only for two-phase commit (KIP-939), which is not supported; always -1
 }
 
-// exhausted reports whether no epoch is left for a client. The last one is reserved for fencing.
+// exhausted reports whether no higher epoch can be given to a client. math.MaxInt16 is reserved for
+// fencing.
 func exhausted(epoch int16) bool { return epoch >= math.MaxInt16-1 }
 
 // become returns the stored state after a change to next.

@@ -7,13 +7,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Trash keeps the results of transactions for deleted topics that may come back: see metadata/comeback_transactions.go. A transaction
-// knows only names, and a name may have gone to another topic. No method blocks. A caller that is told to wait asks again later.
+// Trash stores the outcomes of transactions for deleted topics that may still be restored: see
+// metadata/comeback_transactions.go. A transaction records only topic names, and a name may
+// meanwhile belong to a new topic. No method blocks. If a method tells the caller to wait, the
+// caller must call it again later.
 type Trash interface {
-	// StoreEnd has the end of a transaction stored for the deleted partitions of a name. It returns the id of the topic that has the
-	// partition now, or zero, and whether the transaction must wait. shard is its partition of __transaction_state.
+	// StoreEnd starts to store the outcome of a transaction for any deleted partitions named p. It
+	// returns the id of the topic that now contains p, or zero, and whether the marker must wait
+	// until the outcome is stored. shard is the transaction's partition of __transaction_state.
 	StoreEnd(shard int32, m *Markers, p ident.TopicPartition) (present [16]byte, wait bool)
-	// DelaysWrites reports whether a producer must wait before it learns that partitions are in its transaction.
+	// DelaysWrites reports whether the producer must not write to the partitions yet. AddPartitions
+	// then returns a retriable error, although it has added them.
 	DelaysWrites(producer Producer, partitions []ident.TopicPartition) bool
 	// HoldsUpRestore reports whether a topic has come back under another name, and has no leader until this transaction ends.
 	HoldsUpRestore(producerID int64, partitions []ident.TopicPartition) bool
@@ -28,18 +32,20 @@ func (noTrash) StoreEnd(int32, *Markers, ident.TopicPartition) ([16]byte, bool) 
 func (noTrash) DelaysWrites(Producer, []ident.TopicPartition) bool { return false }
 func (noTrash) HoldsUpRestore(int64, []ident.TopicPartition) bool  { return false }
 
-// topicIDTag is a tagged field of ours in a topic of WriteTxnMarkers. Apache Kafka ignores it.
+// topicIDTag is a gregor-specific tagged field with the topic id, in each topic of a
+// WriteTxnMarkers request. Apache Kafka ignores it.
 const topicIDTag = 26520
 
-// MarkTopicID says which topic a marker is for. Otherwise a new topic of the same name would take a marker that has waited, or that comes
-// from a coordinator with stale metadata, and the topic in the trash would never get it.
+// MarkTopicID adds the topic id to a topic of a WriteTxnMarkers request. Without the id, a marker
+// that is delayed or based on stale metadata could be written to a new topic of the same name, and
+// the topic in the trash would never get it.
 func MarkTopicID(t *kmsg.WriteTxnMarkersRequestMarkerTopic, id [16]byte) {
 	if id != [16]byte{} {
 		t.UnknownTags.Set(topicIDTag, id[:])
 	}
 }
 
-// MarkedTopicID returns the id of MarkTopicID, or zero.
+// MarkedTopicID returns the topic id that MarkTopicID has added, or zero.
 func MarkedTopicID(t *kmsg.WriteTxnMarkersRequestMarkerTopic) (id [16]byte) {
 	value, _ := tagged.Value(&t.UnknownTags, topicIDTag)
 	copy(id[:], value)

@@ -8,15 +8,19 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// A producer starts its next transaction while the markers of the last one are on their way. CONCURRENT_TRANSACTIONS would make it
-// pause for much longer than the markers take. So such a request waits until they are written, at most for Config.MarkerWaitMs, and
-// is decided then. To the producer that is the same as a request that was slow to arrive.
+// A producer often starts its next transaction while the markers of the previous transaction are in
+// flight. CONCURRENT_TRANSACTIONS would make it back off for much longer than the markers take. So
+// the coordinator holds such a request until the markers are written, for at most
+// Config.MarkerWaitMs, and decides it then. The producer cannot distinguish that from a request
+// that was slow to arrive.
 
-// waitTag is an empty tagged field of ours in AddPartitionsToTxn. Apache Kafka ignores it.
+// waitTag is the empty, gregor-specific tagged field that AllowWaiting sets. Apache Kafka ignores
+// it.
 const waitTag = 26492
 
-// AllowWaiting marks the request of a broker as one that may wait for markers. Responses keep their order, so the caller must not
-// share the connection with other producers' requests, nor with markers.
+// AllowWaiting allows the coordinator to hold a broker's request until pending markers are written.
+// A held request blocks all later responses on its connection, so the caller must not use that
+// connection for markers or for other producers' requests.
 func AllowWaiting(req *kmsg.AddPartitionsToTxnRequest) { req.UnknownTags.Set(waitTag, nil) }
 
 // AllowsWaiting reports whether AllowWaiting has marked a request.
@@ -33,10 +37,11 @@ type waiter struct {
 	released bool
 }
 
-// waiters is soft state: a shard that drops its machine answers all open requests.
+// waiters holds the requests that wait for markers. It is soft state: a shard that discards its
+// machine fails these requests.
 type waiters struct {
-	queue []*waiter // in the order of arrival; the first one is not released
-	ready []*waiter // released, and not decided yet
+	queue []*waiter // in the order of arrival; trim removes released waiters from the front
+	ready []*waiter // waiters whose markers are written, and which Tick must still decide
 }
 
 // blockedBy returns the transaction whose markers a request should wait for, or nil.
@@ -60,7 +65,7 @@ func (m *Machine) blockedBy(e Event) *transaction {
 	return t
 }
 
-// postpone lets a request wait if markers are in its way, and reports whether it waits.
+// postpone queues a request that must wait for pending markers, and reports whether it did.
 func (m *Machine) postpone(to coordinator.Token, e Event) bool {
 	t := m.blockedBy(e)
 	if t == nil || m.config().MarkerWaitMs <= 0 {
@@ -72,10 +77,12 @@ func (m *Machine) postpone(to coordinator.Token, e Event) bool {
 	return true
 }
 
-// release ends the waiting for a transaction that this decision completes. next is the producer after it.
+// release wakes the requests that wait for t, which the current decision completes. next is the
+// producer id and epoch after the transaction.
 //
-// The requests must see the record of this decision, so the next ticks decide them. But a repeated EndTxn is answered here: by then
-// the next transaction may have begun, in version 1 with the same epoch, and the request would end that one.
+// The requests must see the record of this decision, so they are decided in later ticks. A retried
+// EndTxn, however, is answered right here. By the next tick another transaction may have begun, in
+// version 1 with the same epoch, and the retry would end that transaction.
 func (m *Machine) release(t *transaction, next Producer) {
 	for _, w := range t.waiting {
 		w.released = true
@@ -104,7 +111,7 @@ func (ws *waiters) takeDue(nowMs int64) *waiter {
 		return nil
 	}
 	w := shift(&ws.queue)
-	shift(&w.txn.waiting) // the oldest of all is the oldest of its transaction
+	shift(&w.txn.waiting) // the oldest waiter overall is also the oldest waiter of its transaction
 	ws.trim()
 	return w
 }

@@ -1,13 +1,12 @@
-// Package assign has the assignors of the broker: pure functions that say which member of a group gets which partitions or tasks.
+// Package assign contains the broker-side assignors, which distribute partitions or tasks among the
+// members of a group: [Uniform] and [Range] for consumer groups, [Simple] for share groups, and
+// [Sticky] for streams groups.
 //
-// Files:
+// The unit of assignment is a [Task]: one partition of a set, where a set is a topic or a Streams
+// subtopology. The load of a member is its number of tasks.
 //
-//	task.go     what is assigned
-//	pool.go     topics with the same subscribers
-//	queue.go    members by their load
-//	spread.go   equal parts for members with the same subscription
-//	uniform.go  "uniform", for consumer groups
-//	range.go    "range", for consumer groups
-//	simple.go   "simple", for share groups
-//	sticky.go   "sticky", for streams groups: active, warm-up and standby tasks; sticky_loads.go finds the thread for a task
+// Assignors are deterministic functions of their arguments, so they can run outside the
+// coordinator's event loop. Each returns one sorted list of tasks for each member, in the order of
+// the members. The result is only a target: the caller must make sure that a task is revoked before
+// it moves.
 package assign

@@ -6,11 +6,12 @@ import (
 	"slices"
 )
 
-// pool is all topics that have the same subscribers. Most groups have one pool, and a group whose members change their subscription one
-// after the other has three. So an assignor that works on pools does not take time for each topic of each member.
+// pool is a set of topics that have the same subscribers. Most groups have one pool, and a group in
+// a rolling change of its subscription has up to three. Working on pools avoids a cost proportional
+// to members times topics.
 type pool struct {
 	topics  []string // sorted
-	members []int    // indexes, ascending
+	members []int    // indexes of the subscribers, ascending
 }
 
 // poolsOf returns the pools of a group, ordered by their first topic.
@@ -45,7 +46,8 @@ func poolsOf(members []Member) []*pool {
 	return pools
 }
 
-// bySharedTopics groups the indexes of the members whose Topics are one and the same slice. It leaves out members without topics.
+// bySharedTopics groups the indexes of members whose Topics slices share the same memory. It omits
+// members without topics.
 func bySharedTopics(members []Member) (classes [][]int) {
 	type slice struct {
 		first  *string
@@ -73,7 +75,8 @@ func isOnePool(pools []*pool, members []Member) bool {
 	return len(pools) == 1 && len(pools[0].members) == len(members)
 }
 
-// numbering gives the active tasks of some sets the numbers from 0, in their order.
+// numbering numbers the active tasks of several sets consecutively from 0, so that a task can index
+// a slice.
 type numbering struct {
 	sizes Sizes
 	first map[string]int // the number of each set's partition 0

@@ -2,8 +2,8 @@ package assign
 
 import "container/heap"
 
-// queue has indexes of members: the lowest load first, and among equal loads the lowest index. It reads the load of a member when that
-// enters the queue.
+// queue is a priority queue of member indexes, ordered by load and then by index. A member's load
+// is read only when the member is added.
 type queue struct {
 	entries queueEntries
 	load    func(member int) int

@@ -5,8 +5,10 @@ import (
 	"slices"
 )
 
-// Range cuts each topic into one range for each subscriber. Topics of the same size and with the same subscribers are cut alike, so that
-// a member can join them. Static members come first, by instance id: they keep their ranges when their member id changes.
+// Range gives each subscriber of a topic one contiguous range of its partitions. Topics with the
+// same size and subscribers get the same ranges, so that a member can join their records. Static
+// members come first, ordered by instance id, so they keep their ranges when their member id
+// changes.
 func Range(members []Member, sizes Sizes) []Tasks {
 	rank := make([]string, len(members))
 	for i, m := range members {

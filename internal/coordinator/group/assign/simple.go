@@ -1,7 +1,8 @@
 package assign
 
-// Simple is the assignor of share groups. Every partition gets a member, and every member a partition: if there are more members than
-// partitions, all partitions are shared by the same number of them. With different subscriptions this holds for each topic.
+// Simple is the assignor of share groups. Every partition gets a member, and every member gets a
+// partition. If there are more members than partitions, each partition is shared by the same number
+// of members. If subscriptions differ, these rules apply to each topic separately.
 func Simple(members []Member, sizes Sizes) []Tasks {
 	pools := poolsOf(members)
 	if isOnePool(pools, members) {

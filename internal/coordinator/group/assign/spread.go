@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// spread gives each partition of the sorted topics to as many members as copies says. All members get about the same number, and keep as
-// many as they can of those that they had.
+// spread assigns each partition of the sorted topics to copies different members. had contains each
+// member's previous tasks. All members get about the same number of partitions, and keep as many of
+// their previous partitions as possible.
 func spread(had []Tasks, topics []string, sizes Sizes, copies int) []Tasks {
 	numbers := newNumbering(topics, sizes)
 	result := make([]Tasks, len(had))
@@ -25,7 +26,7 @@ func spread(had []Tasks, topics []string, sizes Sizes, copies int) []Tasks {
 		}
 	}
 	idle := newQueue(indexes(len(had)), func(i int) int { return len(result[i]) })
-	var taken []int // out of the queue, so that no member gets a task twice
+	var taken []int // members kept out of the queue, so that none gets the same task twice
 	for number, t := range sizes.tasks(topics...) {
 		taken = taken[:0]
 		for missing := copies - len(keepers[number]); missing > 0; {
@@ -52,12 +53,14 @@ func indexes(n int) []int {
 	return all
 }
 
-// byPartition orders tasks so that a member who must give up the last ones gives up some of each topic.
+// byPartition returns the tasks sorted by partition number. A member that loses the end of this
+// list loses a few partitions of every topic, instead of whole topics.
 func byPartition(ts Tasks) Tasks {
 	return slices.SortedStableFunc(slices.Values(ts), func(a, b Task) int { return cmp.Compare(a.Partition, b.Partition) })
 }
 
-// quota divides tasks evenly: every member gets each, and the first members that ask for one more get the extra ones.
+// quota divides tasks evenly. The field each is the number of tasks that every member may have. The
+// field extra is the remainder, which goes to the first members that ask for one more task.
 type quota struct{ each, extra int }
 
 func newQuota(tasks, members int) quota { return quota{tasks / members, tasks % members} }

@@ -8,23 +8,27 @@ import (
 // Thread is a member of a streams group. The threads of one process share a state directory.
 type Thread struct {
 	Process string
-	Tags    []string // its values of the tags over which standby tasks are spread; the first thread speaks for its process
-	Had     Tasks    // in the previous assignment
-	Stored  Tasks    // it has state of these tasks on disk
-	// Ready reports whether it may take over a running task without a warm-up. It must read only data that does not change.
+	// Tags contains the thread's value for each rack tag. Standby tasks are spread over different
+	// values. The tags of a process are taken from its first thread.
+	Tags   []string
+	Had    Tasks // the thread's tasks in the previous assignment
+	Stored Tasks // the tasks for which the thread has state on disk
+	// Ready reports whether the thread may take over a running task without a warm-up. It must read
+	// only immutable data.
 	Ready func(Task) bool
 }
 
-// Application is what a streams group runs.
+// Application describes the tasks and the assignment settings of a streams group.
 type Application struct {
 	Sizes    Sizes
-	Stateful map[string]bool // by subtopology
-	Standbys int             // for each stateful task
-	Warmups  int             // at most, in the whole group; 0: tasks move at once
+	Stateful map[string]bool // the subtopologies that have state stores
+	Standbys int             // number of standby copies of each stateful task
+	Warmups  int             // maximum number of warm-up tasks in the group; if 0, tasks move at once
 }
 
-// Sticky gives each task to one thread, evenly, and where its state is if possible. A task with state moves away from its state only
-// when the new process is ready; until then it is a warm-up task there. No process gets a task twice.
+// Sticky distributes the tasks evenly over the threads, and prefers threads that already have a
+// task's state. A stateful task moves only when its new process has caught up; until then that
+// process gets a warm-up copy. No process gets a task twice.
 func Sticky(threads []Thread, app Application) []Tasks {
 	if len(threads) == 0 {
 		return nil
@@ -49,15 +53,15 @@ type sticky struct {
 	Application
 	threads []Thread
 	loads   *loadTree
-	tasks   []stickyTask   // sorted
-	first   map[string]int // by subtopology: the index of its task 0
+	tasks   []stickyTask   // all tasks, sorted by subtopology and partition
+	first   map[string]int // index in tasks of each subtopology's first task
 }
 
 type stickyTask struct {
-	Task     // with the role Active
+	Task     // always has the role Active
 	stateful bool
-	before   []holder // in the previous assignment
-	holders  []holder // in the new one; the first has it active
+	before   []holder // the task's holders in the previous assignment
+	holders  []holder // the task's holders in the new assignment; the first is the active one
 }
 
 type holder struct {
@@ -90,7 +94,7 @@ func newSticky(threads []Thread, app Application) *sticky {
 	return s
 }
 
-// find returns nil for a task that the application does not have.
+// find returns the entry of t, or nil if the application has no such task.
 func (s *sticky) find(t Task) *stickyTask {
 	if t.Partition < 0 || t.Partition >= s.Sizes[t.Set] {
 		return nil
@@ -103,7 +107,8 @@ func (s *sticky) give(t *stickyTask, role Role, thread int) {
 	s.loads.add(thread, 1)
 }
 
-// keepActive makes tasks active where their state is, as far as the quota allows. A warm-up comes first: it is a move that has begun.
+// keepActive assigns active tasks to threads that already have their state, as far as the quota
+// allows. Threads with a warm-up copy come first, so that a move in progress is completed.
 func (s *sticky) keepActive() {
 	q := newQuota(len(s.tasks), len(s.threads))
 	keep := func(task Task, thread int) {
@@ -131,7 +136,9 @@ func (s *sticky) keepActive() {
 	}
 }
 
-// warmUp takes back the moves whose new process is not ready. Warm-ups that have begun go on, before new ones begin.
+// warmUp reverts the moves whose destination has not caught up, and gives the destination a warm-up
+// task instead. If Warmups does not allow all of these, running warm-ups take precedence over new
+// warm-ups.
 func (s *sticky) warmUp() {
 	type move struct {
 		task     *stickyTask
@@ -160,8 +167,9 @@ func (s *sticky) warmUp() {
 	}
 }
 
-// waitsAt returns the thread that runs a task until the process of the thread to is ready. That is the one that ran it, or if that one
-// is gone, one with a better copy of the state than to has.
+// waitsAt reports whether t must wait before it moves to the thread to, and which thread runs it
+// meanwhile. That is the previous active thread or, if that thread has left, a thread with a better
+// copy of the state than the destination has.
 func (s *sticky) waitsAt(t *stickyTask, to int) (from int, mustWait bool) {
 	if !t.stateful || len(t.before) == 0 {
 		return 0, false
@@ -214,7 +222,9 @@ func (s *sticky) addStandbys() {
 	}
 }
 
-// standbyOf prefers threads with other tags than those that have the task, then threads that had it and have room, then idle ones.
+// standbyOf chooses the thread for another standby copy of t, or returns noThread. It considers the
+// threads that share the fewest tags with the task's holders. Among them it prefers a previous
+// holder that is below fairLoad, and otherwise takes the least loaded thread.
 func (s *sticky) standbyOf(t *stickyTask, fairLoad int) int {
 	best := s.loads.best(t.holders)
 	kept := noThread

@@ -8,14 +8,16 @@ import (
 
 const noThread = -1
 
-// loadTree counts the tasks of threads, and finds the best thread for another task without looking at all of them.
+// loadTree counts the tasks of each thread, and finds the best thread for another task without
+// visiting all threads.
 //
-// Below the root it has a level for each tag, one for processes and one for threads. Each node keeps its children in a heap, by the
-// least loaded thread below each. The tags with the fewest values come first, because a search must look below each value that the
-// holders of a task have, and with few values those lead to many processes.
+// Below the root, the tree has one level for each tag, then a level of processes, then a level of
+// threads. Each node keeps its children in a heap, ordered by the least loaded thread below each
+// child. Tags with few values are nearest to the root. Many processes share each value of such a
+// tag, so a search can rule out all of them in one step.
 type loadTree struct {
 	root      *loadNode
-	leaves    []*loadNode // by thread
+	leaves    []*loadNode // indexed by thread
 	processes int
 	tags      int
 }
@@ -24,12 +26,12 @@ type loadNode struct {
 	tree     *loadTree
 	parent   *loadNode
 	children []*loadNode
-	position int // among the children of parent
+	position int // index in parent.children
 	least    int // the least loaded thread at or below this node
 
-	value          string // of the level's tag
+	value          string // the tag value, in a node of a tag level
 	isProcess      bool
-	threads, tasks int // of a process or a thread
+	threads, tasks int // counts, maintained only in the nodes of processes and threads
 }
 
 func newLoadTree(threads []Thread) *loadTree {
@@ -86,7 +88,7 @@ func (n *loadNode) addChild(child *loadNode) *loadNode {
 	return child
 }
 
-// order makes the heaps of a new tree.
+// order initializes the heaps of n and all its descendants.
 func (n *loadNode) order() {
 	if len(n.children) == 0 {
 		return
@@ -140,7 +142,8 @@ func (t *loadTree) add(thread, tasks int) {
 	}
 }
 
-// sharedTags counts the tags in which a thread equals one of the holders of a task. allowed is false if its process is among them.
+// sharedTags counts the tags for which a thread has the same value as any holder of a task. allowed
+// is false if the thread's process already holds the task.
 func (t *loadTree) sharedTags(thread int, holders []holder) (shared int, allowed bool) {
 	process := t.leaves[thread].parent
 	if t.isHeld(process, 0, holders) {
@@ -156,7 +159,8 @@ func (t *loadTree) sharedTags(thread int, holders []holder) (shared int, allowed
 	return shared, true
 }
 
-// isHeld reports whether one of the holders is in the process n, or has the value of the tag n. height counts from the processes.
+// isHeld reports whether any holder runs in the process n or, if n is a tag node, has the tag value
+// of n. height is the number of levels by which n is above the processes.
 func (t *loadTree) isHeld(n *loadNode, height int, holders []holder) bool {
 	for _, h := range holders {
 		other := t.leaves[h.thread].parent
@@ -173,8 +177,8 @@ func (t *loadTree) isHeld(n *loadNode, height int, holders []holder) bool {
 // candidate is a thread that could get a task.
 type candidate struct{ thread, sharedTags int }
 
-// best returns the least loaded of the threads that share the fewest tags with the holders of a task, or noThread if each process is
-// among them.
+// best returns the least loaded of the threads that share the fewest tags with the holders of a
+// task. The thread is noThread if every process already holds the task.
 func (t *loadTree) best(holders []holder) candidate {
 	if len(holders) == 0 {
 		return candidate{thread: t.root.least}
@@ -195,9 +199,10 @@ type loadSearch struct {
 	visits  int // the cost of the search, for tests
 }
 
-// visit searches the child of parent at a position of its heap, and the children behind it in the heap. shared counts the tags down to
-// parent. None of the threads there shares fewer, or is less loaded than that child's least. So if those two cannot beat the best
-// candidate, nothing there can.
+// visit searches the child at the given position of parent's heap, and that child's descendants in
+// the heap. shared is the number of tags shared with the holders on the path to parent. No thread
+// in this part of the tree shares fewer tags, or has a lower load than the child's least loaded
+// thread. So visit returns early if these two bounds cannot beat the best candidate.
 func (s *loadSearch) visit(parent *loadNode, position, height, shared int) {
 	if position >= len(parent.children) {
 		return

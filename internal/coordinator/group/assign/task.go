@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Role says what a member does with a task.
+// Role is the way in which a member holds a task.
 type Role int8
 
 // The roles. Consumer and share groups only have Active.
@@ -133,13 +133,17 @@ func (s Sizes) tasks(sets ...string) (all Tasks) {
 	return all
 }
 
-// Member is a member of a consumer or share group. An assignor returns one sorted list for each. Among members with the same load it
-// gives a free partition to the first.
+// Member is a member of a consumer or share group. Among members with the same load, an assignor
+// gives a free partition to the member that comes first in its input.
 type Member struct {
 	ID       string
-	Instance string   // "" unless the member is static
-	Topics   []string // its subscription: sets, sorted; an assignor is faster if equal subscriptions are one slice
-	Had      Tasks    // in the previous assignment, sorted; several members may have had one task
+	Instance string // "" unless the member is static
+	// Topics lists the subscribed topics, sorted and in the form of Task.Set. Assignors are faster
+	// if members with equal subscriptions share one slice.
+	Topics []string
+	// Had lists the member's tasks in the previous assignment, sorted. Several members may list the
+	// same task.
+	Had Tasks
 }
 
 func hadOf(members []Member) []Tasks {

@@ -2,8 +2,9 @@ package assign
 
 import "slices"
 
-// Uniform gives each partition to one subscriber, and moves few. In the result no member has a partition that a subscriber with at least
-// two fewer could take.
+// Uniform assigns each partition to one subscriber, and moves few partitions. The result is
+// balanced: no partition could move to a subscriber that has at least two partitions fewer than its
+// owner.
 func Uniform(members []Member, sizes Sizes) []Tasks {
 	pools := poolsOf(members)
 	if isOnePool(pools, members) {
@@ -35,9 +36,9 @@ type uniform struct {
 	poolsOfMember [][]int
 	numbers       numbering
 
-	taken []bool          // by the number of a task
-	held  []map[int]Tasks // by pool and member
-	load  []int           // by member
+	taken []bool          // whether a member has kept the task, indexed by its number
+	held  []map[int]Tasks // the assigned tasks, indexed by pool and member
+	load  []int           // the number of tasks of each member
 }
 
 func newUniform(members int, pools []*pool, sizes Sizes) *uniform {
@@ -90,8 +91,9 @@ func (u *uniform) fill(pool int) {
 	}
 }
 
-// levelAll levels pools until nothing moves. That ends, because each move lowers the sum of the squares of the loads. After the first
-// round it looks only at pools with a member whose load has changed.
+// levelAll calls level until no partition moves. It terminates because each move lowers the sum of
+// the squared loads. After the first round it visits only pools with a member whose load has
+// changed.
 func (u *uniform) levelAll() {
 	pools := indexes(len(u.pools))
 	for len(pools) > 0 {
@@ -109,12 +111,14 @@ func (u *uniform) levelAll() {
 	}
 }
 
-// level moves partitions of a pool from the busiest members to the idlest. It returns the members whose load has changed, some perhaps
-// twice.
+// level moves partitions of a pool from the most loaded to the least loaded members. It returns the
+// members whose load has changed, possibly with duplicates.
 //
-// A member is in both queues, and only its entry in one of them follows its load. The other entry never matters. The highest load of a
-// holder only falls, and the lowest load only rises. So a member that has lost a partition stays within one of the highest load, and
-// never receives one. A member that has received one stays within one of the lowest load, and never loses one.
+// A member can be in both queues, but a move updates its entry in only one queue. The stale entry
+// is harmless. The highest load only falls, and the lowest load only rises. So a member that has
+// lost a partition stays within 1 of the highest load, and never receives a partition. Likewise a
+// member that has received a partition stays within 1 of the lowest load, and never loses a
+// partition.
 func (u *uniform) level(pool int) (changed []int) {
 	members := u.pools[pool].members
 	held := u.held[pool]

@@ -44,7 +44,8 @@ func topicsOf(s *records.Subtopology, group records.Copartition) ([]string, erro
 	return slices.Compact(names), nil
 }
 
-// pick returns the elements with some indexes, each once.
+// pick returns the elements at the given indexes, ignoring repeated indexes. valid is false if an
+// index is out of range.
 func pick[T any](from []T, indexes []int16) (picked []T, valid bool) {
 	for _, i := range slices.Compact(slices.Sorted(slices.Values(indexes))) {
 		if i < 0 || int(i) >= len(from) {
@@ -77,8 +78,10 @@ func (p *planner) copartition(names []string) {
 	}
 }
 
-// commonSize returns the size of a copartition group. Source topics decide it, or else repartition topics with a size of their own, or
-// else the widest topic. For Kafka all such repartition topics of the topology decide, even those outside the group.
+// commonSize returns the partition count of a copartition group. The count is taken from the
+// group's source topics, or else from repartition topics with a fixed count, or else from the
+// group's largest topic. Under kafkaRules, all fixed repartition topics of the topology count, even
+// if they are outside the group.
 func (p *planner) commonSize(sources, internal []string) int32 {
 	if len(sources) > 0 {
 		return p.sameSize(sources)
@@ -106,7 +109,8 @@ func (p *planner) commonSize(sources, internal []string) int32 {
 	return widest
 }
 
-// sameSize returns the size that some topics must all have.
+// sameSize returns the partition count of the named topics, and sets p.Problem if their counts
+// differ.
 func (p *planner) sameSize(names []string) int32 {
 	size := p.size(names[0])
 	if slices.ContainsFunc(names, func(name string) bool { return p.size(name) != size }) {

@@ -1,11 +1,11 @@
-// Package topology finds out how many tasks the topology of a streams group has, and which internal topics it needs (KIP-1071).
-// Each function takes time about linear in the size of the topology.
+// Package topology computes how many tasks the topology of a streams group has, and which internal
+// topics it needs (KIP-1071). Start at [Resolve].
 //
-// Files:
+// The size of a topic is its number of partitions, and the widest topic is the topic with the most
+// partitions. Sizes propagate from the source topics through the repartition topics to the tasks
+// and their changelogs. The topics of a copartition group are joined, and must have the same size.
 //
-//	plan.go         the tasks, the changelog topics, and what is missing
-//	repartition.go  the sizes of repartition topics
-//	copartition.go  topics that are joined have the same size
-//	index.go        look-ups that do not depend on the cluster's topics
-//	status.go       what keeps a group from working
+// The computed sizes must equal Apache Kafka's, even where Kafka's depend on iteration order.
+// Otherwise a migrated application would find its internal topics incorrectly partitioned. Clients
+// choose the topology, so each function takes roughly linear time in the topology's size.
 package topology

@@ -29,11 +29,11 @@ func Inputs(s *records.Subtopology) []string {
 	return names
 }
 
-// Index answers questions about a topology without a walk over it. It is immutable.
+// Index contains lookup tables for a topology. It is immutable.
 type Index struct {
-	Inputs     map[string][]string // by subtopology: the topics that it consumes, each once
-	Changelogs map[string][]string // by subtopology, each topic once; only those with state have an entry
-	Reader     map[string]string   // by topic: the first subtopology that consumes it
+	Inputs     map[string][]string // the distinct input topics of each subtopology
+	Changelogs map[string][]string // the distinct changelog topics of each stateful subtopology
+	Reader     map[string]string   // the first subtopology that consumes each topic
 }
 
 // NewIndex returns the index of a topology.

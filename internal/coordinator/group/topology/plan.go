@@ -18,18 +18,20 @@ const (
 
 // Plan is a topology with the sizes of its topics. It is immutable.
 type Plan struct {
-	Problem    *Status                 // nil: tasks can be assigned
-	Tasks      assign.Sizes            // nil if the existing topics do not determine it
-	TaskCount  int32                   // their sum
-	Partitions map[string]int32        // of each internal topic
-	Missing    []records.InternalTopic // to be created
+	Problem    *Status                 // why tasks cannot be assigned, or nil
+	Tasks      assign.Sizes            // number of tasks of each subtopology; nil if it cannot be determined
+	TaskCount  int32                   // total number of tasks
+	Partitions map[string]int32        // partition count of each internal topic
+	Missing    []records.InternalTopic // internal topics that must be created
 }
 
-// Resolve makes the plan. existing returns the number of partitions of a topic, or 0 if it does not exist.
+// Resolve computes the plan of a topology. existing returns the number of partitions of a topic, or
+// 0 if it does not exist.
 //
-// The sizes are Kafka's, so that an application can move between the two with its internal topics. Earlier releases of gregor gave some
-// topics other sizes, and ran some topologies that Kafka refuses. Such an application works as well, and must keep running. So if
-// Kafka's rules find a wrong size and the earlier rules find none, the earlier rules decide.
+// Partition counts follow Kafka's rules, so that an application can move between Kafka and gregor
+// with its internal topics. Earlier releases of gregor chose other counts for some topics, and
+// accepted some topologies that Kafka refuses. Those applications must keep running. So if Kafka's
+// rules find a wrong count and the earlier rules find none, Resolve uses the earlier rules.
 func Resolve(subs []records.Subtopology, existing func(topic string) int32) (*Plan, error) {
 	if len(subs) > maxSubtopologies {
 		return nil, Invalid(fmt.Sprintf("The topology has more than %d subtopologies. Split the application.", maxSubtopologies))
@@ -49,12 +51,13 @@ func (p *Plan) hasWrongSize() bool {
 	return p.Problem != nil && p.Problem.Code == IncorrectlyPartitioned
 }
 
-// rules says whose sizes a planner computes.
+// rules selects the algorithm by which a planner computes partition counts.
 type rules int8
 
 const (
-	// kafkaRules visit the subtopologies in the order of a Java HashMap of their ids. Once the repartition topics have a first size,
-	// a topic that exists counts with the size that it has.
+	// kafkaRules visit the subtopologies in the order of a Java HashMap of their ids. After
+	// sizeRepartitions, the actual partition count of an existing topic overrides the computed
+	// count.
 	kafkaRules rules = iota
 	// earlierRules visit the subtopologies in the order of the request, and do not look at internal topics until all sizes are known.
 	earlierRules
@@ -69,7 +72,7 @@ type planner struct {
 
 	isRepartition map[string]bool
 	isFixed       map[string]bool // repartition topics whose size is part of the topology
-	fixedSizes    map[int32]bool  // the sizes with which those count
+	fixedSizes    map[int32]bool  // the distinct partition counts of the topics in isFixed
 }
 
 func resolve(subs []records.Subtopology, existing func(topic string) int32, r rules) (*Plan, error) {
@@ -105,7 +108,8 @@ func (p *planner) checkSources() error {
 	return nil
 }
 
-// size returns the number of partitions with which an input of a subtopology counts, after sizeRepartitions.
+// size returns the partition count to assume for an input topic. It is valid after
+// sizeRepartitions.
 func (p *planner) size(topic string) int32 {
 	if p.rules == earlierRules && p.isRepartition[topic] {
 		return p.Partitions[topic]
@@ -123,7 +127,8 @@ func (p *planner) wrongSize(format string, args ...any) {
 	p.Missing = nil
 }
 
-// sizeTasks gives each subtopology a task, and each of its changelogs a partition, for each partition of its widest input.
+// sizeTasks gives each subtopology as many tasks as its largest input topic has partitions. Its
+// changelogs get the same number of partitions.
 func (p *planner) sizeTasks() error {
 	p.Tasks = assign.Sizes{}
 	for _, s := range p.subs {
@@ -142,7 +147,8 @@ func (p *planner) sizeTasks() error {
 		p.Tasks[s.ID] = widest
 		p.TaskCount += widest
 		for _, t := range s.Changelogs {
-			// If subtopologies share a changelog, the last decides in Kafka, and the widest did in earlier releases.
+			// If subtopologies share a changelog, Kafka uses the count of the last subtopology.
+			// Earlier releases used the largest count.
 			if p.rules == kafkaRules || widest > p.Partitions[t.Name] {
 				p.Partitions[t.Name] = widest
 			}

@@ -6,11 +6,13 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// sizeRepartitions gives a repartition topic without a size of its own the size of its writer's widest input.
+// sizeRepartitions computes the partition count of each repartition topic that has no fixed count.
+// The topic gets the count of the largest input of the subtopology that writes it.
 //
-// Kafka passes over the subtopologies again and again. The first time that it finds one with an input of a known size, it sizes that
-// one's sinks for good, even if another input turns out to be wider later. So the order decides. Here only those visits are made, in
-// the same order: visit number v is that of subtopology v%n in pass v/n.
+// Kafka makes repeated passes over the subtopologies. As soon as one input of a subtopology has a
+// known count, Kafka fixes the counts of its sinks, even if another input later turns out to be
+// larger. So the order of the visits affects the result. sizeRepartitions keeps Kafka's order, but
+// skips the visits that have no effect. Visit number v is the visit of subtopology v%n in pass v/n.
 func (p *planner) sizeRepartitions() error {
 	p.isRepartition = map[string]bool{}
 	p.isFixed = map[string]bool{}
@@ -26,7 +28,7 @@ func (p *planner) sizeRepartitions() error {
 		}
 	}
 	n := len(p.subs)
-	var visits []int // ascending
+	var visits []int // numbers of the pending visits, ascending
 	hasVisit := make([]bool, n)
 	for i := range p.subs {
 		if p.widestKnownInput(&p.subs[i]) > 0 {

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Status is what a heartbeat response tells a member about its group. The texts are Kafka's.
+// Status is a condition of a group that heartbeat responses report to its members. The texts are
+// Kafka's.
 type Status struct {
 	Code   int8
 	Detail string

@@ -21,9 +21,10 @@ type Ack struct {
 	Types       []int8
 }
 
-// Acknowledge applies valid acknowledgements to the records that owner holds. It passes over records that are finished, whoever has
-// finished them: a consumer gets one answer for the whole partition, so an error would tell it that its own records have failed too.
-// After an error nothing has changed.
+// Acknowledge applies acks, which must have passed Valid, to the records that owner holds. It
+// ignores records that are already finished, even by another consumer: the response has one error
+// code for the whole partition, so an error would also fail the owner's other records. If
+// Acknowledge returns an error, the window is unchanged.
 func (w *Window) Acknowledge(owner string, acks []Ack, nowMs int64) error {
 	if err := w.check(owner, acks); err != nil {
 		return err
@@ -142,7 +143,7 @@ func (w *Window) Deadline() (atMs int64, ok bool) {
 // Dead is a range of records for the dead-letter queue.
 type Dead struct {
 	Range
-	Rejected bool // otherwise they were delivered too often
+	Rejected bool // true if a consumer rejected the records, false if they were delivered too often
 }
 
 // Dead returns the records that Changes has reported as Archiving.
@@ -155,13 +156,14 @@ func (w *Window) Dead() (all []Dead) {
 	return all
 }
 
-// Archive ends records of Dead. The ranges must ascend.
+// Archive moves records that Dead has returned to the state Archived. The ranges must be in
+// ascending order.
 func (w *Window) Archive(ranges []Range) {
 	bounds := make([]int64, 0, 2*len(ranges))
 	for _, r := range ranges {
 		bounds = append(bounds, r.First, r.Last+1)
 	}
-	w.cutAll(bounds) // the ranges may have been joined with records that died later
+	w.cutAll(bounds) // the spans may have been merged with records that died later
 	for _, r := range ranges {
 		for s := range w.within(r.First, r.Last) {
 			if s.state == sharestate.Archiving {

@@ -4,12 +4,12 @@ import (
 	"gregor/internal/coordinator/sharestate"
 )
 
-// Grant collects what one fetch acquires.
+// Grant contains the limits of one fetch, and collects the ranges that it acquires.
 type Grant struct {
 	Owner     string
 	NowMs     int64
-	Wanted    int64 // records that it still wants; the fetch ends at 0 or below
-	Exact     bool  // no more than Wanted; otherwise a batch of the log is acquired to its end
+	Wanted    int64 // number of records still to acquire; the fetch ends at 0 or below
+	Exact     bool  // never exceed Wanted, even to finish a batch of the log
 	RangeSize int64 // a range with this many records is not continued with the next batch
 
 	Ranges []Range
@@ -21,7 +21,8 @@ type Range struct {
 	Deliveries  int16
 }
 
-// Next returns the first offset that can be acquired, if the log has it. ok is false while the window is full.
+// Next returns the first offset that can be acquired, which may be the end of the log. ok is false
+// while the window is full.
 func (w *Window) Next() (offset int64, ok bool) {
 	w.tidy()
 	for i := range w.spans {
@@ -32,7 +33,8 @@ func (w *Window) Next() (offset int64, ok bool) {
 	return w.end, w.end-w.start < w.MaxLocks
 }
 
-// Skip gives up available records that nobody can get: they are deleted, compacted away, or aborted.
+// Skip archives the available records from first to last. It is for records that cannot be
+// delivered, because they are deleted, compacted or aborted.
 func (w *Window) Skip(first, last int64) {
 	for s := range w.within(first, last) {
 		if s.state == sharestate.Available {
@@ -44,14 +46,15 @@ func (w *Window) Skip(first, last int64) {
 	}
 }
 
-// maxOverrun is how many records a window may have beyond MaxLocks, because a batch of the log is acquired to its end. A compressed
-// batch may have millions, and each record may get a state of its own.
+// maxOverrun limits how far a window may exceed MaxLocks in order to acquire a batch to its end. It
+// bounds the memory: a compressed batch may contain millions of records, and each may need its own
+// span.
 const maxOverrun = 100_000
 
 // Acquire locks the available records of one batch of the log. It reports whether there were any, and whether the fetch can go on with
 // the next batch.
 func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
-	suspects := int64(0) // acquired in this batch
+	suspects := int64(0) // number of often-failed records acquired from this batch; see suspect
 	for at := max(first, w.start); at <= last; {
 		s := span{last: last}
 		if at < w.end {
@@ -88,8 +91,10 @@ func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
 	return acquired, g.Wanted > 0 && suspects == 0
 }
 
-// suspect reports whether records have failed often, and how many of their batch are delivered together then. One record that crashes
-// its consumers would use up the deliveries of its neighbours. So the portions are halved, and the last delivery is of one record.
+// suspect reports whether records with this delivery count have failed often, and returns how many
+// records of their batch may be delivered together. A single record that crashes its consumers
+// would otherwise use up the deliveries of its neighbours. So each further delivery is half as
+// large, and the last delivery contains one record.
 func (w *Window) suspect(deliveries int16, batchSize int64) (most int64, is bool) {
 	switch from := max(2, (w.MaxDeliveries+1)/2); {
 	case deliveries < from:

@@ -17,7 +17,8 @@ type Refusal struct {
 func (r Refusal) Error() string { return r.Text }
 func (r Refusal) Unwrap() error { return r.Err }
 
-// Valid reports whether acknowledgements ascend and have known types, up to highest.
+// Valid reports whether acks are in ascending order without overlaps, and use only the types from
+// Gap to highest.
 func Valid(acks []Ack, highest int8) bool {
 	previous := int64(-1)
 	for _, a := range acks {
@@ -54,7 +55,7 @@ func (w *Window) check(owner string, acks []Ack) error {
 			switch {
 			case s.state == sharestate.Available:
 				return errNotAcquired
-			case s.state != sharestate.Acquired: // finished
+			case s.state != sharestate.Acquired: // the records are finished, and are ignored
 			case s.owner != owner:
 				return Refusal{kerr.InvalidRecordState, "Member is not the owner of batch record"}
 			default:

@@ -1,4 +1,4 @@
-// Package flight is the state machine of the records in flight of one share partition (KIP-932).
+// Package flight is the state machine for the in-flight records of one share partition (KIP-932).
 //
 //	            acquire            accept
 //	Available ----------> Acquired -------> Acknowledged
@@ -7,8 +7,13 @@
 //	   release, lock expires     reject, or             is in the dead-letter
 //	                             too many deliveries    queue, if there is one
 //
-// window.go has the state, acquire.go the first arrow, and acknowledge.go the others. check.go decides which acknowledgements are taken.
-// No operation takes more than linear time in the spans of the window and the size of its arguments, apart from binary searches.
+// A [Window] stores these states as spans of consecutive offsets. A record is done when it is
+// Acknowledged or Archived, and the window's start moves past records that are done. An acquired
+// record has exactly one owner.
+//
+// A Window does no I/O, reads no clock, and is not safe for concurrent use. The caller must store
+// the result of [Window.Changes] before it confirms an acknowledgement. Apart from binary searches,
+// each operation takes at most linear time in the number of spans and the size of its arguments.
 package flight
 
 import (
@@ -29,12 +34,13 @@ type Rules struct {
 	DeadLetters   bool  // the group has a dead-letter queue
 }
 
-// Window has the state of each record from start to end. Those before are done, and those after were never delivered.
+// Window tracks the state of each record in the offset range [start, end). Earlier records are
+// done, and later records were never delivered.
 type Window struct {
 	Rules
 	start, end int64
-	spans      []span // without holes
-	changed    bool   // since the last call of Changes
+	spans      []span // sorted; they cover [start, end) without holes
+	changed    bool   // whether there are changes that Changes has not returned yet
 }
 
 // span is a range of offsets in the same condition.
@@ -47,9 +53,10 @@ type condition struct {
 	state      int8
 	deliveries int16
 	unsaved    bool
-	rejected   bool // why it is Archiving; not stored
+	rejected   bool // the records are Archiving because a consumer rejected them; not stored
 
-	// The lock is not stored. A new leader delivers the records again.
+	// owner and untilMs describe the lock of acquired records. Locks are not stored, so a new
+	// leader delivers the records again.
 	owner   string
 	untilMs int64
 }
@@ -73,7 +80,8 @@ func New(start int64, batches []sharestate.Batch) *Window {
 	return w
 }
 
-// within yields the spans from first to last. It widens the window and cuts spans so that they fit.
+// within yields the spans that cover the offsets from first to last. It extends the window to last
+// if necessary, and splits spans at both bounds.
 func (w *Window) within(first, last int64) iter.Seq[*span] {
 	return func(yield func(*span) bool) {
 		first = max(first, w.start)
@@ -94,13 +102,15 @@ func (w *Window) within(first, last int64) iter.Seq[*span] {
 	}
 }
 
-// overlapping returns the spans that have offsets from first to last. It cuts none.
+// overlapping returns the spans that overlap the offsets from first to last, without splitting
+// them.
 func (w *Window) overlapping(first, last int64) []span {
 	to := sort.Search(len(w.spans), func(i int) bool { return w.spans[i].first > last })
 	return w.spans[w.find(first):to]
 }
 
-// find returns the index of the span with an offset, or the number of spans.
+// find returns the index of the span that contains offset, or len(w.spans) if offset is beyond the
+// window.
 func (w *Window) find(offset int64) int {
 	return sort.Search(len(w.spans), func(i int) bool { return w.spans[i].last >= offset })
 }
@@ -116,7 +126,8 @@ func (w *Window) cut(offset int64) int {
 	return i + 1
 }
 
-// cutAll makes spans begin at ascending offsets. It moves each span once; a call of cut for each offset would move all later spans again.
+// cutAll is like cut, but takes several offsets in ascending order. It moves each span only once,
+// whereas repeated calls of cut would take quadratic time.
 func (w *Window) cutAll(offsets []int64) {
 	if len(offsets) == 0 {
 		return
@@ -136,7 +147,8 @@ func (w *Window) cutAll(offsets []int64) {
 	w.spans = slices.Replace(w.spans, from, to, pieces...)
 }
 
-// tidy moves the start over the records that are done, and joins equal neighbours.
+// tidy advances the start past the records that are done, and merges adjacent spans with equal
+// conditions.
 func (w *Window) tidy() {
 	kept := w.spans[:0]
 	for _, s := range w.spans {
@@ -149,13 +161,13 @@ func (w *Window) tidy() {
 			kept = append(kept, s)
 		}
 	}
-	if cap(kept) > 1024+8*len(kept) { // a large batch is done
+	if cap(kept) > 1024+8*len(kept) { // free the memory after a large batch
 		kept = append([]span(nil), kept...)
 	}
 	w.spans = kept
 }
 
-// set gives a span a state that must be stored.
+// set changes the state of a span, releases its lock, and marks it as unsaved.
 func (w *Window) set(s *span, state int8) {
 	s.condition = condition{state: state, deliveries: s.deliveries, unsaved: true}
 	w.changed = true
@@ -182,7 +194,7 @@ func (w *Window) Changes() sharestate.State {
 			b.State, b.Deliveries = sharestate.Available, s.deliveries-1
 		}
 		s.unsaved = false
-		if n := len(out.Batches); n > 0 && continues(out.Batches[n-1], b) { // they differ only in what is not stored
+		if n := len(out.Batches); n > 0 && continues(out.Batches[n-1], b) { // merge spans that differ only in fields that are not stored
 			out.Batches[n-1].Last = b.Last
 		} else {
 			out.Batches = append(out.Batches, b)
