@@ -160,10 +160,10 @@ type ask struct {
 	wait      int // answer when the total has reached this value
 	after     int64
 	many      int   // write that many ones, all or none
-	divisible bool  // ... or in several batches
+	divisible bool  // allows the records of many to be split over several batches
 	txn       int64 // add in the transaction of this producer
 	guard     uint64
-	send      int // send it to the outbox
+	send      int // a number to send to the outbox
 }
 
 func newSum(int32) Machine[ask, int] { return &sum{waiting: map[Token]int{}, txn: map[int64]int{}} }

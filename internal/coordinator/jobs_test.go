@@ -80,7 +80,7 @@ func (s *scriptedShard) want(want ...string) {
 	s.happened = nil
 }
 
-// do makes a decision and answers it. It notes an error.
+// do runs decide as one decision, and replies. An error is added to the list that want checks.
 func (s *scriptedShard) do(decide func(*scripted, *Effects[int])) {
 	event := func(m *scripted, t Token, out *Effects[int]) {
 		decide(m, out)
@@ -143,7 +143,7 @@ func TestResultOfAJobNeverReachesAnotherMachine(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.want(ErrAppend.Error())
 
-		// A worker saw that the old machine was there, and was then held up until now.
+		// Simulate a worker that checked the old machine's context, and was then delayed until now.
 		dropped, drop := context.WithCancel(context.Background())
 		drop()
 		late := func(*scripted, Token, *Effects[int]) { s.note("late") }

@@ -232,7 +232,7 @@ func TestResignation(t *testing.T) {
 		l := &memoryLog{}
 		b.lead(3, l)
 		w := b.ask(ask{wait: 100})
-		b.r.Resigned(0, 2) // of an old epoch
+		b.r.Resigned(0, 2) // an old epoch, which must be ignored
 		synctest.Wait()
 		b.wantNone(w)
 		b.r.Resigned(0, 3)
@@ -351,7 +351,7 @@ func TestCloseEndsAllGoroutines(t *testing.T) {
 		}
 		r.Elected(2, 2, &memoryLog{})
 		r.Close()
-		r.Elected(3, 9, &memoryLog{}) // too late
+		r.Elected(3, 9, &memoryLog{}) // must be ignored after Close
 		synctest.Wait()               // a goroutine reports its end just before it ends
 		buf := make([]byte, 1<<20)
 		if stacks := string(buf[:runtime.Stack(buf, true)]); strings.Contains(stacks, "(*Shard") {

@@ -33,7 +33,7 @@ type regexMember struct {
 	group, id, regex string
 	principal        string
 	denied           []string
-	questions        int // about its permissions
+	questions        int // number of permission checks for this member
 
 	epoch   int32
 	tasks   assign.Tasks
@@ -258,7 +258,7 @@ func TestCostlyExpressionsTakeTurns(t *testing.T) {
 		w.runJob(0)
 		if _, ok := slow[0].receive(); ok {
 			answeredWhileScanning = w.m.epochGroups["slow0"].soft.expressions[slowRegex].scanning
-			w.addTopics("0000000000000007") // before the place that the scan has reached
+			w.addTopics("0000000000000007") // sorts before the name that the scan has reached
 		}
 	}
 	if !answeredWhileScanning {

@@ -299,7 +299,8 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 	})
 }
 
-// Each history ends with a heartbeat whose records a failover cuts, at each place in turn.
+// Each case ends with a heartbeat. A failover truncates that heartbeat's records, at every possible
+// point in turn.
 func TestAFailoverInsideADecisionLosesNoChange(t *testing.T) {
 	for name, change := range map[string]func(*targetWorld, *targetMember){
 		"subscription": func(_ *targetWorld, mb *targetMember) { mb.topics = []string{"t"} },

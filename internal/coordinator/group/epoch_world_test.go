@@ -89,7 +89,7 @@ func heartbeatOf(kind Kind, group, member string, epoch int32, topics []string, 
 type beatAnswer struct {
 	code            int16
 	epoch, interval int32
-	tasks           assign.Tasks // nil: as before
+	tasks           assign.Tasks // nil if the assignment is unchanged
 	text            string
 }
 

@@ -150,7 +150,8 @@ func TestKafkaLoadsTheDeletionOfAGroupWithAStrayTarget(t *testing.T) {
 	}
 }
 
-// The way back: whatever types one name goes through, Apache Kafka loads our log, whole or compacted, and finds the same group.
+// Whichever types a group id goes through, Apache Kafka must load our log, whole or compacted, and
+// find the same group.
 func TestKafkaLoadsWhatWeWrite(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()

@@ -88,7 +88,8 @@ func (c *classicConsumer) syncRequest(isLeader bool) *kmsg.SyncGroupRequest {
 	return req
 }
 
-// A client that is told the epoch 0 sends it back without the other fields of a join, and that is an error which ends it.
+// A client that received epoch 0 would send it back without the other fields of a join, and get a
+// fatal error.
 func TestUpgradeInTheFirstJoinPhaseGivesNoMemberTheJoinEpoch(t *testing.T) {
 	w := newWorld()
 	w.config.Cluster.OffloadAll = true

@@ -220,13 +220,13 @@ func (h *history) failover(t *rapid.T) {
 
 func (h *history) check() {
 	t, w := h.t, h.w
-	// Replay.
+	// A replay of the log must give the same hard state.
 	config := func() Config { return w.config }
 	again := replayed(config, w.log, w.markers)
 	if a, b := hardState(w.m), hardState(again); a != b {
 		t.Fatalf("the machine has\n%s\nafter a replay it has\n%s", a, b)
 	}
-	// Counters.
+	// The counters of each group must match its members.
 	for id, g := range w.m.groups {
 		if err := g.live.sound(); err != nil {
 			t.Fatalf("group %s: %v", id, err)

@@ -278,8 +278,8 @@ func TestHeartbeatLeavesTheLedgerAloneUnlessSomethingIsToDo(t *testing.T) {
 	}
 }
 
-// A group that is deleted and created again goes through the same epochs. What a check of the earlier group has missed was deleted on
-// purpose, and must not make the new group start at offset 0.
+// A recreated group repeats the epochs of its predecessor. State that the predecessor's check found
+// missing was deleted on purpose, so the result must not make the new group start at offset 0.
 func TestCheckOfADeletedGroupIsIgnored(t *testing.T) {
 	w := sharingWorld(2, "a")
 	w.elect()

@@ -66,7 +66,7 @@ func TestRequestsAboutManyGroupsTakeSteps(t *testing.T) {
 	w, ids := worldOfManyGroups()
 	for _, c := range []struct {
 		request kmsg.Request
-		each    string // is in the answer once for each group
+		each    string // text that the answer contains once for each group
 	}{
 		{&kmsg.ListGroupsRequest{}, "Empty"},
 		{&kmsg.DescribeGroupsRequest{Groups: ids}, "is Empty"},

@@ -19,7 +19,7 @@ type streamsApp struct {
 	threads []*streamThread
 	stores  []string // the changelogs of the subtopology
 
-	starts, ends map[string][]int64 // what their leaders say
+	starts, ends map[string][]int64 // the offsets that the changelogs' leaders return
 	measurements int
 }
 
@@ -131,8 +131,8 @@ func warmingUp(t *testing.T, stores ...string) (*streamsApp, *streamThread) {
 func TestAWarmupEndsWhenItsLagIsAcceptable(t *testing.T) {
 	for _, c := range []struct {
 		what             string
-		offset, end      int64 // that the member reports
-		logStart, logEnd int64 // of the first of two changelogs; the other is empty
+		offset, end      int64 // the values that the member reports
+		logStart, logEnd int64 // bounds of the first changelog; the second changelog is empty
 		want             string
 	}{
 		{"all changelogs are empty", 0, unknownEnd, 0, 0, "[t/1]"},
@@ -236,7 +236,7 @@ func TestAWarmupEndsAfterAFailoverAndWhenWarmupsAreTurnedOff(t *testing.T) {
 	a, b := warmingUp(t, "log")
 	b.report(1, 0, unknownEnd)
 	a.beat(b)
-	b.offsets, b.ends = nil, nil // a client does not repeat itself
+	b.offsets, b.ends = nil, nil // a client omits offsets that have not changed
 	a.elect()
 	a.run(10)
 	a.expect("after a failover", b, "[t/1]")

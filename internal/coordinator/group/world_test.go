@@ -20,12 +20,12 @@ type world struct {
 	config  Config
 	m       *Machine
 	now     int64 // by the wall clock
-	aheadMs int64 // of the monotonic clock; not zero, so that all tests notice if the two are mixed up
+	aheadMs int64 // lead of the wall clock over the monotonic clock; nonzero to expose mix-ups
 	log     []coordinator.Record
 	markers map[int]coordinator.Marker // transaction markers, at the position of an empty record in the log
 
 	hold      bool // appended records are not committed
-	committed int  // number of records
+	committed int  // number of committed records
 	waiting   []coordinator.Reply[kmsg.Response]
 
 	holdJobs bool // jobs wait for runJob; otherwise they run right after the decision that started them
@@ -33,7 +33,7 @@ type world struct {
 
 	token    coordinator.Token
 	ids      int
-	work     Work // the last that was given out
+	work     Work // the last work that the machine has handed out
 	answered map[coordinator.Token]kmsg.Response
 	story    strings.Builder // what has happened since the last take
 }

@@ -12,13 +12,14 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// ledger knows who holds each record. A consumer enters a record after it has acquired it, and takes it out before it gives it up. So
-// if two entries meet, the broker gave the record to both.
+// ledger tracks which consumer holds each record. A consumer registers a record after acquiring it,
+// and unregisters it before releasing it. So two overlapping registrations prove that the broker
+// gave the record to both consumers.
 type ledger struct {
 	t       *testing.T
 	mu      sync.Mutex
 	records map[ident.TopicIDPartition][]ledgerEntry // by offset
-	left    int                                      // not accepted yet
+	left    int                                      // number of records that are not accepted yet
 }
 
 type ledgerEntry struct {

@@ -23,8 +23,8 @@ type fakeCoordinator struct {
 
 	mu      sync.Mutex
 	machine *sharestate.Machine
-	epoch   int32 // of the last initialization
-	writes  int   // that have arrived
+	epoch   int32 // state epoch of the last initialization
+	writes  int   // number of writes received
 	hook    func(sharestate.Event) *kerr.Error
 }
 
@@ -71,7 +71,7 @@ func (c *fakeCoordinator) decide(e sharestate.Event) sharestate.Result {
 	return out.Replies[0].Body
 }
 
-// do is an operation of somebody else: the group coordinator, or another leader.
+// do performs an operation on behalf of the group coordinator or another leader.
 func (c *fakeCoordinator) do(op sharestate.Op, tp ident.TopicIDPartition, s sharestate.State) sharestate.State {
 	c.t.Helper()
 	if op == sharestate.Write { // a leader reads first
@@ -108,7 +108,8 @@ func (c *fakeCoordinator) refuse(op sharestate.Op, err *kerr.Error) {
 	c.intercept(op, func() *kerr.Error { return err })
 }
 
-// hold delays the operations of a kind. Each value that is sent lets one through, and closing the channel all.
+// hold blocks all operations of a kind. Sending on the channel releases one operation, and closing
+// it releases all.
 func (c *fakeCoordinator) hold(op sharestate.Op) chan<- struct{} {
 	gate := make(chan struct{})
 	c.intercept(op, func() *kerr.Error {

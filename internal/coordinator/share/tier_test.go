@@ -12,7 +12,7 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// fakeTier has one batch of t0. It is on its way until a test lets it arrive.
+// fakeTier is a remote tier with one batch of t0. Reads stay pending until the test completes them.
 type fakeTier struct {
 	replica.Tier // nil: share groups only read
 

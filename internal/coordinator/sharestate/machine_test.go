@@ -11,7 +11,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestWritesAgainstAList compares with one state for each offset, after a replay of a log that is pruned now and then.
+// TestWritesAgainstAList compares the machine with a model that has one state for each offset. The
+// machine is reloaded from a log that is pruned at random times.
 func TestWritesAgainstAList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		config := func() Config {

@@ -23,7 +23,7 @@ import (
 type brokers struct {
 	t       *testing.T
 	mu      sync.Mutex
-	leaders map[ident.TopicPartition]int32 // of existing partitions
+	leaders map[ident.TopicPartition]int32 // the leader of each existing partition
 	asked   []*markersAsked
 }
 

@@ -12,8 +12,8 @@ import (
 // endingWorld has the transactional id "a", whose transaction is committed but lacks its markers.
 type endingWorld struct {
 	*world
-	end *endTxn        // the request that has ended it
-	add *addPartitions // begins the next one
+	end *endTxn        // the request that ended the transaction
+	add *addPartitions // a request that begins the next transaction
 }
 
 func newEndingWorld(version int16) endingWorld {

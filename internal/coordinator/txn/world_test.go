@@ -20,11 +20,11 @@ type world struct {
 	config  Config
 	m       *Machine
 	now     int64 // by the wall clock
-	aheadMs int64 // of the monotonic clock; not zero, so that all tests notice if the two are mixed up
+	aheadMs int64 // lead of the wall clock over the monotonic clock; nonzero to expose mix-ups
 	log     []coordinator.Record
 
 	hold      bool // appended records are not committed
-	committed int  // number of records
+	committed int  // number of committed records
 	waiting   []coordinator.Reply[Reply]
 	outgoing  []outgoing
 	sent      []*Markers // markers sent since the last failover

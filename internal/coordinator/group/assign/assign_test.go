@@ -45,7 +45,8 @@ func holders(t *rapid.T, members []Member, sizes Sizes, result []Tasks) map[Task
 	return of
 }
 
-// mostKept is the simple version of spread: it counts what members can keep if those that had most get the larger parts.
+// mostKept is a naive reference for spread. It counts the tasks that members can keep if the
+// members that had the most tasks get the larger shares.
 func mostKept(members []Member, tasks Tasks) (kept int) {
 	var had []int
 	for _, m := range members {
