@@ -7,7 +7,7 @@ import (
 )
 
 // Java's hash codes, and Kafka's partitions for them with 50 partitions.
-func TestPartitionOf(t *testing.T) {
+func TestPartitionOfAgreesWithKafka(t *testing.T) {
 	for _, c := range []struct {
 		key       string
 		hash      int32

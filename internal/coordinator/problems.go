@@ -19,18 +19,18 @@ type ProblemFinder interface {
 
 // shardProblems holds the health problems of a shard and of its machine.
 type shardProblems struct {
-	failed    shardWork // the operation that failed last; used only by the event loop
+	failed    shardOp // the operation that failed last; used only by the event loop
 	failures  health.Recent
 	ofMachine atomic.Pointer[[]health.Problem]
 }
 
-// shardWork identifies an operation of a shard that can fail.
-type shardWork int8
+// shardOp identifies an operation of a shard that can fail.
+type shardOp int8
 
 const (
-	noWork shardWork = iota
-	loadWork
-	appendWork
+	noOp shardOp = iota
+	loadOp
+	appendOp
 )
 
 // ReportProblems reports the shards that keep failing, and the problems of all machines. topic is
@@ -54,7 +54,7 @@ func (r *Runtime[E, R]) ReportProblems(topic string, report health.Report) {
 }
 
 // noteFailure notes that loading or appending has failed.
-func (s *Shard[E, R]) noteFailure(w shardWork, err error) {
+func (s *Shard[E, R]) noteFailure(w shardOp, err error) {
 	s.problems.failed = w
 	s.problems.failures.Note(health.CoordinatorFailed, "", fmt.Sprint(err))
 	s.problems.ofMachine.Store(nil)
@@ -63,9 +63,9 @@ func (s *Shard[E, R]) noteFailure(w shardWork, err error) {
 // noteSuccess clears the shard's failure if w is the operation that failed. In particular a
 // successful load does not clear a failed append, because the shard reloads after every failed
 // append.
-func (s *Shard[E, R]) noteSuccess(w shardWork) {
+func (s *Shard[E, R]) noteSuccess(w shardOp) {
 	if s.problems.failed == w {
-		s.problems.failed = noWork
+		s.problems.failed = noOp
 		s.problems.failures.Clear(health.CoordinatorFailed, "")
 	}
 }

@@ -157,10 +157,10 @@ func (s *Shard[E, R]) run() {
 	pauses := backoff.Backoff{First: minBackoff, Max: maxBackoff}
 	for {
 		started := s.options.Clock.Now()
-		failed := loadWork
+		failed := loadOp
 		err := s.load()
 		if err == nil {
-			s.noteSuccess(loadWork)
+			s.noteSuccess(loadOp)
 			err = s.awaitCommitted()
 		}
 		if err == nil && s.setState(serving) {
@@ -175,7 +175,7 @@ func (s *Shard[E, R]) run() {
 				close(s.loaded)
 			}
 			pauses.Reset()
-			failed = appendWork
+			failed = appendOp
 			err = s.serve()
 		}
 		// The machine may have applied records that never reached the log, so it cannot be used
@@ -253,7 +253,7 @@ func (s *Shard[E, R]) serve() error {
 	s.machineContext = ctx
 	var out Effects[R]
 	s.machine.Elected(s.clock.Now(), &out)
-	if err := s.carryOut(&out); err != nil {
+	if err := s.execute(&out); err != nil {
 		return err
 	}
 	for {
@@ -313,7 +313,7 @@ func (s *Shard[E, R]) tick(now clock.Time, out *Effects[R]) error {
 		}
 		out.reset()
 		s.machine.Tick(now, out)
-		if err := s.carryOut(out); err != nil {
+		if err := s.execute(out); err != nil {
 			return err
 		}
 	}
@@ -330,14 +330,14 @@ func (s *Shard[E, R]) decide(taken []submission[E, R], now clock.Time, out *Effe
 		case sub.startedIn == s.machineContext:
 			out.reset()
 			s.machine.Decide(0, sub.event, now, out)
-			err = s.carryOut(out)
+			err = s.execute(out)
 		case sub.startedIn != nil:
 			// Ignore the result of a job that an earlier machine started. The result may depend on
 			// records that were never written.
 		default:
 			out.reset()
 			s.machine.Decide(s.replies.open(sub.done), sub.event, now, out)
-			err = s.carryOut(out)
+			err = s.execute(out)
 		}
 		if err != nil {
 			var none R
@@ -358,10 +358,10 @@ func (s *Shard[E, R]) takeInbox() []submission[E, R] {
 	return taken
 }
 
-// carryOut executes a decision. It applies the records to the machine, so that the next decision
+// execute executes a decision. It applies the records to the machine, so that the next decision
 // sees them, and adds them to the batch that flush appends. After an error the caller must discard
 // the machine.
-func (s *Shard[E, R]) carryOut(out *Effects[R]) error {
+func (s *Shard[E, R]) execute(out *Effects[R]) error {
 	s.startJobs(out.Jobs)
 	if len(out.Records) > 0 && out.Records[0].ProducerID != NoProducer {
 		if refused, err := s.appendTransactional(out); refused || err != nil {
@@ -426,7 +426,7 @@ func (s *Shard[E, R]) flush(now clock.Time) error {
 			return err
 		}
 		s.batch.appended(last + 1)
-		s.noteSuccess(appendWork)
+		s.noteSuccess(appendOp)
 	}
 	// The write timeout limits the wait for the followers, so it starts only after the append.
 	s.replies.setDeadline(s.clock.MonotonicMs() + s.options.WriteTimeoutMs())

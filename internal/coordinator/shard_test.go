@@ -227,7 +227,7 @@ func TestUncommittedEndDoesNotHoldUpForEver(t *testing.T) {
 	})
 }
 
-func TestResignation(t *testing.T) {
+func TestStaleElectionsAndResignationsAreIgnored(t *testing.T) {
 	in(t, func(b *bench) {
 		l := &memoryLog{}
 		b.lead(3, l)
@@ -301,7 +301,7 @@ func TestCorruptLogIsNotServed(t *testing.T) {
 	})
 }
 
-func TestTimers(t *testing.T) {
+func TestTimersFireAtTheirDeadlines(t *testing.T) {
 	in(t, func(b *bench) {
 		l := &memoryLog{}
 		b.lead(1, l)
@@ -321,7 +321,7 @@ func TestTimers(t *testing.T) {
 	})
 }
 
-func TestDecisionsAreNotCutUnlessTheyMayBe(t *testing.T) {
+func TestOnlyDivisibleDecisionsSpanBatches(t *testing.T) {
 	in(t, func(b *bench) {
 		l := &memoryLog{}
 		b.lead(1, l)

@@ -65,7 +65,7 @@ func TestRefusedProducerHarmsNobody(t *testing.T) {
 	})
 }
 
-func TestMarkOfWhoDoesNotLead(t *testing.T) {
+func TestMarkerFailsOnABrokerThatDoesNotLead(t *testing.T) {
 	in(t, func(b *bench) { b.want(b.mark(Marker{}), 0, ErrNotCoordinator) })
 }
 

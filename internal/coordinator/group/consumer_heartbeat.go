@@ -21,7 +21,7 @@ func (m *Machine) answerConsumer(h heldHeartbeat, resolved *resolution) {
 
 // consumerHeartbeat handles ConsumerGroupHeartbeat. Fields that are null have not changed since the member's last heartbeat.
 func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest, resolved *resolution, r *kmsg.ConsumerGroupHeartbeatResponse) *failure {
-	b := consumerBeat(c, req)
+	b := parseConsumerHeartbeat(c, req)
 	if f := cmp.Or(b.check(), m.checkConsumer(req)); f != nil {
 		return f
 	}
@@ -40,7 +40,7 @@ func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRe
 		r.MemberEpoch = b.epoch
 		return nil
 	}
-	mb, changed, f := m.enter(g, b)
+	mb, changed, f := m.admit(g, b)
 	if f != nil {
 		return f
 	}
@@ -70,7 +70,7 @@ func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRe
 	return nil
 }
 
-func consumerBeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *memberHeartbeat {
+func parseConsumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *memberHeartbeat {
 	b := &memberHeartbeat{kind: Consumer, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
 	if req.Topics != nil {
 		b.owned = assign.Tasks{}

@@ -33,8 +33,8 @@ type regexWork struct {
 	// heartbeats runs the long jobs of held heartbeats, and scans runs the long jobs of background
 	// scans. A shard thus runs at most two long jobs for all expressions, so costly expressions
 	// cannot crowd out other jobs.
-	heartbeats jobLine
-	scans      jobLine
+	heartbeats serialJobs
+	scans      serialJobs
 
 	sweeper sweeper
 }
@@ -91,7 +91,7 @@ func (m *Machine) resolveFirst(group string) {
 	if r == nil {
 		r = &resolution{heartbeat: *h}
 	}
-	m.start(r.shortJobCost(), r.run)
+	m.startJob(r.shortJobCost(), r.run)
 	if r.advances && r.matching.version != 0 {
 		m.startSweep()
 	}
@@ -146,7 +146,7 @@ func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 		advances = !e.scanning && e.version != m.cluster.TopicsVersion
 	}
 	view := m.viewOf(mb, regex, h.caller)
-	if !advances && view.of == x.found {
+	if !advances && view.checked == x.found {
 		return nil
 	}
 	return &resolution{heartbeat: *h, cluster: *m.cluster, isNew: !x.accepted, advances: advances, matching: x, view: view}
@@ -167,7 +167,7 @@ func (m *Machine) viewOf(mb *epochMember, regex string, c Caller) *regexView {
 			return v
 		}
 	}
-	return &regexView{regex: regex, access: now, checkedMs: m.now, of: &topicList{}}
+	return &regexView{regex: regex, access: now, checkedMs: m.now, checked: &topicList{}}
 }
 
 // shortJobCost estimates the cost of a heartbeat's first job. A job that only matches a few new
@@ -177,7 +177,7 @@ func (r *resolution) shortJobCost() int64 {
 		return 1
 	}
 	steps := 0
-	if r.view.of != r.matching.found {
+	if r.view.checked != r.matching.found {
 		steps = len(r.matching.found.names) * stepsPerACL
 	}
 	if r.advances {
@@ -224,7 +224,7 @@ func (r *resolution) apply(m *Machine) {
 	if r.unfinished {
 		r.long = true
 		work.heartbeats.add(func() bool {
-			m.start(longJobSteps/stepsPerJobCost, r.run)
+			m.startJob(longJobSteps/stepsPerJobCost, r.run)
 			return true
 		})
 		return
@@ -245,15 +245,15 @@ func (r *resolution) apply(m *Machine) {
 	m.resolveFirst(group)
 }
 
-// jobLine starts jobs one after the other.
-type jobLine struct {
+// serialJobs starts jobs one after the other.
+type serialJobs struct {
 	running bool
 	waiting []func() bool
 }
 
 // add calls start once all earlier jobs have finished. start reports whether it has started a job.
 // If it has, the job's outcome must call finished.
-func (l *jobLine) add(start func() bool) {
+func (l *serialJobs) add(start func() bool) {
 	l.waiting = append(l.waiting, start)
 	if !l.running {
 		l.finished()
@@ -261,7 +261,7 @@ func (l *jobLine) add(start func() bool) {
 }
 
 // finished records that the running job has ended, and starts the next job.
-func (l *jobLine) finished() {
+func (l *serialJobs) finished() {
 	l.running = false
 	for !l.running && len(l.waiting) > 0 {
 		start := l.waiting[0]

@@ -76,7 +76,7 @@ func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (mat
 		}
 		program = parsed.Compile()
 		x.accepted = true
-		if isWorthKeeping(program, x.regex) {
+		if isCacheable(program, x.regex) {
 			x.program = program
 		} else if long {
 			// The program is not cached, so each job must compile it again. Spend at least as many
@@ -107,10 +107,10 @@ func (x matching) parse() (*pattern.Expression, error) {
 	return pattern.Parse(x.regex)
 }
 
-// isWorthKeeping reports whether a compiled program is small enough to cache, relative to the
+// isCacheable reports whether a compiled program is small enough to cache, relative to the
 // length of the expression. Only counted repetitions such as a{1000} make a program much larger
 // than its text.
-func isWorthKeeping(program *pattern.Program, regex string) bool {
+func isCacheable(program *pattern.Program, regex string) bool {
 	return program.Size() <= 1000+2*len(regex)
 }
 
@@ -180,7 +180,7 @@ type regexView struct {
 	regex     string
 	access    access
 	checkedMs int64      // when all topics were last checked
-	of        *topicList // the topics that were checked
+	checked   *topicList // the topics that were checked
 	hidden    []string   // the sorted topics that the member may not describe
 }
 
@@ -194,15 +194,15 @@ type access struct {
 // with returns a copy of the view that covers list. It calls sees only for names that the view has
 // not checked yet. ok is false if long is false and there are too many such names.
 func (v regexView) with(list *topicList, sees func(string) bool, long bool) (next *regexView, ok bool) {
-	if sees != nil && v.of != list {
-		added := namesWithout(list.names, v.of.names)
+	if sees != nil && v.checked != list {
+		added := namesWithout(list.names, v.checked.names)
 		if !long && len(added)*stepsPerACL > shortJobSteps {
 			return nil, false
 		}
 		denied := slices.DeleteFunc(slices.Clone(added), sees)
 		v.hidden = unitedNames(commonNames(v.hidden, list.names), denied)
 	}
-	v.of = list
+	v.checked = list
 	return &v, true
 }
 

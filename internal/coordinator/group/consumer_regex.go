@@ -81,7 +81,7 @@ func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) b
 	// members too.
 	hidden := commonNames(r.view.hidden, g.topicsOfRegex(mb.regex))
 	forOthers := namesWithout(hidden, g.hiddenFromAll(mb.regex, hidden))
-	changed := m.storeRegex(g, e, unitedNames(namesWithout(r.view.of.names, r.view.hidden), forOthers))
+	changed := m.storeRegex(g, e, unitedNames(namesWithout(r.view.checked.names, r.view.hidden), forOthers))
 	e.restricted = e.restricted || len(r.view.hidden) > 0
 	return changed || !slices.Equal(forOthers, commonNames(hiddenBefore, g.topicsOfRegex(mb.regex)))
 }
@@ -132,7 +132,7 @@ func (m *Machine) scanLater(g *epochGroup, e *expression) {
 		}
 		before := e.matching
 		cluster := *m.cluster
-		m.start(longJobSteps/stepsPerJobCost, func(ctx context.Context) outcome {
+		m.startJob(longJobSteps/stepsPerJobCost, func(ctx context.Context) outcome {
 			after, _ := before.advance(ctx, &cluster, true) // cannot fail for an accepted expression
 			return &scanned{group: g, expression: e, matching: after}
 		})

@@ -63,7 +63,7 @@ func (m *Machine) sweepFrom(first int) {
 	expressions := slices.Clone(s.expressions[first:min(first+sweepJobSize, len(s.expressions))])
 	before := convert(expressions, func(e *expression) matching { return e.matching })
 	cluster := *m.cluster
-	m.start(shortJobSteps/stepsPerJobCost, func(ctx context.Context) outcome {
+	m.startJob(shortJobSteps/stepsPerJobCost, func(ctx context.Context) outcome {
 		return swept{first: first, expressions: expressions, before: before, after: catchUp(ctx, before, &cluster)}
 	})
 }

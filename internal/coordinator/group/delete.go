@@ -52,7 +52,7 @@ func (m *Machine) deleteGroup(id string, work *[]Work) *kerr.Error {
 	for _, p := range m.places(g, nil) {
 		m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
 	}
-	m.forget(id)
+	m.eraseEmptyGroup(id)
 	m.logger.Info("group deleted", "group", id)
 	return nil
 }
@@ -63,8 +63,8 @@ func (m *Machine) isEmpty(g *group) bool {
 	return g.live.state == Empty && (e == nil || len(e.members) == 0)
 }
 
-// forget deletes the records of a group without members and offsets.
-func (m *Machine) forget(id string) {
+// eraseEmptyGroup deletes the records of a group without members and offsets.
+func (m *Machine) eraseEmptyGroup(id string) {
 	if e := m.epochGroups[id]; e != nil {
 		m.eraseGroup(e)
 	}

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// typeName is the type of classic groups in ListGroups (KIP-848).
-const typeName = "classic"
+// classicType is the type of classic groups in ListGroups (KIP-848).
+const classicType = "classic"
 
 // describeNotFoundFrom is the first version of DescribeGroups that reports a missing group as an error (KIP-1043),
 // not as a group in state Dead.
@@ -83,7 +83,7 @@ func (m *Machine) listGroups(t coordinator.Token, req *kmsg.ListGroupsRequest) {
 			rg.GroupType, rg.ProtocolType, rg.GroupState = e.kind.String(), e.kind.String(), m.state(e)
 			list, work = &others, len(e.members)
 		case g != nil:
-			rg.GroupType, rg.ProtocolType, rg.GroupState = typeName, g.live.protocolType, g.live.state.String()
+			rg.GroupType, rg.ProtocolType, rg.GroupState = classicType, g.live.protocolType, g.live.state.String()
 		default:
 			return 0
 		}

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// named groups tasks by topic, and adds the topic names. It omits deleted topics.
-func (m *Machine) named(ts assign.Tasks) (out []kmsg.AssignmentTopicPartition) {
+// withTopicNames groups tasks by topic, and adds the topic names. It omits deleted topics.
+func (m *Machine) withTopicNames(ts assign.Tasks) (out []kmsg.AssignmentTopicPartition) {
 	for set, partitions := range ts.Sets(assign.Active) {
 		if t := m.cluster.Topics.TopicByID(topicID(set)); t != nil {
 			out = append(out, kmsg.AssignmentTopicPartition{TopicID: t.ID, Topic: t.Name, Partitions: partitions})
@@ -31,8 +31,8 @@ func (m *Machine) describeConsumer(id string) kmsg.ConsumerGroupDescribeResponse
 		rm := kmsg.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: mb.id, InstanceID: mb.instance, RackID: mb.rack, MemberEpoch: mb.epoch, ClientID: mb.clientID, ClientHost: mb.clientHost,
 			SubscribedTopics: slices.Clone(mb.topics), SubscribedTopicRegex: new(mb.regex),
-			Assignment:       kmsg.Assignment{TopicPartitions: m.named(slices.Concat(mb.assigned, mb.revoking).Sorted())},
-			TargetAssignment: kmsg.Assignment{TopicPartitions: m.named(g.target[mb.id])},
+			Assignment:       kmsg.Assignment{TopicPartitions: m.withTopicNames(slices.Concat(mb.assigned, mb.revoking).Sorted())},
+			TargetAssignment: kmsg.Assignment{TopicPartitions: m.withTopicNames(g.target[mb.id])},
 		}
 		if mb.classic == nil {
 			rm.MemberType = 1
@@ -55,7 +55,7 @@ func (m *Machine) describeShare(id string) kmsg.ShareGroupDescribeResponseGroup 
 		rm := kmsg.ShareGroupDescribeResponseGroupMember{
 			MemberID: mb.id, RackID: mb.rack, MemberEpoch: mb.epoch, ClientID: mb.clientID, ClientHost: mb.clientHost, SubscribedTopicNames: slices.Clone(mb.topics),
 		}
-		for _, t := range m.named(mb.assigned) {
+		for _, t := range m.withTopicNames(mb.assigned) {
 			rm.Assignment.TopicPartitions = append(rm.Assignment.TopicPartitions, kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition(t))
 		}
 		r.Members = append(r.Members, rm)

@@ -85,8 +85,8 @@ type epochMember struct {
 	progress *progress
 	view     *regexView // cached permissions; nil if the member never used a regular expression
 
-	blocked   blockage     // the group's state at the member's last reconciliation
-	successor *epochMember // the static member that has replaced this member, or nil
+	blocked   reconcileInputs // the group's state at the member's last reconciliation
+	successor *epochMember    // the static member that has replaced this member, or nil
 }
 
 // profile is the metadata that a member sends about itself, including its subscription.
@@ -124,9 +124,9 @@ const (
 
 // The epochs with which a member joins and leaves.
 const (
-	joinEpoch  = 0
-	leaveEpoch = -1
-	awayEpoch  = -2 // a static member leaves temporarily, and keeps its tasks for a session timeout
+	joinEpoch        = 0
+	leaveEpoch       = -1
+	staticLeaveEpoch = -2 // a static member leaves temporarily, and keeps its tasks for a session timeout
 )
 
 func (c *current) holds(t assign.Task) bool { return c.assigned.Has(t) || c.revoking.Has(t) }

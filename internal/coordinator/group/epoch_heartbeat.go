@@ -41,11 +41,11 @@ func (b *memberHeartbeat) check() *failure {
 		return invalid("InstanceId can't be empty.")
 	case blank(b.rack):
 		return invalid("RackId can't be empty.")
-	case b.epoch < awayEpoch && b.kind == Streams:
+	case b.epoch < staticLeaveEpoch && b.kind == Streams:
 		return fail(kerr.InvalidRequest, "MemberEpoch is %d, but must be greater than or equal to -2.", b.epoch)
-	case b.epoch < awayEpoch, b.epoch == awayEpoch && b.kind == Share:
+	case b.epoch < staticLeaveEpoch, b.epoch == staticLeaveEpoch && b.kind == Share:
 		return invalid("MemberEpoch is invalid.")
-	case b.epoch == awayEpoch && b.instance == nil:
+	case b.epoch == staticLeaveEpoch && b.instance == nil:
 		return invalid("InstanceId can't be null.")
 	}
 	return nil
@@ -65,7 +65,7 @@ func (m *Machine) find(id string, kind Kind) (*epochGroup, *failure) {
 
 // groupFor returns the group of a heartbeat. For a joining member, the result may be a new group,
 // or the converted form of a classic group. groupFor does not add such a group to the machine,
-// because the heartbeat may still be refused. Machine.enter adds it.
+// because the heartbeat may still be refused. Machine.admit adds it.
 func (m *Machine) groupFor(b *memberHeartbeat) (*epochGroup, *failure) {
 	g, f := m.find(b.group, b.kind)
 	classic := m.groups[b.group]
@@ -140,7 +140,7 @@ func (m *Machine) sender(g *epochGroup, b *memberHeartbeat) (*epochMember, *fail
 	}
 	mb := g.members[b.member]
 	if old := g.static[orEmpty(b.instance)]; b.instance != nil && old != nil && old != mb {
-		if mb != nil || old.epoch != awayEpoch && old.classic == nil && !b.classic {
+		if mb != nil || old.epoch != staticLeaveEpoch && old.classic == nil && !b.classic {
 			return nil, fail(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", b.member, *b.instance, old.id)
 		}
 		return old, nil
@@ -151,10 +151,10 @@ func (m *Machine) sender(g *epochGroup, b *memberHeartbeat) (*epochMember, *fail
 	return mb, nil
 }
 
-// enter checks the sender of a heartbeat, adds it to the group if it is new, and stores its
+// admit checks the sender of a heartbeat, adds it to the group if it is new, and stores its
 // profile. changed reports whether the group needs a new assignment. Callers must change nothing
-// before enter succeeds, and must not refuse the heartbeat afterwards.
-func (m *Machine) enter(g *epochGroup, b *memberHeartbeat) (mb *epochMember, changed bool, f *failure) {
+// before admit succeeds, and must not refuse the heartbeat afterwards.
+func (m *Machine) admit(g *epochGroup, b *memberHeartbeat) (mb *epochMember, changed bool, f *failure) {
 	mb, f = m.sender(g, b)
 	if f != nil {
 		return nil, false, f
@@ -225,8 +225,8 @@ func (m *Machine) advance(g *epochGroup, mb *epochMember, b *memberHeartbeat, ch
 func (m *Machine) nextHeartbeat(g *epochGroup, mb *epochMember) int32 {
 	interval := m.limits(g).HeartbeatIntervalMs
 	if short := m.cluster.RebalanceHeartbeatMs; short > 0 && short < interval {
-		calmMs := g.soft.movedMs + 2*int64(short) + int64(crc32.ChecksumIEEE([]byte(mb.id))%uint32(interval))
-		if mb.state != settled || mb.epoch != g.epoch || m.now < calmMs {
+		normalFromMs := g.soft.movedMs + 2*int64(short) + int64(crc32.ChecksumIEEE([]byte(mb.id))%uint32(interval))
+		if mb.state != settled || mb.epoch != g.epoch || m.now < normalFromMs {
 			interval = short
 		}
 	}

@@ -1,8 +1,6 @@
 package group
 
-import (
-	"gregor/internal/coordinator/records"
-)
+import "gregor/internal/coordinator/records"
 
 // renewSession restarts the timer that removes a member after a session timeout without heartbeats.
 func (m *Machine) renewSession(g *epochGroup, mb *epochMember) {
@@ -49,8 +47,8 @@ func (m *Machine) leaveEpochGroup(g *epochGroup, b *memberHeartbeat) *failure {
 	switch {
 	case f != nil:
 		return f
-	case b.epoch == awayEpoch:
-		m.write(g.currentRecord(mb.id, current{epoch: awayEpoch, previousEpoch: mb.previousEpoch, assigned: mb.assigned}))
+	case b.epoch == staticLeaveEpoch:
+		m.write(g.currentRecord(mb.id, current{epoch: staticLeaveEpoch, previousEpoch: mb.previousEpoch, assigned: mb.assigned}))
 		m.expectRevocation(g, mb)
 	default:
 		m.remove(g, "it asked to", mb)

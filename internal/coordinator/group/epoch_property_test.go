@@ -51,8 +51,8 @@ func compacted(all []coordinator.Record) (kept []coordinator.Record) {
 	return kept
 }
 
-// TestEpochGroupsAtRandom: whatever happens, no task has two owners, the log has the whole state, and the group settles.
-func TestEpochGroupsAtRandom(t *testing.T) {
+// TestEpochGroupsSettleWithOneOwnerForEachTask: whatever happens, no task has two owners, the log has the whole state, and the group settles.
+func TestEpochGroupsSettleWithOneOwnerForEachTask(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, kind := newWorld(), Kind(rapid.IntRange(0, 2).Draw(t, "kind"))
 		w.config.Cluster.Topics, w.config.Cluster.Defaults.Standbys = topicSizes{"t": 5, "log": 5}, 1

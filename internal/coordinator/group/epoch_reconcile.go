@@ -52,24 +52,24 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 		m.write(g.currentRecord(mb.id, next))
 		m.expectRevocation(g, mb)
 	}
-	mb.blocked = g.blockage()
+	mb.blocked = g.reconcileInputs()
 	return moved
 }
 
-// blockage is a snapshot of the group's counters. A member that waits for other members' tasks
+// reconcileInputs is a snapshot of the group's counters. A member that waits for other members' tasks
 // cannot make progress until one of these counters changes.
-type blockage struct {
+type reconcileInputs struct {
 	epoch, targetEpoch int32
 	releases           int64
 }
 
-func (g *epochGroup) blockage() blockage {
-	return blockage{epoch: g.epoch, targetEpoch: g.targetEpoch, releases: g.releases}
+func (g *epochGroup) reconcileInputs() reconcileInputs {
+	return reconcileInputs{epoch: g.epoch, targetEpoch: g.targetEpoch, releases: g.releases}
 }
 
 // isBlocked reports whether a member waits for tasks, and nothing has happened since it last tried to take them.
 func (g *epochGroup) isBlocked(mb *epochMember) bool {
-	return mb.state == unreleased && mb.blocked == g.blockage()
+	return mb.state == unreleased && mb.blocked == g.reconcileInputs()
 }
 
 // targetOf returns a member's target. If the target is stale, targetOf omits the tasks that no

@@ -56,7 +56,7 @@ func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
 	}
 	g.soft.assigning = true
 	epoch := g.epoch
-	members := m.nextToAsk(g, asking)
+	members := m.byNextHeartbeat(g, asking)
 	snapshot := m.partitionAssignor
 	if g.kind == Streams {
 		snapshot = m.taskAssignor
@@ -70,7 +70,7 @@ func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
 		compute(context.Background()).apply(m)
 		return
 	}
-	m.start(cost, compute)
+	m.startJob(cost, compute)
 }
 
 // leaveJoinEpoch raises a target epoch of 0 to firstEpoch. A classic group gets target epoch 0 if
@@ -142,17 +142,17 @@ func (m *Machine) storeTargetOf(g *epochGroup, mb *epochMember, tasks assign.Tas
 	if g.members[mb.id] != mb {
 		return
 	}
-	tasks = m.storable(g, mb, tasks)
+	tasks = m.truncateToFit(g, mb, tasks)
 	old, had := g.target[mb.id]
 	if !had || !slices.Equal(old, tasks) {
 		m.write(g.targetRecord(mb.id, tasks))
 	}
 }
 
-// nextToAsk returns the members in the order of their next expected heartbeat, so that the assignor
+// byNextHeartbeat returns the members in the order of their next expected heartbeat, so that the assignor
 // gives a free partition to a member that picks it up soon. Overdue members come last, because they
 // may be dead.
-func (m *Machine) nextToAsk(g *epochGroup, asking *epochMember) []*epochMember {
+func (m *Machine) byNextHeartbeat(g *epochGroup, asking *epochMember) []*epochMember {
 	asking.dueMs = m.now
 	members := slices.AppendSeq(make([]*epochMember, 0, len(g.members)), maps.Values(g.members))
 	slices.SortFunc(members, func(a, b *epochMember) int {
@@ -172,8 +172,8 @@ const (
 	storedTopicBytes     = 2 * (16 + storedSetBytes)
 )
 
-// storable cuts a target down to what fits into the member's record.
-func (m *Machine) storable(g *epochGroup, mb *epochMember, ts assign.Tasks) assign.Tasks {
+// truncateToFit cuts a target down to what fits into the member's record.
+func (m *Machine) truncateToFit(g *epochGroup, mb *epochMember, ts assign.Tasks) assign.Tasks {
 	room := m.maxRecordBytes() - len(g.id) - len(mb.id)
 	for i, t := range ts {
 		room -= storedPartitionBytes

@@ -237,7 +237,7 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 			"leave":     func(t *rapid.T) { leave(one(t), leaveEpoch) },
 			"restart": func(t *rapid.T) {
 				if mb := one(t); mb.instance != nil {
-					leave(mb, awayEpoch)
+					leave(mb, staticLeaveEpoch)
 					mb.id += "'"
 				}
 			},
@@ -305,7 +305,7 @@ func TestAFailoverInsideADecisionLosesNoChange(t *testing.T) {
 	for name, change := range map[string]func(*targetWorld, *targetMember){
 		"subscription": func(_ *targetWorld, mb *targetMember) { mb.topics = []string{"t"} },
 		"successor": func(w *targetWorld, mb *targetMember) {
-			w.send(mb, awayEpoch)
+			w.send(mb, staticLeaveEpoch)
 			*mb = targetMember{id: "successor", instance: mb.instance, topics: mb.topics}
 		},
 	} {

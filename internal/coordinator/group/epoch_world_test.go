@@ -106,7 +106,7 @@ func answerOf(resp kmsg.Response) (a beatAnswer) {
 			a.tasks = a.tasks.Add(nameOf(setOf(t.TopicID)), assign.Active, t.Partitions)
 		}
 	case *kmsg.StreamsGroupHeartbeatResponse:
-		tasks := streamsBeat(Caller{}, &kmsg.StreamsGroupHeartbeatRequest{ActiveTasks: r.ActiveTasks, StandbyTasks: r.StandbyTasks, WarmupTasks: r.WarmupTasks}).owned
+		tasks := parseStreamsHeartbeat(Caller{}, &kmsg.StreamsGroupHeartbeatRequest{ActiveTasks: r.ActiveTasks, StandbyTasks: r.StandbyTasks, WarmupTasks: r.WarmupTasks}).owned
 		a = beatAnswer{r.ErrorCode, r.MemberEpoch, r.HeartbeatIntervalMillis, tasks, orEmpty(r.ErrorMessage)}
 		for _, s := range r.Status {
 			a.text += s.StatusDetail

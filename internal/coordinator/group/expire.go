@@ -38,7 +38,7 @@ func (m *Machine) expireGroup(g *group) {
 		}
 	}
 	if !kept && m.isEmpty(g) && len(m.inTransactions[g.id]) == 0 && len(g.live.pendingIDs) == 0 {
-		m.forget(g.id)
+		m.eraseEmptyGroup(g.id)
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 // records are committed.
 func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest) {
 	r := kmsg.NewPtrOffsetFetchResponse()
-	f := fetchingOffsets{Machine: m, stable: req.RequireStable}
+	f := offsetFetch{Machine: m, stable: req.RequireStable}
 	reply := func() {
 		if req.RequireStable {
 			m.out.Reply(t, r)
@@ -38,18 +38,18 @@ func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest
 	m.inSteps(len(req.Groups), visit, reply)
 }
 
-// fetchingOffsets is the state of one OffsetFetch. It limits the response to a request with
+// offsetFetch is the state of one OffsetFetch. It limits the response to a request with
 // duplicates: the full list of a group's offsets is returned only once, and so is the metadata of
 // an offset. Otherwise each repeated partition number of 4 bytes could add 4 KB to the response,
 // and exhaust the memory.
-type fetchingOffsets struct {
+type offsetFetch struct {
 	*Machine
 	stable bool
 	all    map[string]bool  // groups whose offsets were all returned
 	sent   map[*offset]bool // offsets whose metadata was returned
 }
 
-func (m *fetchingOffsets) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+func (m *offsetFetch) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
 	r := kmsg.NewOffsetFetchResponseGroup()
 	r.Group = req.Group
 	if err := m.mayFetch(req); err != nil {
@@ -90,7 +90,7 @@ func addTo[K comparable](set *map[K]bool, k K) {
 	(*set)[k] = true
 }
 
-func (m *fetchingOffsets) fetchAll(group string) []kmsg.OffsetFetchResponseGroupTopic {
+func (m *offsetFetch) fetchAll(group string) []kmsg.OffsetFetchResponseGroupTopic {
 	var topics []kmsg.OffsetFetchResponseGroupTopic
 	for _, name := range slices.Sorted(maps.Keys(m.offsets[group])) {
 		rt := kmsg.NewOffsetFetchResponseGroupTopic()
@@ -123,7 +123,7 @@ func (s *slot) seen(stable bool) *offset {
 }
 
 // fetchPartition answers for one partition. The offset is -1 if there is none.
-func (m *fetchingOffsets) fetchPartition(p place, s *slot, id [16]byte) kmsg.OffsetFetchResponseGroupTopicPartition {
+func (m *offsetFetch) fetchPartition(p place, s *slot, id [16]byte) kmsg.OffsetFetchResponseGroupTopicPartition {
 	r := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	none := ""
 	r.Partition, r.Offset, r.LeaderEpoch, r.Metadata = p.partition, -1, -1, &none

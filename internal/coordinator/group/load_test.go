@@ -213,9 +213,9 @@ func loadAsKafka(log []coordinator.Record) (map[string]string, error) {
 		case e.record != nil:
 			err = loadEpochRecordAsKafka(groups, e.record, r.Value == nil)
 		case e.offset != nil && groups[e.group] == nil:
-			groups[e.group] = &kafkaGroup{kind: typeName, isSimple: true}
+			groups[e.group] = &kafkaGroup{kind: classicType, isSimple: true}
 		case e.stored != nil:
-			groups[e.group] = &kafkaGroup{kind: typeName, isSimple: e.stored.protocolType == ""}
+			groups[e.group] = &kafkaGroup{kind: classicType, isSimple: e.stored.protocolType == ""}
 		case e.keyType == keyGroup:
 			delete(groups, e.group)
 		}

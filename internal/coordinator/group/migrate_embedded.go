@@ -50,7 +50,7 @@ func (m *Machine) addByName(ts assign.Tasks, topic string, partitions []int32) a
 func (m *Machine) classicAssignment(mb *epochMember, ts assign.Tasks) []byte {
 	s, _ := parseSubscription(protocolsOf(mb.classic))
 	a := kmsg.ConsumerMemberAssignment{Version: min(s.Version, newestEmbedded)}
-	for _, t := range m.named(ts) {
+	for _, t := range m.withTopicNames(ts) {
 		a.Topics = append(a.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
 	return a.AppendTo(nil)

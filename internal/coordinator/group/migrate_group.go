@@ -80,7 +80,7 @@ func (m *Machine) planUpgrade(old *group, b *memberHeartbeat) (*epochGroup, *fai
 		for _, t := range assignment.Topics {
 			c.assigned = m.addByName(c.assigned, t.Topic, t.Partitions)
 		}
-		c.assigned = m.storable(g, &epochMember{id: mb.id}, c.assigned.Sorted())
+		c.assigned = m.truncateToFit(g, &epochMember{id: mb.id}, c.assigned.Sorted())
 		all = append(all, g.profileRecord(mb.id, p), g.targetRecord(mb.id, c.assigned), g.currentRecord(mb.id, c))
 	}
 	all = append(all, g.targetEpochRecord(l.generation, 0))

@@ -129,7 +129,7 @@ func TestClassicMemberKeepsItsPartitionsWhileAnAssignmentIsComputed(t *testing.T
 
 // Members of both protocols come and go, so the group changes its type, while jobs end late. In a consumer group no partition goes to a
 // second member, and in the end each has one.
-func TestMixedGroupWithLateJobs(t *testing.T) {
+func TestMixedGroupKeepsOneOwnerDespiteLateJobs(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
 		w.config.Cluster.OffloadAll = true

@@ -40,7 +40,7 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 		b.owned = m.addByName(b.owned, t.Topic, t.Partitions)
 	}
 	b.owned = b.owned.Sorted()
-	mb, changed, f := m.enter(g, b)
+	mb, changed, f := m.admit(g, b)
 	if f != nil {
 		m.refuseJoin(j.token, "", f.err)
 		return
@@ -105,7 +105,7 @@ func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) 
 	if mb.epoch >= epoch && (mb.state == settled || g.waitsForOthers(mb)) {
 		return nil
 	}
-	if !mb.deadline.set() {
+	if !mb.deadline.isSet() {
 		m.setDeadline(g, mb, "it did not join within its rebalance timeout")
 	}
 	return kerr.RebalanceInProgress

@@ -16,8 +16,8 @@ type oversizedKey struct {
 }
 
 type oversized struct {
-	detail  string
-	matters func() bool // returns false once the group or its oversized part no longer exists
+	detail       string
+	stillApplies func() bool // returns false once the group or its oversized part no longer exists
 }
 
 // noteOversized records the health problem that a part of a group does not fit into a record. The
@@ -48,7 +48,7 @@ func (m *Machine) hasMembers(g *epochGroup) bool {
 // Problems implements [coordinator.ProblemFinder].
 func (m *Machine) Problems() (found []health.Problem) {
 	for key, o := range m.oversized {
-		if o.matters() {
+		if o.stillApplies() {
 			found = append(found, health.Problem{Kind: health.GroupBlocked, Subject: key.group, Detail: o.detail})
 		} else {
 			delete(m.oversized, key)

@@ -11,13 +11,13 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestRandomHistories runs random requests, failures and failovers against a machine. After each step it checks that
+// TestRandomHistoriesKeepAcknowledgedOffsets runs random requests, failures and failovers against a machine. After each step it checks that
 //   - a machine that replays the log has the same hard state, wherever the log is cut;
 //   - the counters of a group match its members;
 //   - an acknowledged offset, or a later one, is still there.
 //
 // In the end all members stop, and each request must have been answered.
-func TestRandomHistories(t *testing.T) {
+func TestRandomHistoriesKeepAcknowledgedOffsets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := &history{t: t, w: newWorld(), acknowledged: map[place]int64{}, commits: map[coordinator.Token]commit{}}
 		h.w.config.InitialRebalanceDelayMs = rapid.SampledFrom([]int32{0, 3000}).Draw(t, "delay")
@@ -327,7 +327,7 @@ func (l *live) sound() error {
 		for _, p := range m.protocols {
 			offered[p.name]++
 		}
-		if !m.heartbeat.set() && !m.needsNoHeartbeat() {
+		if !m.heartbeat.isSet() && !m.needsNoHeartbeat() {
 			return fmt.Errorf("member %s has no heartbeat timer", m.id)
 		}
 	}
@@ -346,9 +346,9 @@ func (l *live) sound() error {
 		return fmt.Errorf("%d members in state Empty", len(l.members))
 	case (l.state == CompletingRebalance || l.state == Stable) && len(l.members) == 0:
 		return fmt.Errorf("no members in state %s", l.state)
-	case l.state == PreparingRebalance && !l.joinTimer.set():
+	case l.state == PreparingRebalance && !l.joinTimer.isSet():
 		return fmt.Errorf("the join phase has no timer")
-	case len(l.unsynced) > 0 && !l.syncTimer.set():
+	case len(l.unsynced) > 0 && !l.syncTimer.isSet():
 		return fmt.Errorf("the sync phase has no timer")
 	}
 	for id := range l.unsynced {

@@ -33,7 +33,7 @@ func (m *Machine) prepareRebalance(g *group, reason string) {
 	switch {
 	case initial:
 		// Wait for more members of a new group, because each rebalance interrupts all of them.
-		delay := m.gatherMs()
+		delay := m.initialDelayMs()
 		m.waitForMore(g, delay, max(l.rebalanceTimeoutMs()-delay, 0))
 	case l.allJoined():
 		m.completeJoin(g)
@@ -42,14 +42,14 @@ func (m *Machine) prepareRebalance(g *group, reason string) {
 	}
 }
 
-// minGatherMs is the minimum time that a new group waits after the last member has joined, even without an initial
+// minInitialDelayMs is the minimum time that a new group waits after the last member has joined, even without an initial
 // rebalance delay. Clients that start together join a few moments apart. A member that joins after the first
 // rebalance makes the others wait until their next heartbeat: 3 s with default settings. Apache Kafka does not wait
 // if the delay is 0.
-const minGatherMs = 2
+const minInitialDelayMs = 2
 
-func (m *Machine) gatherMs() int64 {
-	return max(int64(m.config().InitialRebalanceDelayMs), minGatherMs)
+func (m *Machine) initialDelayMs() int64 {
+	return max(int64(m.config().InitialRebalanceDelayMs), minInitialDelayMs)
 }
 
 // waitForMore ends the initial join phase after delayMs. If members have joined meanwhile, it extends the phase by at
@@ -62,7 +62,7 @@ func (m *Machine) waitForMore(g *group, delayMs, leftMs int64) {
 			return
 		}
 		l.newMemberAdded = false
-		m.waitForMore(g, min(m.gatherMs(), leftMs), max(leftMs-delayMs, 0))
+		m.waitForMore(g, min(m.initialDelayMs(), leftMs), max(leftMs-delayMs, 0))
 	})
 }
 
@@ -99,7 +99,7 @@ func (m *Machine) completeJoin(g *group) {
 		return
 	}
 	l.generation++
-	m.countRebalance(typeName)
+	m.countRebalance(classicType)
 	clear(l.unsynced)
 	l.newMemberAdded = false
 	if len(l.members) == 0 {

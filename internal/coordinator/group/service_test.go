@@ -49,7 +49,7 @@ func answer[Q any, R any](t *testing.T, ask func(Caller, Q, func(R)), version in
 	return got
 }
 
-func TestServiceSpeaksForItsPartitions(t *testing.T) {
+func TestServiceServesOnlyThePartitionsThatItLeads(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
@@ -129,7 +129,7 @@ func TestServiceSpeaksForItsPartitions(t *testing.T) {
 	})
 }
 
-func TestServiceWhileLoading(t *testing.T) {
+func TestServiceAsksForARetryWhileLoading(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
@@ -165,7 +165,7 @@ func TestServiceWhileLoading(t *testing.T) {
 	})
 }
 
-func TestServiceWhenTheLogRefuses(t *testing.T) {
+func TestServiceReportsFailedAppends(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
@@ -207,8 +207,8 @@ func TestServiceEndsWaitingRequests(t *testing.T) {
 	})
 }
 
-// TestServiceAnswersOnce names the same items repeatedly. A short request must not cause a huge answer.
-func TestServiceAnswersOnce(t *testing.T) {
+// TestServiceAnswersRepeatedItemsOnce names the same items repeatedly. A short request must not cause a huge answer.
+func TestServiceAnswersRepeatedItemsOnce(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
@@ -250,9 +250,9 @@ func TestServiceAnswersOnce(t *testing.T) {
 	})
 }
 
-// TestServiceJoinBounds joins with a name that leaves no room for a member id, and with so many protocols that the
+// TestServiceRefusesOversizedJoins joins with a name that leaves no room for a member id, and with so many protocols that the
 // shard would be blocked for minutes if the cost were not linear.
-func TestServiceJoinBounds(t *testing.T) {
+func TestServiceRefusesOversizedJoins(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()

@@ -38,7 +38,7 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 		}
 		return f
 	}
-	mb, changed, f := m.enter(g, b)
+	mb, changed, f := m.admit(g, b)
 	if f != nil {
 		return f
 	}

@@ -110,7 +110,7 @@ func resetOf(partitionsAndOffsets ...int) *kmsg.AlterShareGroupOffsetsRequest {
 }
 
 // From each ledger that Apache Kafka can leave, a member gets all partitions, and no state in use is deleted or initialized again.
-func TestLedgersOfKafka(t *testing.T) {
+func TestShareGroupContinuesFromEveryLedgerOfKafka(t *testing.T) {
 	of := func(topic string, partitions ...int32) []records.NamedPartitions {
 		return []records.NamedPartitions{{TopicID: idOf(topic), Name: "<UNKNOWN>", Partitions: partitions}}
 	}

@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestTimers compares the heap with a sorted list.
-func TestTimers(t *testing.T) {
+// TestTimerHeapAgreesWithASortedList compares the heap with a sorted list.
+func TestTimerHeapAgreesWithASortedList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var h timers
 		all := make([]*timer, 8)
@@ -52,16 +52,16 @@ func TestTimers(t *testing.T) {
 				t.Fatalf("next is %d, %v", at, ok)
 			}
 			for _, x := range all {
-				if _, want := set[x]; x.set() != want {
-					t.Fatalf("a timer says %v, want %v", x.set(), want)
+				if _, want := set[x]; x.isSet() != want {
+					t.Fatalf("a timer says %v, want %v", x.isSet(), want)
 				}
 			}
 		}
 	})
 }
 
-// TestSelectProtocol compares the choice with a naive count.
-func TestSelectProtocol(t *testing.T) {
+// TestProtocolWithTheMostVotesWins compares the choice with a naive count.
+func TestProtocolWithTheMostVotesWins(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newLive(0)
 		for i := range rapid.IntRange(1, 5).Draw(t, "members") {

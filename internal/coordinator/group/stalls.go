@@ -55,7 +55,7 @@ func (m *Machine) setNow(monotonicMs int64) {
 // needsClockChecks reports whether any timer other than the offset expiry is set. If not, stalls
 // are harmless, and the machine need not wake up to detect them.
 func (m *Machine) needsClockChecks() bool {
-	if m.expiry.set() {
+	if m.expiry.isSet() {
 		return len(m.timers) > 1
 	}
 	return len(m.timers) > 0

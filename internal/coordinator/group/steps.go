@@ -48,7 +48,7 @@ func (m *Machine) forGroups(ids []string, visit func(id string) (work int), fini
 		return
 	}
 	const costOfSortingAnID = 5
-	m.start(costOfSortingAnID*int64(len(ids)), func(context.Context) outcome {
+	m.startJob(costOfSortingAnID*int64(len(ids)), func(context.Context) outcome {
 		walk.ids = sortedSet(ids)
 		return walk
 	})

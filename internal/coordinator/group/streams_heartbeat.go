@@ -18,7 +18,7 @@ func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequ
 	if f := checkStreamsLimits(req); f != nil {
 		return f
 	}
-	b := streamsBeat(c, req)
+	b := parseStreamsHeartbeat(c, req)
 	if f := cmp.Or(b.check(), checkStreams(req)); f != nil {
 		return f
 	}
@@ -45,7 +45,7 @@ func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequ
 	if mb := g.members[b.member]; mb != nil {
 		endpointBefore = mb.endpoint
 	}
-	mb, changed, f := m.enter(g, b)
+	mb, changed, f := m.admit(g, b)
 	if f != nil {
 		return f
 	}
@@ -92,7 +92,7 @@ func (m *Machine) answerStreams(g *epochGroup, mb *epochMember, c Caller, req *k
 	}
 }
 
-func streamsBeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) *memberHeartbeat {
+func parseStreamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) *memberHeartbeat {
 	b := &memberHeartbeat{kind: Streams, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
 	if req.ActiveTasks != nil {
 		b.owned = assign.Tasks{}

@@ -28,15 +28,15 @@ func (m *Machine) taskAssignor(g *epochGroup, members []*epochMember) (cost int6
 	settings := m.cluster.settings(g.id)
 	index := g.topologyIndex()
 	threads := make([]assign.Thread, len(members))
-	warmths := make([]warmupSnapshot, len(members))
+	snapshots := make([]warmupSnapshot, len(members))
 	tags := make([][]records.KeyValue, len(members))
 	stepsForTags := tagCost * int64(len(settings.RackTags))
 	cost = int64(plan.TaskCount) * int64(1+settings.Standbys) * (taskCost + stepsForTags)
 	for i, mb := range members {
 		threads[i] = assign.Thread{Process: mb.process, Had: g.target[mb.id]}
-		warmths[i] = m.warmthOf(g, mb)
+		snapshots[i] = m.warmupSnapshotOf(g, mb)
 		tags[i] = mb.tags
-		cost += knownTaskCost*int64(len(threads[i].Had)+len(warmths[i].offsets)) + stepsForTags
+		cost += knownTaskCost*int64(len(threads[i].Had)+len(snapshots[i].offsets)) + stepsForTags
 	}
 	return cost, func() []assign.Tasks {
 		app := assign.Application{Sizes: plan.Tasks, Stateful: map[string]bool{}, Standbys: settings.Standbys, Warmups: settings.Warmups}
@@ -44,8 +44,8 @@ func (m *Machine) taskAssignor(g *epochGroup, members []*epochMember) (cost int6
 			app.Stateful[set] = true
 		}
 		for i := range threads {
-			threads[i].Ready = warmths[i].isWarm
-			threads[i].Stored = assign.Tasks(slices.Collect(maps.Keys(warmths[i].offsets))).Sorted()
+			threads[i].Ready = snapshots[i].isWarm
+			threads[i].Stored = assign.Tasks(slices.Collect(maps.Keys(snapshots[i].offsets))).Sorted()
 			for _, key := range settings.RackTags {
 				value, _ := findTag(tags[i], key)
 				threads[i].Tags = append(threads[i].Tags, value)

@@ -17,16 +17,16 @@ import (
 // Kafka Streams 4.4 reports an offset for each task whose state its process has, except for those that the member runs. It reports an
 // end for each task that the member restores or keeps a copy of, which is math.MaxInt64 if it does not know it. See [Measurement].
 type progress struct {
-	offsets, ends map[assign.Task]int64      // for each task, the sums of its changelog offsets and end offsets
-	warmups       map[assign.Task]standstill // the member's warm-up tasks; keys have the role Active
-	reports       bool                       // the client can report offsets, as Kafka Streams 4.4 and later do
+	offsets, ends map[assign.Task]int64          // for each task, the sums of its changelog offsets and end offsets
+	warmups       map[assign.Task]warmupProgress // the member's warm-up tasks; keys have the role Active
+	reports       bool                           // the client can report offsets, as Kafka Streams 4.4 and later do
 	// knowsEndpoints is set once this coordinator has sent the endpoint list to the member.
 	// Comparing epochs is not enough, because each coordinator counts the list's epochs from 0.
 	knowsEndpoints bool
 }
 
-// standstill records the offset of a warm-up task, and when the task last made progress.
-type standstill struct{ offset, sinceMs int64 }
+// warmupProgress records the offset of a warm-up task, and when the task last made progress.
+type warmupProgress struct{ offset, sinceMs int64 }
 
 // A warm-up must end even if its member is stuck, or its lag consists of aborted records that are
 // never restored. So it ends when it has made no progress for this many periods of
@@ -99,12 +99,12 @@ func (m *Machine) watchWarmups(mb *epochMember) {
 		return
 	}
 	restoring := p.restoresAny(mb.assigned)
-	p.warmups = make(map[assign.Task]standstill, len(warmups))
+	p.warmups = make(map[assign.Task]warmupProgress, len(warmups))
 	for _, t := range warmups {
 		t = t.As(assign.Active)
 		s, begun := before[t]
 		if !begun || restoring || s.offset != p.offsets[t] {
-			s = standstill{p.offsets[t], m.now}
+			s = warmupProgress{p.offsets[t], m.now}
 		}
 		p.warmups[t] = s
 	}
@@ -155,7 +155,7 @@ type warmupSnapshot struct {
 	nowMs       int64
 }
 
-func (m *Machine) warmthOf(g *epochGroup, mb *epochMember) warmupSnapshot {
+func (m *Machine) warmupSnapshotOf(g *epochGroup, mb *epochMember) warmupSnapshot {
 	if mb.progress == nil {
 		return warmupSnapshot{}
 	}
@@ -194,7 +194,7 @@ func (m *Machine) hasWarmedUp(g *epochGroup, mb *epochMember) bool {
 	if g.epoch != g.targetEpoch || len(warmups) == 0 {
 		return false
 	}
-	w := m.warmthOf(g, mb)
+	w := m.warmupSnapshotOf(g, mb)
 	return w.settings.Warmups == 0 || slices.ContainsFunc(warmups, func(t assign.Task) bool { return w.isWarm(t.As(assign.Active)) })
 }
 

@@ -192,7 +192,7 @@ func TestTasksWithLittleStateDoNotWaitTheirTurn(t *testing.T) {
 	}
 }
 
-func TestAWarmupGoesOnWhileItComesFurther(t *testing.T) {
+func TestAWarmupContinuesWhileItMakesProgress(t *testing.T) {
 	a, b := warmingUp(t, "log", "empty")
 	a.setChangelog("log", 0, 5000)
 	for offset := range int64(10) {
@@ -248,7 +248,7 @@ func TestAWarmupEndsAfterAFailoverAndWhenWarmupsAreTurnedOff(t *testing.T) {
 	a.expect("without warm-ups", b, "[t/1]")
 }
 
-func TestOldKnowledgeEndsNoWarmup(t *testing.T) {
+func TestStaleOffsetsEndNoWarmup(t *testing.T) {
 	a, b := warmingUp(t, "log")
 	b.report(1, 0, unknownEnd)
 	a.run(20)

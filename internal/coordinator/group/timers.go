@@ -9,7 +9,7 @@ type timer struct {
 	fire  func()
 }
 
-func (t *timer) set() bool { return t.index != 0 }
+func (t *timer) isSet() bool { return t.index != 0 }
 
 // timers is the heap of a machine's timers. It is soft state: a newly elected machine sets all timers again.
 type timers []*timer
@@ -43,7 +43,7 @@ func (h *timers) schedule(t *timer, at int64, fire func()) {
 	if fire != nil {
 		t.fire = fire
 	}
-	if t.set() {
+	if t.isSet() {
 		heap.Fix(h, t.index-1)
 	} else {
 		heap.Push(h, t)
@@ -51,7 +51,7 @@ func (h *timers) schedule(t *timer, at int64, fire func()) {
 }
 
 func (h *timers) cancel(t *timer) {
-	if t.set() {
+	if t.isSet() {
 		heap.Remove(h, t.index-1)
 	}
 }

@@ -2,7 +2,7 @@ package recordjson
 
 import "testing"
 
-func TestRecordSchemas(t *testing.T) {
+func TestAllRecordSchemasParse(t *testing.T) {
 	all := Records()
 	if len(all) < 50 {
 		t.Fatalf("%d records", len(all))

@@ -22,8 +22,8 @@ func withRecordsHeld(t *testing.T, test func(f *fixture, a *consumer)) {
 	})
 }
 
-// TestEachTypeOfAcknowledgement checks that each type is stored, and that only a released record is delivered again.
-func TestEachTypeOfAcknowledgement(t *testing.T) {
+// TestEachTypeOfAcknowledgementIsStored checks that each type is stored, and that only a released record is delivered again.
+func TestEachTypeOfAcknowledgementIsStored(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		receipt := a.Acknowledge(t0, []flight.Ack{{First: 0, Last: 3, Types: []int8{flight.Gap, flight.Release, flight.Accept, flight.Reject}}})
 		f.wantError("the acknowledgement", receipt.Wait(f.t.Context()), nil)
@@ -93,8 +93,8 @@ func TestAcknowledgementOutlastsAChangeOfCoordinators(t *testing.T) {
 	}
 }
 
-// TestAcknowledgementThatIsNotStored checks that it is not confirmed, and that its records are delivered again.
-func TestAcknowledgementThatIsNotStored(t *testing.T) {
+// TestUnstoredAcknowledgementIsNotConfirmed checks that it is not confirmed, and that its records are delivered again.
+func TestUnstoredAcknowledgementIsNotConfirmed(t *testing.T) {
 	for _, err := range []*kerr.Error{kerr.FencedLeaderEpoch, kerr.FencedStateEpoch, kerr.InvalidRequest, kerr.UnknownServerError} {
 		t.Run(err.Message, func(t *testing.T) {
 			withRecordsHeld(t, func(f *fixture, a *consumer) {
@@ -176,8 +176,8 @@ func TestRenewalExtendsTheLock(t *testing.T) {
 	})
 }
 
-// TestDeliveryLimit checks that releases, expiries and deliveries of an earlier leader all count, and that the limit ends the deliveries.
-func TestDeliveryLimit(t *testing.T) {
+// TestDeliveriesEndAtTheLimit checks that releases, expiries and deliveries of an earlier leader all count, and that the limit ends the deliveries.
+func TestDeliveriesEndAtTheLimit(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.MaxDeliveries = 3 })
 		f.produce(t0, 1)

@@ -90,9 +90,9 @@ func (l *ledger) work(c *consumer, rnd *rand.Rand) (leave bool) {
 	return leave
 }
 
-// TestConcurrentConsumers checks that no record has two holders, and that each is accepted once, while records are produced, locks
+// TestConcurrentConsumersNeverShareARecord checks that no record has two holders, and that each is accepted once, while records are produced, locks
 // expire and sessions end.
-func TestConcurrentConsumers(t *testing.T) {
+func TestConcurrentConsumersNeverShareARecord(t *testing.T) {
 	const consumers, batches, batchSize = 4, 40, 3
 	withBroker(t, func(f *fixture) {
 		const records = batches * batchSize

@@ -18,9 +18,9 @@ const (
 	// maxRefusals is the number of refused writes after which records are archived without a dead
 	// letter. The retries leave time for a pending metadata change to arrive.
 	maxRefusals = 5
-	// aclPatience is how long a partition retries dead letters that are denied by ACLs, so that an
+	// aclTimeout is how long a partition retries dead letters that are denied by ACLs, so that an
 	// operator can add the missing ACL.
-	aclPatience = 20 * time.Second
+	aclTimeout = 20 * time.Second
 	// archiveInterval is how often a long delivery archives the records whose letters are written.
 	// Archiving scans the whole window, which is too costly after every batch: with a small
 	// max.message.bytes, each letter is a batch of its own.
@@ -37,7 +37,7 @@ type delivery struct {
 	tooLarge   []flight.Dead // records given up because their letter is too large; not logged yet
 	lostSome   bool          // at least one record was given up without a letter
 	archivedAt time.Time
-	rest       time.Duration // the pause before the next delivery; see deadReader.rest
+	cooldown   time.Duration // the pause before the next delivery; see deadReader.cooldown
 }
 
 // sendDeadLetters writes a letter for each dead record, and then archives the records. In that
@@ -54,8 +54,8 @@ func (p *partition) sendDeadLetters(dead []flight.Dead) {
 	if len(d.dead) == 0 && !d.lostSome {
 		p.m.lostLetters.Clear(health.DeadLettersLost, p.subject())
 	}
-	if d.rest >= time.Millisecond {
-		clock.Sleep(p.ctx, d.rest)
+	if d.cooldown >= time.Millisecond {
+		clock.Sleep(p.ctx, d.cooldown)
 	}
 	p.change(func(*flight.Window) bool {
 		p.archiving = false
@@ -111,10 +111,10 @@ func (p *partition) waitsForACL(refusal error) bool {
 		p.deniedSince = time.Now()
 		if p.mayLog("dead letters wait") {
 			p.logger().Warn("cannot write to the dead-letter queue; waiting for an ACL. If none comes in time, records are given up without a letter",
-				"queue", p.settings().DeadLetterTopic, "wait", aclPatience.String(), "error", refusal.Error())
+				"queue", p.settings().DeadLetterTopic, "wait", aclTimeout.String(), "error", refusal.Error())
 		}
 	}
-	return time.Since(p.deniedSince) < aclPatience
+	return time.Since(p.deniedSince) < aclTimeout
 }
 
 // try writes letters until all are written or an error occurs. Each call reads the current
@@ -127,7 +127,7 @@ func (d *delivery) try() error {
 	w := newLetterWriter(d, q)
 	r := newDeadReader(d.p, d.dead, w.add)
 	err = r.readAll()
-	d.rest = r.rest()
+	d.cooldown = r.cooldown()
 	if err != nil {
 		return err
 	}

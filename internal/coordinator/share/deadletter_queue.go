@@ -104,7 +104,7 @@ func (p *partition) createQueue(s *Settings) error {
 	switch {
 	case err == nil:
 		return replica.ErrUnknownPartition
-	case isFinalAnswer(err):
+	case isNonRetriable(err):
 		return fmt.Errorf("%w: create the topic with %s=true, because the broker cannot: %w", errRefused, deadLetterSetting, err)
 	}
 	return err
@@ -118,9 +118,9 @@ func timestampAheadMs(v *config.Values) int64 {
 	return max(0, min(missingMs, v.Int64("message.timestamp.after.max.ms")))
 }
 
-// isFinalAnswer reports whether err is a Kafka error that a retry will not fix. A failed login
+// isNonRetriable reports whether err is a Kafka error that a retry will not fix. A failed login
 // between brokers does not count: like a broken connection, it says nothing about the queue.
-func isFinalAnswer(err error) bool {
+func isNonRetriable(err error) bool {
 	answer, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
 		return false
@@ -152,7 +152,7 @@ func markRefusal(err error) error {
 		return fmt.Errorf("%w: allow the brokers to write to the topic: %w", errRefused, err)
 	case errors.Is(err, log.ErrInvalidTimestamp), errors.Is(err, kerr.InvalidTimestamp):
 		return fmt.Errorf("%w: set message.timestamp.type=LogAppendTime for the topic: %w", errRefused, err)
-	case errors.Is(err, log.ErrInvalidRecord), isFinalAnswer(err):
+	case errors.Is(err, log.ErrInvalidRecord), isNonRetriable(err):
 		return fmt.Errorf("%w: %w", errRefused, err)
 	}
 	return err

@@ -28,11 +28,11 @@ func newDeadReader(p *partition, dead []flight.Dead, found func(letter) error) *
 	return &deadReader{p: p, left: dead, next: dead[0].First, found: found}
 }
 
-// rest returns how long to pause before the next delivery of dead letters. A consumer can reject
+// cooldown returns how long to pause before the next delivery of dead letters. A consumer can reject
 // the records of a large batch one by one, and each delivery decodes that batch from its start,
 // which would take quadratic time. The pause is several times the decoding time, so that many
 // rejections accumulate and share the next read.
-func (r *deadReader) rest() time.Duration {
+func (r *deadReader) cooldown() time.Duration {
 	const perByte = 20 * time.Nanosecond
 	return min(time.Duration(r.passed)*perByte, 5*time.Second)
 }

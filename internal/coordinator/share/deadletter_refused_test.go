@@ -251,8 +251,8 @@ func TestLetterIsNotTooOld(t *testing.T) {
 	})
 }
 
-// TestLettersOfMissingRecords checks which offsets get a letter if the log has no record at them.
-func TestLettersOfMissingRecords(t *testing.T) {
+// TestOnlyOffsetsThatHadARecordGetALetter checks which offsets get a letter if the log has no record at them.
+func TestOnlyOffsetsThatHadARecordGetALetter(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.useQueue()
 		f.createQueue(queueTopic, here)
@@ -312,8 +312,8 @@ func withLargeBatch(t *testing.T, records int, test func(f *fixture, a *consumer
 	})
 }
 
-// TestLettersOfALargeBatch checks that the batch is read once for all ranges in it, and that their letters share batches.
-func TestLettersOfALargeBatch(t *testing.T) {
+// TestLargeBatchIsReadOnceForAllItsLetters checks that the batch is read once for all ranges in it, and that their letters share batches.
+func TestLargeBatchIsReadOnceForAllItsLetters(t *testing.T) {
 	records := kit.Size(8000, 100_000)
 	withLargeBatch(t, records, func(f *fixture, a *consumer, letters *atomic.Int64) {
 		types := make([]int8, records)

@@ -60,9 +60,9 @@ func letterLine(keyAndValue string, offset int64, why string) string {
 	return strings.ReplaceAll(fmt.Sprintf("%s @topic=t @partition=0 @offset=%d @group=g @delivery.count=1 @message=%s\n", keyAndValue, offset, why), "@", "__dlq.errors.")
 }
 
-// TestDeadLetters checks that a rejected record and one at the delivery limit each get one letter, with a copy only if that is asked for
+// TestEachDeadRecordGetsOneLetter checks that a rejected record and one at the delivery limit each get one letter, with a copy only if that is asked for
 // and the record still exists.
-func TestDeadLetters(t *testing.T) {
+func TestEachDeadRecordGetsOneLetter(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.useQueue()
 		f.set(func(s *Settings) { s.DeadLetterCreate, s.MaxDeliveries = true, 1 })
@@ -145,8 +145,8 @@ func TestLettersFitTheQueue(t *testing.T) {
 	})
 }
 
-// TestForbiddenQueue checks that whoever configures a group cannot make it write to a topic that is not meant for dead letters.
-func TestForbiddenQueue(t *testing.T) {
+// TestLettersGoOnlyToDeadLetterTopics checks that whoever configures a group cannot make it write to a topic that is not meant for dead letters.
+func TestLettersGoOnlyToDeadLetterTopics(t *testing.T) {
 	for name, c := range map[string]struct{ topic, prefix, enabled string }{
 		"the topic does not allow it": {queueTopic, "dlq.", "false"},
 		"the name lacks the prefix":   {"orders", "dlq.", "true"},

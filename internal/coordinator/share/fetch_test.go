@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// TestLimitsOfAFetch checks what a fetch acquires of three batches with three records each.
-func TestLimitsOfAFetch(t *testing.T) {
+// TestFetchRespectsItsLimits checks what a fetch acquires of three batches with three records each.
+func TestFetchRespectsItsLimits(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		limit func(r *Fetch, batchBytes int)
@@ -102,8 +102,8 @@ func TestFetchWaitsForRoomInTheWindow(t *testing.T) {
 	})
 }
 
-// TestForbiddenPartition checks that nothing is acquired from it, and that it ends the wait only if no other partition works.
-func TestForbiddenPartition(t *testing.T) {
+// TestForbiddenPartitionDeliversNothing checks that nothing is acquired from it, and that it ends the wait only if no other partition works.
+func TestForbiddenPartitionDeliversNothing(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 1)
 		a := f.join("a", t1)
@@ -124,8 +124,8 @@ func TestForbiddenPartition(t *testing.T) {
 	})
 }
 
-// TestIsolationLevels checks that read_committed leaves out exactly the aborted records, and waits for an open transaction.
-func TestIsolationLevels(t *testing.T) {
+// TestReadCommittedDeliversOnlyCommittedRecords checks that read_committed leaves out exactly the aborted records, and waits for an open transaction.
+func TestReadCommittedDeliversOnlyCommittedRecords(t *testing.T) {
 	for name, c := range map[string]struct {
 		committed      bool
 		before, behind []int64 // the offsets that are delivered before and after the last commit
@@ -194,8 +194,8 @@ func TestFetchReadsPastAbortedRecords(t *testing.T) {
 	})
 }
 
-// TestLogStartMoves checks that deleted records are skipped, but that their holder can still acknowledge them.
-func TestLogStartMoves(t *testing.T) {
+// TestRecordsBeforeTheLogStartAreSkipped checks that deleted records are skipped, but that their holder can still acknowledge them.
+func TestRecordsBeforeTheLogStartAreSkipped(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.produce(t0, 2, 3)
 		f.deleteBefore(7)
@@ -208,8 +208,8 @@ func TestLogStartMoves(t *testing.T) {
 	})
 }
 
-// TestUnreadableLog checks that the consumer gets the error of the disk, and that no record is given up for it.
-func TestUnreadableLog(t *testing.T) {
+// TestUnreadableLogLosesNoRecord checks that the consumer gets the error of the disk, and that no record is given up for it.
+func TestUnreadableLogLosesNoRecord(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")
 		a.wantFetch("")
@@ -220,8 +220,8 @@ func TestUnreadableLog(t *testing.T) {
 	})
 }
 
-// TestUnknownPartition checks the errors for a partition and a topic that do not exist.
-func TestUnknownPartition(t *testing.T) {
+// TestFetchOfAnUnknownPartitionFails checks the errors for a partition and a topic that do not exist.
+func TestFetchOfAnUnknownPartitionFails(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		for tp, want := range map[ident.TopicIDPartition]error{{TopicID: t0.TopicID, Partition: 2}: replica.ErrUnknownPartition, {TopicID: topicID("u"), Partition: 0}: replica.ErrUnknownTopicID} {
 			a := f.join("a")

@@ -9,9 +9,9 @@ import (
 	"gregor/internal/coordinator/share/flight"
 )
 
-// TestOwnFinishedRecordInAnAcknowledgement checks that the other records are acknowledged, wherever the finished one lies and whatever
+// TestOwnFinishedRecordFailsNoAcknowledgement checks that the other records are acknowledged, wherever the finished one lies and whatever
 // has finished it.
-func TestOwnFinishedRecordInAnAcknowledgement(t *testing.T) {
+func TestOwnFinishedRecordFailsNoAcknowledgement(t *testing.T) {
 	for name, finish := range map[string]func(*fixture, *consumer){
 		"before the start": func(_ *fixture, a *consumer) { a.wantAnswer(flight.Accept, 0, 0, nil) },
 		"in the middle":    func(_ *fixture, a *consumer) { a.wantAnswer(flight.Accept, 2, 2, nil) },
@@ -41,9 +41,9 @@ func TestOwnFinishedRecordInAnAcknowledgement(t *testing.T) {
 	}
 }
 
-// TestRecordThatAnotherHasFinished checks that such a record fails an acknowledgement only while the other consumer holds it, or if the
+// TestRecordThatAnotherHasFinishedIsIgnored checks that such a record fails an acknowledgement only while the other consumer holds it, or if the
 // acknowledgement has nothing else.
-func TestRecordThatAnotherHasFinished(t *testing.T) {
+func TestRecordThatAnotherHasFinishedIsIgnored(t *testing.T) {
 	for name, c := range map[string]struct {
 		offset int64
 		kind   int8
@@ -69,8 +69,8 @@ func TestRecordThatAnotherHasFinished(t *testing.T) {
 	}
 }
 
-// TestRecordFinishedUnderAnEarlierLeader checks that it does not matter whether the leader knows who has finished a record.
-func TestRecordFinishedUnderAnEarlierLeader(t *testing.T) {
+// TestRecordFinishedUnderAnEarlierLeaderIsIgnored checks that it does not matter whether the leader knows who has finished a record.
+func TestRecordFinishedUnderAnEarlierLeaderIsIgnored(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		a.wantAnswer(flight.Accept, 0, 0, nil)
 		a.wantAnswer(flight.Accept, 2, 2, nil)

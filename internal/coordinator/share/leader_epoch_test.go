@@ -56,8 +56,8 @@ func TestLocksOutlastANewLeaderEpoch(t *testing.T) {
 	}
 }
 
-// TestNewLeaderEpochDuringAWrite checks that the acknowledgements in the write and behind it are confirmed.
-func TestNewLeaderEpochDuringAWrite(t *testing.T) {
+// TestWriteOutlastsANewLeaderEpoch checks that the acknowledgements in the write and behind it are confirmed.
+func TestWriteOutlastsANewLeaderEpoch(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		writes := f.coordinator.hold(sharestate.Write)
 		first := a.acknowledge(flight.Accept, 0, 0)
@@ -73,8 +73,8 @@ func TestNewLeaderEpochDuringAWrite(t *testing.T) {
 	})
 }
 
-// TestNewLeaderEpochDuringALongPoll checks that the fetch goes on waiting, and gets only the new records.
-func TestNewLeaderEpochDuringALongPoll(t *testing.T) {
+// TestLongPollOutlastsANewLeaderEpoch checks that the fetch goes on waiting, and gets only the new records.
+func TestLongPollOutlastsANewLeaderEpoch(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, _ *consumer) {
 		poll := f.join("b").poll()
 		poll.wantWaiting("while all records are held")
@@ -85,8 +85,8 @@ func TestNewLeaderEpochDuringALongPoll(t *testing.T) {
 	})
 }
 
-// TestNewLeaderEpochDuringTheLoad checks that the waiting fetch gets records and no error.
-func TestNewLeaderEpochDuringTheLoad(t *testing.T) {
+// TestLoadOutlastsANewLeaderEpoch checks that the waiting fetch gets records and no error.
+func TestLoadOutlastsANewLeaderEpoch(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 2)
 		reads := f.coordinator.hold(sharestate.Read)

@@ -28,9 +28,9 @@ func TestDeliveryContinuesFromTheStoredState(t *testing.T) {
 	})
 }
 
-// TestStartOfANewPartition checks each value of share.auto.offset.reset. The log starts at 1, and has two records that are two hours
+// TestNewPartitionStartsAtAutoOffsetReset checks each value of share.auto.offset.reset. The log starts at 1, and has two records that are two hours
 // old, two that are one hour old, and a new one in an open transaction.
-func TestStartOfANewPartition(t *testing.T) {
+func TestNewPartitionStartsAtAutoOffsetReset(t *testing.T) {
 	for _, c := range []struct {
 		name          string
 		settings      Settings
@@ -97,8 +97,8 @@ func TestNewLeaderDoesNotGuessTheLatestOffset(t *testing.T) {
 	})
 }
 
-// TestRefusedLoad checks the consumer's error for each refusal of the coordinator, and that the next fetch tries again.
-func TestRefusedLoad(t *testing.T) {
+// TestRefusedLoadIsReportedAndRetried checks the consumer's error for each refusal of the coordinator, and that the next fetch tries again.
+func TestRefusedLoadIsReportedAndRetried(t *testing.T) {
 	for refusal, want := range map[*kerr.Error]error{
 		kerr.InvalidRequest:             kerr.UnknownTopicOrPartition,
 		kerr.FencedLeaderEpoch:          replica.ErrNotLeader,
@@ -149,8 +149,8 @@ func TestNewSessionSeesADeletion(t *testing.T) {
 	})
 }
 
-// TestResetBeyondTheEnd checks that a group waits without an error until the log reaches its start.
-func TestResetBeyondTheEnd(t *testing.T) {
+// TestResetBeyondTheEndWaitsForTheLog checks that a group waits without an error until the log reaches its start.
+func TestResetBeyondTheEndWaitsForTheLog(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.initialize(t0, 3)
 		f.produce(t0, 2)

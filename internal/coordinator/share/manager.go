@@ -72,7 +72,7 @@ type Manager struct {
 func NewManager(o Options) *Manager {
 	m := &Manager{o: o, clock: clock.New(nil, nil), sessions: map[[2]string]*Session{}, partitions: map[string]map[ident.TopicIDPartition]*partition{}}
 	m.logLimit = logging.NewLogLimiter(o.Logger)
-	m.lostLetters.Lasts = lossLasts
+	m.lostLetters.Lasts = lossReportDuration
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	return m
 }

@@ -22,8 +22,8 @@ func (f *fixture) loadedGroups() int {
 	return len(f.manager.partitions)
 }
 
-// TestLossOfLeadership checks that consumers learn of it at once, also if they have another partition here, and that nothing more is stored.
-func TestLossOfLeadership(t *testing.T) {
+// TestLossOfLeadershipIsReportedAtOnce checks that consumers learn of it at once, also if they have another partition here, and that nothing more is stored.
+func TestLossOfLeadershipIsReportedAtOnce(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		poll := f.join("b", t1).poll()
 		poll.wantWaiting("while all records are held")
@@ -36,8 +36,8 @@ func TestLossOfLeadership(t *testing.T) {
 	})
 }
 
-// TestReturnOfLeadership checks that the state in memory is not used after another broker has led, and that old locks count for nothing.
-func TestReturnOfLeadership(t *testing.T) {
+// TestReturningLeaderLoadsTheStateAgain checks that the state in memory is not used after another broker has led, and that old locks count for nothing.
+func TestReturningLeaderLoadsTheStateAgain(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.elect("t", elsewhere)
 		f.coordinator.do(sharestate.Write, t0, sharestate.State{StateEpoch: 1, LeaderEpoch: 1, StartOffset: 2})
@@ -52,8 +52,8 @@ func TestReturnOfLeadership(t *testing.T) {
 	})
 }
 
-// TestDeletedTopic checks that a waiting fetch ends with an error, and that the partition leaves the memory.
-func TestDeletedTopic(t *testing.T) {
+// TestDeletionOfATopicEndsItsFetches checks that a waiting fetch ends with an error, and that the partition leaves the memory.
+func TestDeletionOfATopicEndsItsFetches(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		poll := f.join("a").poll()
 		poll.wantWaiting("with an empty log")

@@ -33,7 +33,7 @@ func (m *Manager) StateChanged(ctx context.Context, group string, partitions []i
 	image := m.o.Image()
 	byLeader := map[int32][]ident.TopicIDPartition{}
 	for _, tp := range partitions {
-		m.distrust(group, tp) // even if the image names another leader, since the image may be stale
+		m.revalidate(group, tp) // even if the image names another leader, since the image may be stale
 		if !Exists(image, tp.TopicID, tp.Partition) {
 			continue
 		}
@@ -61,8 +61,8 @@ func isNotice(e sharestate.Event) bool {
 	return e.Op == sharestate.Summarize && e.LeaderEpoch == noticeEpoch
 }
 
-// distrust stops the deliveries of a partition in memory until it has compared its state with the coordinator's.
-func (m *Manager) distrust(group string, tp ident.TopicIDPartition) {
+// revalidate stops the deliveries of a partition in memory until it has compared its state with the coordinator's.
+func (m *Manager) revalidate(group string, tp ident.TopicIDPartition) {
 	m.mu.Lock()
 	p := m.partitions[group][tp]
 	m.mu.Unlock()

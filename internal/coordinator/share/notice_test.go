@@ -68,8 +68,8 @@ func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	}
 }
 
-// TestNoticeDuringAFetch checks that a partition which a fetch has already found ready delivers nothing of the old state.
-func TestNoticeDuringAFetch(t *testing.T) {
+// TestNoticeDuringAFetchHidesTheOldState checks that a partition which a fetch has already found ready delivers nothing of the old state.
+func TestNoticeDuringAFetchHidesTheOldState(t *testing.T) {
 	withOldState(t, func(f *fixture, a *consumer) {
 		a.Update([]ident.TopicIDPartition{t1}, nil)
 		a.active[0], a.active[1] = a.active[1], a.active[0] // the next fetch looks at t0 first
@@ -121,8 +121,8 @@ func TestWaitingFetchFindsAResetWithoutANotice(t *testing.T) {
 	})
 }
 
-// TestNoticeOfADeletion checks that a waiting fetch gets an error.
-func TestNoticeOfADeletion(t *testing.T) {
+// TestNoticeOfADeletionFailsAWaitingFetch checks that a waiting fetch gets an error.
+func TestNoticeOfADeletionFailsAWaitingFetch(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		poll := start(f, func() []Fetched { return a.fetch(time.Hour) })
 		poll.wantWaiting("while all records are held")
@@ -141,8 +141,8 @@ func TestLateNoticeKeepsTheLocks(t *testing.T) {
 	})
 }
 
-// TestResetByApacheKafka checks that a leader which is also the share coordinator needs no notice.
-func TestResetByApacheKafka(t *testing.T) {
+// TestResetAtTheLocalCoordinatorNeedsNoNotice checks that a leader which is also the share coordinator needs no notice.
+func TestResetAtTheLocalCoordinatorNeedsNoNotice(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinateHere()
 		f.state(sharestate.Initialize, sharestate.State{})

@@ -7,10 +7,10 @@ import (
 	"gregor/internal/base/health"
 )
 
-// lossLasts is how long lost dead letters are reported as a health problem, unless a later letter
+// lossReportDuration is how long lost dead letters are reported as a health problem, unless a later letter
 // is written successfully. The time is long because dead records may be rare, and nothing else
 // shows whether the queue works again.
-const lossLasts = time.Hour
+const lossReportDuration = time.Hour
 
 // ReportProblems reports the share groups that wait for their dead-letter queue or their state, or have lost dead letters.
 func (m *Manager) ReportProblems(report health.Report) {

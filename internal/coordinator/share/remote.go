@@ -123,7 +123,7 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 		// Apache Kafka's group coordinator sends no notices. For the partitions that this broker
 		// leads, treat its Initialize and Delete as notices too.
 		if isNotice(e) || e.Op == sharestate.Initialize || e.Op == sharestate.Delete {
-			m.distrust(e.Group, ident.TopicIDPartition{TopicID: e.TopicID, Partition: e.Partition})
+			m.revalidate(e.Group, ident.TopicIDPartition{TopicID: e.TopicID, Partition: e.Partition})
 		}
 		return r
 	})

@@ -101,8 +101,8 @@ func TestStateRepeatsLostRequests(t *testing.T) {
 	})
 }
 
-// TestStateWithoutACoordinator checks that a missing state topic is created, and that the attempts end with the context.
-func TestStateWithoutACoordinator(t *testing.T) {
+// TestStateCreatesItsTopicAndEndsWithItsContext checks that a missing state topic is created, and that the attempts end with the context.
+func TestStateCreatesItsTopicAndEndsWithItsContext(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.electWithISR(ident.ShareStateTopic, metadata.NoLeader, elsewhere)
 		wantEqual(f, "the error without a leader", f.state(sharestate.Read, sharestate.State{}).Err, kerr.CoordinatorNotAvailable)
@@ -112,8 +112,8 @@ func TestStateWithoutACoordinator(t *testing.T) {
 	})
 }
 
-// TestStateOfAnUnknownPartition checks that the coordinator's error is final if this broker does not know the partition either.
-func TestStateOfAnUnknownPartition(t *testing.T) {
+// TestStateOfAnUnknownPartitionIsNotRetried checks that the coordinator's error is final if this broker does not know the partition either.
+func TestStateOfAnUnknownPartitionIsNotRetried(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.refuse(sharestate.Read, kerr.UnknownTopicOrPartition)
 		for _, tp := range []ident.TopicIDPartition{{TopicID: t0.TopicID, Partition: 2}, {TopicID: t0.TopicID, Partition: -1}, {TopicID: topicID("u"), Partition: 0}} {
@@ -125,8 +125,8 @@ func TestStateOfAnUnknownPartition(t *testing.T) {
 	})
 }
 
-// TestEndOffset checks that the high watermark comes from the leader, here or on another broker.
-func TestEndOffset(t *testing.T) {
+// TestEndOffsetComesFromTheLeader checks that the high watermark comes from the leader, here or on another broker.
+func TestEndOffsetComesFromTheLeader(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 3)
 		f.setISR("t", here, elsewhere)

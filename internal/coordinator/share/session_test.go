@@ -18,8 +18,8 @@ func (f *fixture) wantSession(member string, epoch int32, want *kerr.Error) {
 	}
 }
 
-// TestSessionEpochs checks that each request needs the next epoch, and that a refused one does not use it up.
-func TestSessionEpochs(t *testing.T) {
+// TestEachRequestNeedsTheNextSessionEpoch checks that each request needs the next epoch, and that a refused one does not use it up.
+func TestEachRequestNeedsTheNextSessionEpoch(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.wantSession("a", 1, kerr.ShareSessionNotFound)
 		f.wantSession("a", CloseEpoch, kerr.ShareSessionNotFound)
@@ -44,8 +44,8 @@ func TestSessionEpochs(t *testing.T) {
 	})
 }
 
-// TestSessionLimit checks that only a new member is refused at the limit, and that a lost connection makes room.
-func TestSessionLimit(t *testing.T) {
+// TestSessionLimitRefusesOnlyNewMembers checks that only a new member is refused at the limit, and that a lost connection makes room.
+func TestSessionLimitRefusesOnlyNewMembers(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.manager.o.MaxSessions = 2
 		a := f.join("a")
@@ -94,8 +94,8 @@ func TestNewSessionKeepsTheMembersRecords(t *testing.T) {
 	})
 }
 
-// TestSessionEndsDuringAFetch checks that records are released that a fetch acquires after the end of its session.
-func TestSessionEndsDuringAFetch(t *testing.T) {
+// TestRecordsAcquiredAfterTheSessionEndsAreReleased checks that records are released that a fetch acquires after the end of its session.
+func TestRecordsAcquiredAfterTheSessionEndsAreReleased(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")
 		a.wantFetch("")
@@ -110,8 +110,8 @@ func TestSessionEndsDuringAFetch(t *testing.T) {
 	})
 }
 
-// TestPartitionsOfASession checks that a session fetches from the partitions that were added and not forgotten, and from each once.
-func TestPartitionsOfASession(t *testing.T) {
+// TestSessionFetchesEachOfItsPartitionsOnce checks that a session fetches from the partitions that were added and not forgotten, and from each once.
+func TestSessionFetchesEachOfItsPartitionsOnce(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")
 		f.produce(t1, 1)

@@ -38,7 +38,7 @@ func loaded(log ...coordinator.Record) func(Event) Result {
 	}
 }
 
-func TestLogsOfKafka(t *testing.T) {
+func TestLogsOfKafkaLoadAsInKafka(t *testing.T) {
 	snapshot := func(stateEpoch int32, start int64) coordinator.Record {
 		return records.Encode(&records.ShareSnapshot{StateEpoch: stateEpoch, SnapshotEpoch: stateEpoch, StartOffset: start})
 	}
@@ -72,7 +72,7 @@ func TestLogsOfKafka(t *testing.T) {
 }
 
 // An initialization that a group repeats, or that arrives late, changes neither the position nor the epoch of a partition in use.
-func TestKeepPosition(t *testing.T) {
+func TestRepeatedInitializationKeepsThePosition(t *testing.T) {
 	for _, c := range []struct {
 		stored, sent int64
 		keep         bool

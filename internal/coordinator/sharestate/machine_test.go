@@ -11,9 +11,9 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestWritesAgainstAList compares the machine with a model that has one state for each offset. The
+// TestWritesAgreeWithAModel compares the machine with a model that has one state for each offset. The
 // machine is reloaded from a log that is pruned at random times.
-func TestWritesAgainstAList(t *testing.T) {
+func TestWritesAgreeWithAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		config := func() Config {
 			return Config{UpdatesPerSnapshot: 3, MaxBatchBytes: 1 << 20, Exists: func([16]byte, int32) bool { return true }}

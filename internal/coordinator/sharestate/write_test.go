@@ -109,9 +109,9 @@ func TestStateOfAnySizeIsStored(t *testing.T) {
 	}
 }
 
-// TestUpdateBeforeASplitSnapshot checks a log that the pruning has cut just before a write. The write alone looks like a state of epoch 0,
+// TestSplitSnapshotCompletesAnEarlierUpdate checks a log that the pruning has cut just before a write. The write alone looks like a state of epoch 0,
 // which the snapshot after it must complete.
-func TestUpdateBeforeASplitSnapshot(t *testing.T) {
+func TestSplitSnapshotCompletesAnEarlierUpdate(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	l.load(nil)
 	l.want(nil, Initialize, State{})
@@ -125,8 +125,8 @@ func TestUpdateBeforeASplitSnapshot(t *testing.T) {
 	l.wantBatches("after the pruning", batches)
 }
 
-// TestLimitBelowTheSmallestRecord checks that only the request fails: a record that the log refuses would stop the whole coordinator.
-func TestLimitBelowTheSmallestRecord(t *testing.T) {
+// TestTooSmallALimitFailsOnlyTheRequest checks that only the request fails: a record that the log refuses would stop the whole coordinator.
+func TestTooSmallALimitFailsOnlyTheRequest(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	l.want(nil, Read, State{})
 	l.maxBytes = 300

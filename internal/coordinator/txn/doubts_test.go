@@ -9,7 +9,7 @@ import (
 )
 
 // Each story begins with a transaction that has written to t. Without a recovery or an unclean election, the doubt comes from the trash.
-func TestRulings(t *testing.T) {
+func TestRulingsFollowTheHistoryOfTheProducer(t *testing.T) {
 	for _, c := range []struct {
 		version int16
 		story   string

@@ -35,11 +35,11 @@ type markerWait struct {
 
 // retryBecause sends a marker again later, and notes why. The caller must hold mu.
 func (s *sender) retryBecause(p marker, cause string) {
-	if p.of.failures == nil {
-		p.of.failingSince = s.clock.Now()
-		p.of.failures = map[ident.TopicPartition]string{}
+	if p.delivery.failures == nil {
+		p.delivery.failingSince = s.clock.Now()
+		p.delivery.failures = map[ident.TopicPartition]string{}
 	}
-	p.of.failures[p.to] = cause
+	p.delivery.failures[p.to] = cause
 	s.retry(p)
 }
 

@@ -10,14 +10,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestRandomHistories runs producers that share a few transactional ids against a machine, with delays, held commits
+// TestRandomHistoriesKeepTransactionsAtomic runs producers that share a few transactional ids against a machine, with delays, held commits
 // and failovers. After each step it checks that
 //   - a machine that replays the log has the same hard state, wherever the log is cut;
 //   - each producer id and epoch is assigned to only one producer, and no producer writes with an older one afterwards;
 //   - the markers of a transaction name all its partitions, and the outcome that its client was told.
 //
 // In the end all markers are written, time passes, and no transaction is still open.
-func TestRandomHistories(t *testing.T) {
+func TestRandomHistoriesKeepTransactionsAtomic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := &trial{t: t, w: newWorld(), newest: map[string]Producer{}}
 		h.w.config.IDExpirationMs, h.w.config.ExpireIntervalMs = 400_000, 100_000

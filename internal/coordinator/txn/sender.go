@@ -76,9 +76,9 @@ type markerDelivery struct {
 // marker is the marker of a transaction for one partition. In sender.retries, a marker without a
 // partition stands for the report to the machine that all markers are written.
 type marker struct {
-	of      *markerDelivery
-	to      ident.TopicPartition
-	topicID [16]byte // the topic's id when the marker was routed; zero if unknown
+	delivery *markerDelivery
+	to       ident.TopicPartition
+	topicID  [16]byte // the topic's id when the marker was routed; zero if unknown
 }
 
 type brokerQueue struct {
@@ -131,7 +131,7 @@ func (s *sender) send(partition, epoch int32, m *Markers) {
 			x.remaining[p] = struct{}{}
 		}
 		for _, p := range m.Partitions {
-			s.route(marker{of: x, to: p})
+			s.route(marker{delivery: x, to: p})
 		}
 		if len(m.Partitions) == 0 {
 			s.report(x)
@@ -171,13 +171,13 @@ func (s *sender) close() {
 // route adds a marker to the queue of its broker. The caller must hold mu.
 func (s *sender) route(p marker) {
 	broker, exists := s.cluster.Leader(p.to)
-	present, wait := s.trash.StoreEnd(p.of.key.partition, p.of.markers, p.to)
+	present, wait := s.trash.StoreEnd(p.delivery.key.partition, p.delivery.markers, p.to)
 	p.topicID = present
 	switch {
 	case wait, !exists && present != [16]byte{}: // the topic may have been restored between Leader and StoreEnd
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
-		s.logger.Info("no transaction marker needed: the partition was deleted", "topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.of.key.id)
+		s.logger.Info("no transaction marker needed: the partition was deleted", "topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.delivery.key.id)
 		s.delivered(p)
 	case broker < 0:
 		s.retryBecause(p, "the partition has no leader")
@@ -189,28 +189,28 @@ func (s *sender) route(p marker) {
 		}
 		q.waiting = append(q.waiting, p)
 		if len(q.waiting) == 1 {
-			s.calls = append(s.calls, func() { s.do(func() { s.ask(q) }) }) // deferred, so that markers routed now share one request
+			s.calls = append(s.calls, func() { s.do(func() { s.flush(q) }) }) // deferred, so that markers routed now share one request
 		}
 	}
 }
 
-// ask sends up to maxMarkers queued markers to a broker, unless a request to it is already in
+// flush sends up to maxMarkers queued markers to a broker, unless a request to it is already in
 // flight. The caller must hold mu.
-func (s *sender) ask(q *brokerQueue) {
+func (s *sender) flush(q *brokerQueue) {
 	if q.busy {
 		return
 	}
 	n := min(len(q.waiting), maxMarkers)
 	batch := make([]marker, 0, n)
 	for _, p := range q.waiting[:n] {
-		if !p.of.dropped {
+		if !p.delivery.dropped {
 			batch = append(batch, p)
 		}
 	}
 	q.waiting = append([]marker(nil), q.waiting[n:]...)
 	if len(batch) == 0 {
 		if len(q.waiting) > 0 {
-			s.ask(q)
+			s.flush(q)
 		}
 		return
 	}
@@ -220,8 +220,8 @@ func (s *sender) ask(q *brokerQueue) {
 		s.cluster.WriteMarkers(q.broker, req, func(resp *kmsg.WriteTxnMarkersResponse, err error) {
 			s.do(func() {
 				q.busy = false
-				s.answered(q, batch, resp, err)
-				s.ask(q)
+				s.handleResponse(q, batch, resp, err)
+				s.flush(q)
 			})
 		})
 	})
@@ -232,16 +232,16 @@ func markersRequest(batch []marker) *kmsg.WriteTxnMarkersRequest {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	at := map[*markerDelivery]int{}
 	for _, p := range batch {
-		i, ok := at[p.of]
+		i, ok := at[p.delivery]
 		if !ok {
 			i = len(req.Markers)
-			at[p.of] = i
+			at[p.delivery] = i
 			m := kmsg.NewWriteTxnMarkersRequestMarker()
-			m.ProducerID, m.ProducerEpoch, m.Committed = p.of.markers.Producer.ID, p.of.markers.Producer.Epoch, p.of.markers.Commit
+			m.ProducerID, m.ProducerEpoch, m.Committed = p.delivery.markers.Producer.ID, p.delivery.markers.Producer.Epoch, p.delivery.markers.Commit
 			// A partition refuses a marker with an older coordinator epoch than the producer's last
 			// marker had. So a delayed marker of a deposed coordinator cannot end a later
 			// transaction.
-			m.CoordinatorEpoch, m.TransactionVersion = p.of.epoch, int8(p.of.markers.TransactionVersion)
+			m.CoordinatorEpoch, m.TransactionVersion = p.delivery.epoch, int8(p.delivery.markers.TransactionVersion)
 			req.Markers = append(req.Markers, m)
 		}
 		m := &req.Markers[i]
@@ -257,8 +257,8 @@ func markersRequest(batch []marker) *kmsg.WriteTxnMarkersRequest {
 	return req
 }
 
-// answered handles the response to a batch. The caller must hold mu.
-func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMarkersResponse, err error) {
+// handleResponse handles the response to a batch. The caller must hold mu.
+func (s *sender) handleResponse(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMarkersResponse, err error) {
 	if err != nil {
 		s.logger.Info("cannot send transaction markers, retrying", "broker", q.broker, "markers", len(batch), "error", err)
 		cause := fmt.Sprintf("cannot reach broker %d: %v", q.broker, err)
@@ -281,23 +281,23 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 	}
 	progress := false
 	for _, p := range batch {
-		answer, ok := answers[place{p.of.markers.Producer.ID, p.to}]
+		answer, ok := answers[place{p.delivery.markers.Producer.ID, p.to}]
 		code := answer.ErrorCode
-		if p.of.dropped {
+		if p.delivery.dropped {
 			continue
 		}
 		if ok && code == 0 {
 			progress = true
-			p.of.positions = append(p.of.positions, positionIn(&answer)...)
+			p.delivery.positions = append(p.delivery.positions, positionIn(&answer)...)
 			s.delivered(p)
 			continue
 		}
-		log := s.logger.With("topic", p.to.Topic, "partition", p.to.Partition, "transactionalId", p.of.key.id, "producerId", p.of.markers.Producer.ID,
-			"epoch", p.of.markers.Producer.Epoch, "error", kerr.ErrorForCode(code))
+		log := s.logger.With("topic", p.to.Topic, "partition", p.to.Partition, "transactionalId", p.delivery.key.id, "producerId", p.delivery.markers.Producer.ID,
+			"epoch", p.delivery.markers.Producer.Epoch, "error", kerr.ErrorForCode(code))
 		switch {
 		case code == kerr.TransactionCoordinatorFenced.Code:
-			log.Info("another coordinator has taken over the transaction", "coordinator_epoch", p.of.epoch)
-			s.forget(p.of)
+			log.Info("another coordinator has taken over the transaction", "coordinator_epoch", p.delivery.epoch)
+			s.forget(p.delivery)
 		case code == kerr.InvalidProducerEpoch.Code:
 			// The producer has already written to the partition with a later epoch, which it got
 			// after the end of this transaction. So no records of this transaction are pending
@@ -319,10 +319,10 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 
 // delivered removes a partition from the list of missing markers. The caller must hold mu.
 func (s *sender) delivered(p marker) {
-	delete(p.of.remaining, p.to)
-	delete(p.of.failures, p.to)
-	if len(p.of.remaining) == 0 {
-		s.report(p.of)
+	delete(p.delivery.remaining, p.to)
+	delete(p.delivery.failures, p.to)
+	if len(p.delivery.remaining) == 0 {
+		s.report(p.delivery)
 	}
 }
 
@@ -340,7 +340,7 @@ func (s *sender) report(x *markerDelivery) {
 				if err == nil || errors.Is(err, coordinator.ErrNotCoordinator) {
 					s.forget(x)
 				} else {
-					s.retry(marker{of: x})
+					s.retry(marker{delivery: x})
 				}
 			})
 		})
@@ -373,9 +373,9 @@ func (s *sender) resend() {
 	s.retries = nil
 	for _, p := range waiting {
 		switch {
-		case p.of.dropped:
-		case len(p.of.remaining) == 0:
-			s.report(p.of)
+		case p.delivery.dropped:
+		case len(p.delivery.remaining) == 0:
+			s.report(p.delivery)
 		default:
 			s.route(p)
 		}

@@ -235,7 +235,7 @@ func TestMissingAnswerIsTriedAgain(t *testing.T) {
 	})
 }
 
-func TestMarkersForADeletedTopic(t *testing.T) {
+func TestDeletedTopicNeedsNoMarker(t *testing.T) {
 	send(t, func(s *senderTest) {
 		gone := ident.TopicPartition{Topic: "gone", Partition: 0}
 		s.send(0, 5, markersOf("a", 10, 1, true, gone))
@@ -269,7 +269,7 @@ func TestMarkerIsNotSentTwiceAtOnce(t *testing.T) {
 }
 
 // The report that markers are written is lost. Meanwhile the producer's next transaction, with the same epoch, ends.
-func TestNextTransactionLooksTheSame(t *testing.T) {
+func TestNextTransactionWithEqualMarkersGetsItsOwn(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.errs = []error{coordinator.ErrTimeout}
 		s.send(0, 5, markersOf("a", 10, 1, true, t0))
@@ -282,7 +282,7 @@ func TestNextTransactionLooksTheSame(t *testing.T) {
 	})
 }
 
-func TestNewsIsToldUntilItIsHeard(t *testing.T) {
+func TestReportOfWrittenMarkersIsRetried(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.errs = []error{coordinator.ErrLoading, coordinator.ErrAppend}
 		s.send(0, 5, markersOf("a", 10, 1, true, t0))
@@ -300,7 +300,7 @@ func TestNewsIsToldUntilItIsHeard(t *testing.T) {
 	})
 }
 
-func TestRefusedMarkers(t *testing.T) {
+func TestPermanentlyRefusedMarkersAreNotRetried(t *testing.T) {
 	for _, c := range []struct {
 		err  *kerr.Error
 		over bool // the transaction has ended in that partition
@@ -362,7 +362,7 @@ func TestManyMarkersGoInParts(t *testing.T) {
 	})
 }
 
-func TestNoPartitionsAreWrittenAtOnce(t *testing.T) {
+func TestTransactionWithoutPartitionsIsReportedAtOnce(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.send(0, 5, markersOf("a", 10, 1, false))
 		s.expectWritten("a")

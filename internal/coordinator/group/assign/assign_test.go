@@ -60,7 +60,7 @@ func mostKept(members []Member, tasks Tasks) (kept int) {
 	return kept
 }
 
-func TestUniform(t *testing.T) {
+func TestUniformBalancesAndMovesFewPartitions(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members, sizes := drawMembers(t), drawSizes(t)
 		result, kept := Uniform(members, sizes), 0
@@ -86,7 +86,7 @@ func TestUniform(t *testing.T) {
 	})
 }
 
-func TestRange(t *testing.T) {
+func TestRangeAssignsContiguousPartitions(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members, sizes := drawMembers(t), drawSizes(t)
 		of := holders(t, members, sizes, Range(members, sizes))
@@ -118,7 +118,7 @@ func TestRangeFollowsInstanceIDs(t *testing.T) {
 	})
 }
 
-func TestSimple(t *testing.T) {
+func TestSimpleCoversAllPartitionsAndMembers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members, sizes := drawMembers(t), drawSizes(t)
 		result := Simple(members, sizes)
@@ -136,8 +136,8 @@ func TestSimple(t *testing.T) {
 	})
 }
 
-// TestSticky repeats the assignment until all warm-ups have ended.
-func TestSticky(t *testing.T) {
+// TestStickySettlesAfterItsWarmups repeats the assignment until all warm-ups have ended.
+func TestStickySettlesAfterItsWarmups(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		app := Application{drawSizes(t), map[string]bool{"a": true, "b": true}, rapid.IntRange(0, 1).Draw(t, "standbys"), rapid.IntRange(0, 2).Draw(t, "warm-ups")}
 		var threads []Thread

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-func TestResolve(t *testing.T) {
+func TestResolveSizesTopicsOrReportsTheProblem(t *testing.T) {
 	type sub = records.Subtopology
 	existing := map[string]int32{"two": 2, "four": 4}
 	writer := sub{ID: "w", Sources: []string{"four"}, RepartitionSinks: []string{"r"}}

@@ -45,7 +45,7 @@ func (w *Window) Acknowledge(owner string, acks []Ack, nowMs int64) error {
 			}
 		}
 	}
-	w.tidy()
+	w.compact()
 	return nil
 }
 

@@ -1,8 +1,6 @@
 package flight
 
-import (
-	"gregor/internal/coordinator/sharestate"
-)
+import "gregor/internal/coordinator/sharestate"
 
 // Grant contains the limits of one fetch, and collects the ranges that it acquires.
 type Grant struct {
@@ -24,7 +22,7 @@ type Range struct {
 // Next returns the first offset that can be acquired, which may be the end of the log. ok is false
 // while the window is full.
 func (w *Window) Next() (offset int64, ok bool) {
-	w.tidy()
+	w.compact()
 	for i := range w.spans {
 		if w.spans[i].state == sharestate.Available {
 			return w.spans[i].first, true
@@ -42,7 +40,7 @@ func (w *Window) Skip(first, last int64) {
 		}
 	}
 	if len(w.spans) > 0 && w.spans[0].isDone() {
-		w.tidy()
+		w.compact()
 	}
 }
 

@@ -52,7 +52,7 @@ func BenchmarkArchive(b *testing.B) {
 					b.Fatal(err)
 				}
 				w.Changes()
-				w.tidy()
+				w.compact()
 				w.Archive(written)
 			}
 		})

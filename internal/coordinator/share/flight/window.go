@@ -76,7 +76,7 @@ func New(start int64, batches []sharestate.Batch) *Window {
 			}
 		}
 	}
-	w.tidy()
+	w.compact()
 	return w
 }
 
@@ -147,9 +147,9 @@ func (w *Window) cutAll(offsets []int64) {
 	w.spans = slices.Replace(w.spans, from, to, pieces...)
 }
 
-// tidy advances the start past the records that are done, and merges adjacent spans with equal
+// compact advances the start past the records that are done, and merges adjacent spans with equal
 // conditions.
-func (w *Window) tidy() {
+func (w *Window) compact() {
 	kept := w.spans[:0]
 	for _, s := range w.spans {
 		switch n := len(kept); {
@@ -178,7 +178,7 @@ func (w *Window) Changed() bool { return w.changed }
 
 // Changes returns what has changed since the last call. The caller must store it, or drop the window.
 func (w *Window) Changes() sharestate.State {
-	w.tidy()
+	w.compact()
 	out := sharestate.State{StartOffset: w.start}
 	completed := int64(0)
 	for i := range w.spans {

@@ -100,8 +100,8 @@ func (m *model) failover(*rapid.T) {
 	m.each(func(e *entry) { e.owner, e.deliveries = "", e.deliveries-1 })
 }
 
-// TestAtRandom: no record is delivered while it is held or done, and each is accepted or becomes one dead letter.
-func TestAtRandom(t *testing.T) {
+// TestEachRecordIsAcceptedOrBecomesOneDeadLetter: no record is delivered while it is held or done, and each is accepted or becomes one dead letter.
+func TestEachRecordIsAcceptedOrBecomesOneDeadLetter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{w: New(0, nil)}
 		m.w.Rules = Rules{LockMs: 2, MaxLocks: 10, MaxDeliveries: rapid.Int16Range(2, 5).Draw(t, "limit"), Renew: true, DeadLetters: true}

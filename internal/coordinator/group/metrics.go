@@ -32,7 +32,7 @@ func (s *Service) Rebalances() map[string]int64 {
 type rebalanceCounts map[string]*atomic.Int64
 
 func newRebalanceCounts() rebalanceCounts {
-	return rebalanceCounts{typeName: {}, Consumer.String(): {}, Share.String(): {}, Streams.String(): {}}
+	return rebalanceCounts{classicType: {}, Consumer.String(): {}, Share.String(): {}, Streams.String(): {}}
 }
 
 func (c rebalanceCounts) add(groupType string) { c[groupType].Add(1) }
