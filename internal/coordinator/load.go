@@ -56,7 +56,8 @@ func (s *Shard[E, R]) load() error {
 	return nil
 }
 
-// commitLoaded tells the machine about committed positions during loading, so that it can forget older values.
+// commitLoaded reports committed positions to the machine during loading, so that it can discard
+// superseded values.
 func (s *Shard[E, R]) commitLoaded() {
 	if position, moved := s.batch.commit(max(s.watermark.Load(), s.log.Committed())); moved {
 		s.machine.Committed(position)

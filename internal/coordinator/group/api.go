@@ -83,7 +83,7 @@ func (s *Service) SyncGroup(c Caller, req *kmsg.SyncGroupRequest, done func(*kms
 	case req.Group == "":
 		done(refuse(kerr.InvalidGroupID))
 	case c.Version >= 5 && (req.ProtocolType == nil || req.Protocol == nil):
-		done(refuse(kerr.InconsistentGroupProtocol)) // KIP-559
+		done(refuse(kerr.InconsistentGroupProtocol)) // both fields are required from version 5 on (KIP-559)
 	default:
 		ask(s, req.Group, Event{Caller: c, Request: req}, done, refuse)
 	}

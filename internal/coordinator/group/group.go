@@ -6,7 +6,7 @@ import "slices"
 type group struct {
 	id     string
 	stored *stored // nil: the group only has offsets and never had members (a simple group)
-	live   *live   // nil while loading
+	live   *live   // nil while the partition is loading
 }
 
 // stored is the metadata of a group as last written: when a leader sent its assignment, or when the group became
@@ -27,9 +27,10 @@ type storedMember struct {
 	subscription, assignment             []byte
 }
 
-// live is the current generation, and the next one while it is being formed. This is soft state: a failover resets it
-// to what is stored. Then members that are joining or syncing must send JoinGroup again, all heartbeat deadlines
-// start again, and a running rebalance restarts. Members of the stored generation stay members.
+// live is the in-memory state of a classic group: the current generation, and any rebalance in
+// progress. It is soft state, which a failover resets to the stored generation. The members of that
+// generation stay members, and get new heartbeat deadlines. Members that were joining or syncing
+// must send JoinGroup again.
 type live struct {
 	state       State
 	previous    State

@@ -25,7 +25,7 @@ type Machine struct {
 	groups       map[string]*group
 	offsets      map[string]offsets     // by group; offsets of a deleted group stay until the deletion is committed
 	epochGroups  map[string]*epochGroup // takes precedence over groups, whose entry then only represents the offsets
-	transactions map[int64]transaction  // by producer id
+	transactions map[int64]transaction  // the open transaction of each producer id
 	// groupsByTopic maps each topic name to the groups that have offsets for it.
 	groupsByTopic map[string]map[string]struct{}
 	// inTransactions maps a group and partition to the producers that have an offset for it in an

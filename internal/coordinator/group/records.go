@@ -12,8 +12,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// The types of keys in __consumer_offsets, an int16 at the start of the key. For those of newer group protocols see
-// package records.
+// Each key in __consumer_offsets starts with its type, an int16. Package records defines the types
+// of consumer, share and streams groups.
 const (
 	keyLegacyOffset = 0
 	keyOffset       = 1
@@ -42,7 +42,7 @@ type entry struct {
 	// These fields are set for the record of an offset.
 	topic     string
 	partition int32
-	offset    *offset // nil: tombstone
+	offset    *offset // nil for a tombstone
 	// stored is set for the record of a classic group, and is nil for its tombstone.
 	stored *stored
 	// record is set for the record of an epoch group.

@@ -115,7 +115,8 @@ func (m *Machine) stateChecked(g *epochGroup, w *Work) {
 	m.storeLedger(g, l)
 }
 
-// stateChanged stores what the share coordinators have done.
+// stateChanged updates the ledger with the deletions and initializations that the share
+// coordinators have completed.
 func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 	l := m.ledger(g)
 	for id, deleted := range byTopic(w.Delete) {

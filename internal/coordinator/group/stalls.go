@@ -26,8 +26,9 @@ type stalls struct {
 	lastEndMs int64 // end of the last stall; 0: none
 }
 
-// note records the time of a decision, and returns how much time was lost since the previous one. checked says whether the machine
-// had asked for a tick within clockCheckMs.
+// note records the time of a decision. If the gap since the previous decision was a stall, note
+// returns the time lost. checked is true if the machine had asked for a tick within clockCheckMs;
+// otherwise a gap is just idleness.
 func (s *stalls) note(nowMs int64, checked bool) (lostMs int64) {
 	beganMs := s.decidedMs
 	s.decidedMs = nowMs

@@ -46,7 +46,7 @@ func (m *Machine) storeDescription(req *kmsg.StreamsGroupTopologyDescriptionUpda
 	}
 	for _, s := range req.TopologyDescription.Subtopologies {
 		for _, node := range s.Nodes {
-			if node.NodeType < 1 || node.NodeType > 3 { // source, processor, sink
+			if node.NodeType < 1 || node.NodeType > 3 { // the valid types are source, processor and sink
 				return fail(kerr.InvalidRequest, "Unknown topology node type: %d", node.NodeType)
 			}
 		}

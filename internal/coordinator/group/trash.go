@@ -97,7 +97,8 @@ func (m *Machine) misplaced(group string) map[place]string {
 	return found
 }
 
-// sweepTrash moves the offsets of all groups if the trash has changed, and otherwise those of the pending groups.
+// sweepTrash moves misplaced offsets to the right topic names. It visits all groups if the trash
+// has changed, and otherwise only the pending groups.
 func (m *Machine) sweepTrash() {
 	s := &m.trashSweep
 	if s.running || m.cluster == nil || m.cluster.Trashed == nil {

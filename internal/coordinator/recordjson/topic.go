@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ErrUnknownType is the error of a key whose type has no description.
+// ErrUnknownType is returned for a record whose type is not in records.txt.
 var ErrUnknownType = errors.New("unknown record type")
 
 // Types maps each record type of a coordinator's topic to its name, without the suffix Key or

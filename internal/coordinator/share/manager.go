@@ -65,7 +65,7 @@ type Manager struct {
 
 	mu         sync.Mutex
 	sessions   map[[2]string]*Session                           // by group and member
-	partitions map[string]map[ident.TopicIDPartition]*partition // by group
+	partitions map[string]map[ident.TopicIDPartition]*partition // keyed by group id, then by partition
 }
 
 // NewManager returns a manager without sessions. The caller must call Close.

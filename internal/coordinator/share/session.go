@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// The epochs that open and close a session. Each request in between has the next number.
+// A request opens a session with OpenEpoch, and closes it with CloseEpoch. The requests in between
+// count up from 1.
 const (
 	OpenEpoch  = 0
 	CloseEpoch = -1

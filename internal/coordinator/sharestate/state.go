@@ -41,9 +41,9 @@ func ParseKey(text string) (k Key, ok bool) {
 const (
 	Available    int8 = iota
 	Acquired          // locked for one consumer; never stored
-	Acknowledged      // accepted
+	Acknowledged      // accepted by a consumer
 	Archiving         // on its way to the dead-letter queue
-	Archived          // given up
+	Archived          // not accepted, and never delivered again
 )
 
 // Batch is a range of offsets with the same delivery state and count.

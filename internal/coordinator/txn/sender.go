@@ -56,7 +56,7 @@ type sender struct {
 }
 
 type senderKey struct {
-	partition int32 // of __transaction_state
+	partition int32 // the coordinator's partition of __transaction_state
 	id        string
 }
 

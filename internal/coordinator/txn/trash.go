@@ -19,7 +19,8 @@ type Trash interface {
 	// DelaysWrites reports whether the producer must not write to the partitions yet. AddPartitions
 	// then returns a retriable error, although it has added them.
 	DelaysWrites(producer Producer, partitions []ident.TopicPartition) bool
-	// HoldsUpRestore reports whether a topic has come back under another name, and has no leader until this transaction ends.
+	// HoldsUpRestore reports whether the transaction has written to a topic that is being restored
+	// under another name. Such a topic gets no leader until the transaction ends.
 	HoldsUpRestore(producerID int64, partitions []ident.TopicPartition) bool
 }
 

@@ -157,7 +157,8 @@ func (p *planner) sizeTasks() error {
 	return nil
 }
 
-// findMissing compares the internal topics with those that exist.
+// findMissing lists the internal topics that must be created, and checks the partition counts of
+// the existing internal topics.
 func (p *planner) findMissing() error {
 	missing := map[string]bool{}
 	for _, s := range p.subs {

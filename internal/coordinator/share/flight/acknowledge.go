@@ -12,7 +12,7 @@ const (
 	Accept
 	Release
 	Reject
-	Renew // KIP-1222
+	Renew // extends the lock (KIP-1222)
 )
 
 // Ack acknowledges a range of records, with one type for all or one for each.
