@@ -116,23 +116,27 @@ func (v *visit) classicAssignments(ctx context.Context, s *sample, names []strin
 		return err
 	}
 	for _, r := range resp.Groups {
-		g := v.answered(s, r.Group, r.ErrorCode)
-		if g == nil || r.ProtocolType != "consumer" {
-			continue
-		}
-		g.assigned = map[string]bool{}
-		for _, m := range r.Members {
-			var assignment kmsg.ConsumerMemberAssignment
-			if assignment.ReadFrom(m.MemberAssignment) != nil { // it is empty during a rebalance
-				g.assigned = nil
-				break
-			}
-			for _, t := range assignment.Topics {
-				g.assigned[t.Topic] = true
-			}
+		if g := v.answered(s, r.Group, r.ErrorCode); g != nil && r.ProtocolType == "consumer" {
+			g.assigned = assignedTopics(r.Members)
 		}
 	}
 	return nil
+}
+
+// assignedTopics returns the topics assigned to the members of a classic consumer group. It returns
+// nil if an assignment cannot be decoded, as happens during a rebalance.
+func assignedTopics(members []kmsg.DescribeGroupsResponseGroupMember) map[string]bool {
+	assigned := map[string]bool{}
+	for _, m := range members {
+		topics, ok := request.AssignmentOf(m)
+		if !ok {
+			return nil
+		}
+		for _, t := range topics {
+			assigned[t.Topic] = true
+		}
+	}
+	return assigned
 }
 
 func (v *visit) consumerAssignments(ctx context.Context, s *sample, names []string) error {

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/request"
 )
 
 // Listing is a group's entry in a ListGroups response.
@@ -85,10 +87,9 @@ func classicMembers(ctx context.Context, at kmsg.Requestor, s *State, names []st
 	for _, g := range resp.Groups {
 		for _, d := range g.Members {
 			m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
-			var assignment kmsg.ConsumerMemberAssignment
-			// A client wrote these bytes, and they take many times their size when decoded.
-			if g.ProtocolType == "consumer" && len(d.MemberAssignment) <= 1<<20 && assignment.ReadFrom(d.MemberAssignment) == nil {
-				for _, t := range assignment.Topics {
+			if g.ProtocolType == "consumer" {
+				topics, _ := request.AssignmentOf(d)
+				for _, t := range topics {
 					m.assign(s.Topic(t.Topic), t.Partitions)
 				}
 			}
