@@ -13,6 +13,14 @@ type InternalTopic struct {
 	Config        map[string]string
 }
 
+// CoordinatorTopics lists the topics of the coordinators. ReplicasKey is the broker setting with a
+// topic's replication factor. Stores is a singular noun for the topic's content, for messages.
+var CoordinatorTopics = []struct{ Name, ReplicasKey, Stores string }{
+	{ident.OffsetsTopic, "offsets.topic.replication.factor", "group"},
+	{ident.TransactionsTopic, "transaction.state.log.replication.factor", "transaction"},
+	{ident.ShareStateTopic, "share.coordinator.state.topic.replication.factor", "share group"},
+}
+
 // InternalTopics returns the internal topics by name.
 func (v *Values) InternalTopics() map[string]InternalTopic {
 	number := func(key string) string { return strconv.Itoa(v.Int(key)) }

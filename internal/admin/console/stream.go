@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/admin/console/pages"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/clock"
 )
 
 const updateInterval = time.Second
@@ -49,13 +50,8 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, route pages.Rou
 		if err != nil {
 			u.Problem = view.Line(err.Error(), 100)
 		}
-		if send(w, u) != nil {
+		if send(w, u) != nil || !clock.Sleep(r.Context(), updateInterval) {
 			return
-		}
-		select {
-		case <-r.Context().Done():
-			return
-		case <-time.After(updateInterval):
 		}
 	}
 	_ = send(w, update{Login: true})

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/clock"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -73,10 +73,8 @@ func (c *collector) sampleMoves(ctx context.Context, client run.Client) (samples
 	if samples[0], err = run.Running(ctx, client); err != nil {
 		return samples, err
 	}
-	select {
-	case <-ctx.Done():
+	if !clock.Sleep(ctx, c.Interval) {
 		return samples, ctx.Err()
-	case <-time.After(c.Interval):
 	}
 	samples[1], err = run.Running(ctx, client)
 	return samples, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/config"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
@@ -19,7 +20,7 @@ type tieredLog struct {
 	End        int64 `json:"highWatermark"`
 }
 
-func (t *topic) tiered() bool { return t.settings["remote.storage.enable"] == "true" }
+func (t *topic) tiered() bool { return config.IsTiered(t.settings) }
 
 // tieredLogs reads the offsets of the tiered partitions that the broker leads. It reads the lowest
 // offset first and the highest last, so that the offsets stay ordered even while the log advances.

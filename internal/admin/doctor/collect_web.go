@@ -79,7 +79,7 @@ func (v *visit) web(ctx context.Context) {
 func (v *visit) readMetrics(page []byte, asked, answered time.Time) {
 	if seconds, err := metric(page, "gregor_time_seconds"); !v.failed(err, checkClocks) {
 		now := time.UnixMilli(int64(seconds * 1000))
-		v.broker.clock = &clock{atLeast: now.Sub(answered), atMost: now.Sub(asked)}
+		v.broker.clock = &clockOffset{atLeast: now.Sub(answered), atMost: now.Sub(asked)}
 	}
 	open, noOpen := metric(page, "process_open_fds")
 	limit, noLimit := metric(page, "process_max_fds")

@@ -11,9 +11,7 @@ import (
 	"gregor/internal/base/health"
 )
 
-var (
-	errSilent = errors.New("no answer within --timeout-ms")
-)
+var errSilent = errors.New("no answer within --timeout-ms")
 
 // connection sends requests to one address, one at a time. It never retries or fails over, because
 // that would hide the failures that the doctor looks for.

@@ -57,7 +57,7 @@ type broker struct {
 	// first sample.
 	ends     map[ident.TopicPartition]int64
 	refusals map[string]string // refusals holds the 503 responses of /health and /ready.
-	clock    *clock            // The offset of the broker's clock, or nil if unknown.
+	clock    *clockOffset      // The offset of the broker's clock, or nil if unknown.
 	files    *fileUse          // The use of file descriptors, or nil if unknown.
 	pages    map[string][]byte // pages holds HTTP responses by their file name in a bundle.
 }
@@ -147,9 +147,9 @@ type transaction struct {
 	Partitions []ident.TopicPartition `json:"partitions"`
 }
 
-// clock is how far a broker's clock is ahead of the local clock. It is a range, because the broker
+// clockOffset is how far a broker's clock is ahead of the local clock. It is a range, because the broker
 // read its clock at some point during the request.
-type clock struct{ atLeast, atMost time.Duration }
+type clockOffset struct{ atLeast, atMost time.Duration }
 
 type fileUse struct{ open, limit float64 }
 

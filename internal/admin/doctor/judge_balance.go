@@ -10,6 +10,7 @@ import (
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/health"
 	"gregor/internal/base/words"
+	"gregor/internal/protocol/ident"
 )
 
 // A broker is reported as imbalanced if its load differs from the planned load by more than a
@@ -73,18 +74,18 @@ func differs(has, share, least int64) bool {
 // stalled returns all moves if none of them made progress between the samples. A single idle move
 // is not reported, because it may be waiting for its turn at the shared throttle.
 func stalled(samples [2][]run.Move) affected {
-	later := map[string]run.Move{}
+	later := map[ident.TopicPartition]run.Move{}
 	for _, m := range samples[1] {
-		later[at(m.Topic, m.Partition).String()] = m
+		later[at(m.Topic, m.Partition)] = m
 	}
 	var moves affected
 	for _, m := range samples[0] {
-		name := at(m.Topic, m.Partition).String()
+		name := at(m.Topic, m.Partition)
 		now, running := later[name]
 		if !running || now.Bytes-now.Copied < m.Bytes-m.Copied {
 			return affected{}
 		}
-		moves.addPartition(at(m.Topic, m.Partition), fmt.Sprintf(" (%s left)", words.Size(now.Bytes-now.Copied)))
+		moves.addPartition(name, fmt.Sprintf(" (%s left)", words.Size(now.Bytes-now.Copied)))
 	}
 	return moves
 }

@@ -7,7 +7,6 @@ import (
 
 	"gregor/internal/admin/balance/differ"
 	"gregor/internal/config"
-	"gregor/internal/protocol/ident"
 )
 
 func judgeSettings(f *facts) findings {
@@ -59,21 +58,19 @@ func brokerContradictions(f *facts) (found findings) {
 }
 
 func tooManyReplicas(f *facts) (found findings) {
-	for _, rule := range []struct{ setting, topic, user string }{
-		{"default.replication.factor", "", "new topics"},
-		{"offsets.topic.replication.factor", ident.OffsetsTopic, "groups"},
-		{"transaction.state.log.replication.factor", ident.TransactionsTopic, "transactions"},
-		{"share.coordinator.state.topic.replication.factor", ident.ShareStateTopic, "share groups"},
-	} {
-		if slices.ContainsFunc(f.Topics, func(t *topic) bool { return t.Name == rule.topic }) {
-			continue // the setting counts only when the topic is created
-		}
+	check := func(setting, user string) {
 		affected := f.brokersWith(func(s settings) bool {
-			n, _ := s.number(rule.setting)
+			n, _ := s.number(setting)
 			return n > int64(len(f.Brokers))
 		})
-		found.addFor(affected, StatusWarning, fmt.Sprintf("%s is above the number of brokers, %d: %s will fail.", rule.setting, len(f.Brokers), rule.user),
-			fmt.Sprintf("Start more brokers, or lower %s.", rule.setting))
+		found.addFor(affected, StatusWarning, fmt.Sprintf("%s is above the number of brokers, %d: %s will fail.", setting, len(f.Brokers), user),
+			fmt.Sprintf("Start more brokers, or lower %s.", setting))
+	}
+	check("default.replication.factor", "new topics")
+	for _, t := range config.CoordinatorTopics {
+		if f.topic(t.Name) == nil { // The setting applies only when the topic is created.
+			check(t.ReplicasKey, t.Stores+"s")
+		}
 	}
 	return found
 }

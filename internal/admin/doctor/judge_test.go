@@ -17,7 +17,7 @@ const nowMs = 1_000_000_000
 func healthy() *facts {
 	f := &facts{Time: time.UnixMilli(nowMs), interval: 10 * time.Second, Quorum: &quorum{Leader: 1}}
 	for id := int32(1); id <= 3; id++ {
-		b := &broker{ID: id, Address: fmt.Sprint("b:", id), Transactions: []transaction{}, settings: settings{}, clock: &clock{}, files: &fileUse{10, 10000}}
+		b := &broker{ID: id, Address: fmt.Sprint("b:", id), Transactions: []transaction{}, settings: settings{}, clock: &clockOffset{}, files: &fileUse{10, 10000}}
 		for i := range b.Samples {
 			b.Samples[i] = sample{Time: f.Time.Add(time.Duration(i) * f.interval), Dirs: []logDir{{Path: "/d", TotalBytes: 100 << 30, FreeBytes: 50 << 30}}}
 		}
@@ -119,8 +119,8 @@ func TestJudge(t *testing.T) {
 		{"difference", func() { b.settings["num.partitions"] = "4" }, "settings warning", "num.partitions differs"},
 		{"one rack", func() { b.Rack = new("a") }, "settings warning", "broker 2, broker 3"},
 		{"unclean", func() { s["unclean.leader.election.enable"] = "true" }, "settings warning", "durability"},
-		{"clock", func() { b.clock = &clock{time.Minute, time.Minute} }, "clocks warning", "broker 1 is 60 seconds ahead"},
-		{"slow answer", func() { b.clock = &clock{-time.Minute, time.Minute} }, "", ""},
+		{"clock", func() { b.clock = &clockOffset{time.Minute, time.Minute} }, "clocks warning", "broker 1 is 60 seconds ahead"},
+		{"slow answer", func() { b.clock = &clockOffset{-time.Minute, time.Minute} }, "", ""},
 		{"files used up", func() { b.files.open = 9900 }, "file-limits error", ""},
 		{"many files", func() { b.files.open = 8500 }, "file-limits warning", ""},
 		{"low file limit", func() { b.files.limit = 1024 }, "file-limits note", ""},

@@ -64,7 +64,7 @@ func judgeTiered(f *facts) (found findings) {
 			}
 		}
 		sizes := b.Samples[1].tieredBytes
-		for _, p := range slices.SortedFunc(maps.Keys(sizes), comparePartitions) {
+		for _, p := range ident.SortedPartitions(sizes) {
 			if sizes[p] >= b.Samples[0].tieredBytes[p] && f.topic(p.Topic).exceedsLocalRetention(b.Samples[0].tieredBytes[p]) {
 				kept.addPartition(p, fmt.Sprintf(" on %s (%s)", b, words.Size(sizes[p])))
 			}
@@ -75,10 +75,6 @@ func judgeTiered(f *facts) (found findings) {
 	found.addAbout(kept, StatusNote, "Replicas keep more on their disks than local.retention.bytes allows.",
 		"A segment is deleted when it is copied, at the next check of retention. If this lasts longer than log.retention.check.interval.ms, look at the copy lag.")
 	return found
-}
-
-func comparePartitions(a, b ident.TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
 func (t *topic) copies() bool { return t.settings["remote.log.copy.disable"] != "true" }

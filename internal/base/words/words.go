@@ -41,6 +41,15 @@ func Some[T any](items []T, shown int) string {
 	return list
 }
 
+// Enumerate lists all items, as in "a, b and c".
+func Enumerate[T any](items []T) string {
+	last := len(items) - 1
+	if last < 1 {
+		return Some(items, 1)
+	}
+	return fmt.Sprintf("%s and %v", Some(items[:last], last), items[last])
+}
+
 // Named returns "broker 1" or "brokers 1, 2", with all items.
 func Named[T any](noun string, items []T) string { return SomeNamed(noun, items, len(items)) }
 

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/admin/balance/auto/policy"
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/auth/acl"
 	"gregor/internal/auth/audit"
 	"gregor/internal/metadata"
 )
@@ -32,12 +33,10 @@ func (w *worker) act(d policy.Decision) {
 	log := w.o.Logger.With("action", string(d.Action))
 	outcome := policy.Done
 	failure := ""
-	isProblem := true
-	var stopped objection
 	switch {
 	case err == nil:
 		log.Info("automatic balancing has finished", "partitions", result.Moves, "copied_replicas", result.Copies, "copied_bytes", result.Bytes)
-	case errors.As(err, &stopped) || errors.Is(err, run.ErrBusy):
+	case errors.As(err, new(objection)) || errors.Is(err, run.ErrBusy):
 		outcome = policy.Interrupted
 		failure = err.Error()
 		if failure != w.lastFailure[d.Action] {
@@ -47,9 +46,8 @@ func (w *worker) act(d policy.Decision) {
 		outcome = policy.Cancelled
 		log.Info("automatic balancing has stopped", "reason", err.Error())
 	case errors.Is(err, errNoRoom) && !d.Urgent:
-		outcome = policy.Failed
+		outcome = policy.Deferred
 		failure = err.Error()
-		isProblem = false
 		if failure != w.lastFailure[d.Action] {
 			log.Info("automatic balancing moves nothing", "reason", d.Reason+", but "+failure)
 		}
@@ -63,9 +61,6 @@ func (w *worker) act(d policy.Decision) {
 	w.lastFailure[d.Action] = failure
 	if d.Action == policy.CleanUp && outcome == policy.Done {
 		w.cleanedUp = w.leftovers
-	}
-	if !isProblem {
-		failure = ""
 	}
 	settings := w.settings()
 	w.consult(func(p *policy.Policy, _ *metadata.Image) { p.Finished(w.nowMs(), settings, d, outcome, failure) })
@@ -148,6 +143,6 @@ func (w *worker) announce(d policy.Decision, p *plan.Plan) {
 		Request:   "AutomaticBalancing",
 		Automatic: true,
 		Reason:    d.Reason,
-		Resources: []audit.Resource{{Type: "cluster", Name: "kafka-cluster", Values: values, Result: audit.Success}},
+		Resources: []audit.Resource{{Type: "cluster", Name: acl.ClusterName, Values: values, Result: audit.Success}},
 	}, false)
 }

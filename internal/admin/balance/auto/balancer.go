@@ -9,6 +9,7 @@ import (
 	"gregor/internal/admin/balance/auto/policy"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/auth/audit"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -158,9 +159,7 @@ func (b *Balancer) work() {
 	b.o.Logger.Info("automatic balancing is on; the active controller, or a broker on its behalf, logs the decisions")
 	for b.goesOn() {
 		w.step()
-		select {
-		case <-time.After(tick(w.settings())):
-		case <-b.ctx.Done():
+		if !clock.Sleep(b.ctx, tick(w.settings())) {
 			return
 		}
 	}

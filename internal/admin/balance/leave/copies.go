@@ -7,29 +7,24 @@ import (
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/words"
+	"gregor/internal/protocol/ident"
 )
 
 // checkCopies refuses if a replica that leaves cannot be copied, because its partition has no leader. The disk of a broker that is down
 // may then have the only complete copy, and only the operator may give that up.
 func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes []int32) error {
-	type name struct {
-		topic  string
-		number int32
-	}
-	var leaderless []name
-	replicas := map[name][]int32{}
+	var leaderless []ident.TopicPartition
+	replicas := map[ident.TopicPartition][]int32{}
 	moving := false
 	for _, t := range c.Topics {
 		for number, p := range t.Partitions {
 			if p.Leader != plan.Unknown {
 				continue
 			}
-			n := name{t.Name, int32(number)}
+			n := ident.TopicPartition{Topic: t.Name, Partition: int32(number)}
 			leaderless = append(leaderless, n)
 			moving = moving || p.Moving
-			for _, r := range p.Replicas {
-				replicas[n] = append(replicas[n], r.Broker)
-			}
+			replicas[n] = p.Brokers()
 		}
 	}
 	if moving { // c omits the replicas that a running reassignment removes.
@@ -38,28 +33,28 @@ func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes 
 			return err
 		}
 		for _, m := range moves {
-			n := name{m.Topic, m.Partition}
+			n := ident.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 			replicas[n] = append(replicas[n], m.From...)
 		}
 	}
 	leaves := func(id int32) bool { return slices.Contains(nodes, id) }
-	leaderless = slices.DeleteFunc(leaderless, func(n name) bool { return !slices.ContainsFunc(replicas[n], leaves) })
+	leaderless = slices.DeleteFunc(leaderless, func(n ident.TopicPartition) bool { return !slices.ContainsFunc(replicas[n], leaves) })
 	if len(leaderless) == 0 {
 		return nil
 	}
 	first := leaderless[0]
 	broker := replicas[first][slices.IndexFunc(replicas[first], leaves)]
-	return refuse("%s cannot be copied for lack of a leader, such as %s-%d. Broker %d may have the only complete copy, so start it with its disks if you can. "+
+	return refuse("%s cannot be copied for lack of a leader, such as %s. Broker %d may have the only complete copy, so start it with its disks if you can. "+
 		"If they are lost for good, gregor recover --bootstrap-server HOST:PORT shows what can be saved.",
-		words.Count(len(leaderless), "partition"), first.topic, first.number, broker)
+		words.Count(len(leaderless), "partition"), first, broker)
 }
 
 // checkReassignments returns a refusal if another tool's reassignment adds a replica to a leaving
 // node that is down. That reassignment cannot complete, and the run would wait for it forever.
 func checkReassignments(ctx context.Context, client run.Client, c *plan.Cluster, nodes []int32) error {
 	isLost := func(id int32) bool {
-		b, _ := brokerOf(c, id)
-		return b.Down && slices.Contains(nodes, id)
+		b := c.Broker(id)
+		return b != nil && b.Down && slices.Contains(nodes, id)
 	}
 	if !slices.ContainsFunc(nodes, isLost) {
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/config"
+	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,7 +32,7 @@ const (
 var ErrNoCordon = errors.New(cordonKey + " needs metadata.version 4.3 or later")
 
 // settings contains the settings of one broker, by name.
-type settings map[string]kmsg.DescribeConfigsResponseResourceConfig
+type settings map[string]request.Config
 
 func readSettings(ctx context.Context, broker kmsg.Requestor, id int32) (settings, error) {
 	req := request.NewDescribeBrokerConfigs(id)
@@ -197,7 +198,9 @@ func cordon(ctx context.Context, broker kmsg.Requestor, id int32, entry string) 
 }
 
 // CanCordon reports whether a cluster with the given feature levels supports cordons.
-func CanCordon(features map[string]int16) bool { return features["metadata.version"] >= cordonLevel }
+func CanCordon(features map[string]int16) bool {
+	return features[metadata.MetadataVersionFeature] >= cordonLevel
+}
 
 // Cordon keeps new replicas away from a running broker. The requestor must be connected to that
 // broker. Unlike Execute, Cordon sets no marks, so a later ForgetCordon leaves no setting behind.

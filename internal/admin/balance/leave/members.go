@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,8 +32,8 @@ type member struct {
 	registered  bool // registered is set if the node is a registered broker.
 	serves      bool // serves is set if the node is an unfenced broker.
 	votes       bool
-	observes    bool     // observes is set if the node recently fetched metadata as an observer.
-	directory   [16]byte // directory is a voter's directory id, or zero if unknown.
+	observes    bool       // observes is set if the node recently fetched metadata as an observer.
+	directory   ident.UUID // directory is a voter's directory id, or zero if unknown.
 	lastFetchMs int64
 }
 

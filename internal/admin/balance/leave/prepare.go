@@ -9,7 +9,7 @@ import (
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/words"
-	"gregor/internal/protocol/ident"
+	"gregor/internal/config"
 )
 
 // Prepare returns what Execute would do, and changes nothing. If the cluster does not allow the task, the error is a *plan.Refusal.
@@ -43,10 +43,9 @@ func (p *Preview) prepareNodes(ctx context.Context, client run.Client, t Task) (
 		return err
 	}
 	for _, id := range t.Nodes {
-		_, isBroker := brokerOf(p.Cluster, id)
 		_, isMember := p.members.nodes[id]
 		switch {
-		case isBroker:
+		case p.Cluster.Broker(id) != nil:
 			p.goal.Empty = append(p.goal.Empty, id)
 		case !isMember && !t.IfPresent && p.members.listsFenced():
 			return p.members.unknown(id)
@@ -105,14 +104,6 @@ func (m *members) unknown(id int32) error {
 	return refuse("Node %d is not part of the cluster: it has been removed already, or the id is wrong. The cluster has the %s.", id, named("node", known))
 }
 
-func brokerOf(c *plan.Cluster, id int32) (plan.Broker, bool) {
-	i := slices.IndexFunc(c.Brokers, func(b plan.Broker) bool { return b.ID == id })
-	if i < 0 {
-		return plan.Broker{}, false
-	}
-	return c.Brokers[i], true
-}
-
 // isOpen reports whether a broker has a directory for new replicas.
 func isOpen(b plan.Broker) bool {
 	return len(b.Dirs) == 0 || slices.ContainsFunc(b.Dirs, func(d plan.Dir) bool { return !d.Cordoned && !d.Offline })
@@ -135,8 +126,8 @@ func (p *Preview) addStep(format string, args ...any) {
 func (p *Preview) addNodeSteps(nodes []int32) {
 	m := p.members
 	open := slices.DeleteFunc(slices.Clone(nodes), func(id int32) bool {
-		b, _ := brokerOf(p.Cluster, id)
-		return !m.nodes[id].serves || !isOpen(b)
+		b := p.Cluster.Broker(id)
+		return !m.nodes[id].serves || b != nil && !isOpen(*b)
 	})
 	if len(open) > 0 && CanCordon(m.features) {
 		p.addStep("Cordon %s against new replicas.", named("broker", open))
@@ -166,19 +157,19 @@ func (p *Preview) addNodeSteps(nodes []int32) {
 
 // defaultsNotes warns of the topics that could not be created, or not be written, with the brokers that stay.
 func defaultsNotes(c *plan.Cluster, s settings, brokers int) (notes []string) {
-	for _, d := range []struct{ setting, topic, effect string }{
-		{"default.replication.factor", "", "no topic can be created with that default"},
-		{"offsets.topic.replication.factor", ident.OffsetsTopic, "__consumer_offsets cannot be created, so no group can work"},
-		{"transaction.state.log.replication.factor", ident.TransactionsTopic, "__transaction_state cannot be created, so no transaction can work"},
-		{"share.coordinator.state.topic.replication.factor", ident.ShareStateTopic, "__share_group_state cannot be created, so no share group can work"},
-		{"min.insync.replicas", "", "no topic can have so many replicas in sync"},
-	} {
-		needed, err := strconv.Atoi(s.value(d.setting))
-		exists := slices.ContainsFunc(c.Topics, func(t plan.Topic) bool { return t.Name == d.topic })
-		if err == nil && needed > brokers && !exists {
-			notes = append(notes, fmt.Sprintf("%s is %d, more than the %s left: %s. Lower the setting, or add a broker.", d.setting, needed, words.Count(brokers, "broker"), d.effect))
+	check := func(setting, effect string) {
+		if needed, err := strconv.Atoi(s.value(setting)); err == nil && needed > brokers {
+			notes = append(notes, fmt.Sprintf("%s is %d, more than the %s left: %s. Lower the setting, or add a broker.",
+				setting, needed, words.Count(brokers, "broker"), effect))
 		}
 	}
+	check("default.replication.factor", "no topic can be created with that default")
+	for _, t := range config.CoordinatorTopics {
+		if c.Topic(t.Name) == nil {
+			check(t.ReplicasKey, fmt.Sprintf("%s cannot be created, so no %s can work", t.Name, t.Stores))
+		}
+	}
+	check("min.insync.replicas", "no topic can have so many replicas in sync")
 	return notes
 }
 
@@ -188,11 +179,11 @@ func (p *Preview) prepareDirectory(ctx context.Context, client run.Client, t Tas
 	if err != nil {
 		return err
 	}
-	b, isBroker := brokerOf(p.Cluster, id)
+	b := p.Cluster.Broker(id)
 	switch {
-	case !isBroker && p.members.nodes[id].votes:
+	case b == nil && p.members.nodes[id].votes:
 		return refuse("Node %d is only a controller, so it has no log directories.", id)
-	case !isBroker:
+	case b == nil:
 		return p.members.unknown(id)
 	case b.Down:
 		return refuse("Broker %d is down, and only it knows which replicas are in %s. Start it, or decommission the whole broker.", id, t.LogDir)
@@ -205,7 +196,7 @@ func (p *Preview) prepareDirectory(ctx context.Context, client run.Client, t Tas
 	if err != nil {
 		return err
 	}
-	p.dir, err = findDirectory(t, b, s, p.members)
+	p.dir, err = findDirectory(t, *b, s, p.members)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/protocol/request"
 
@@ -78,19 +79,10 @@ func (t timing) pause(ctx context.Context) error {
 // the operation in the error, as in "cannot set the cordon".
 func (t timing) retry(ctx context.Context, what string, attempt func() error) error {
 	began := time.Now()
-	for {
-		err := attempt()
-		switch {
-		case err == nil || isRefused(err):
-			return err
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case IsFinal(err) || time.Since(began) > t.patience:
-			return fmt.Errorf("cannot %s: %w", what, err)
-		}
-		err = t.pause(ctx)
-		if err != nil {
-			return err
-		}
+	again := func(err error) bool { return !IsFinal(err) && time.Since(began) <= t.patience }
+	err := backoff.Retry(ctx, backoff.Backoff{First: t.interval, Max: t.interval}, again, attempt)
+	if err == nil || isRefused(err) {
+		return err
 	}
+	return cmp.Or(ctx.Err(), fmt.Errorf("cannot %s: %w", what, err))
 }

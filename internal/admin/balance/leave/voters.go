@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/words"
+	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,7 +57,7 @@ func (m *members) checkQuorum(nodes []int32) error {
 	}
 	// With static voters, Apache Kafka reports no directory id even for the leader, and cannot
 	// remove voters.
-	if m.nodes[m.leader].directory == [16]byte{} {
+	if m.nodes[m.leader].directory.IsZero() {
 		return refuse("The quorum cannot do without %s, because its voters are fixed in controller.quorum.voters. "+
 			"First run kafka-features upgrade --feature kraft.version=1, which needs Apache Kafka 4.1 or later.", named("voter", leaving))
 	}
@@ -68,7 +69,7 @@ func (m *members) checkQuorum(nodes []int32) error {
 	// The first change writes all remaining voters to the metadata log, so their directory ids must
 	// be known.
 	for _, id := range m.voters() {
-		if id != leaving[0] && m.nodes[id].directory == [16]byte{} {
+		if id != leaving[0] && m.nodes[id].directory.IsZero() {
 			return refuse("The voters cannot be changed while the active controller has not heard from voter %d. Start it, or first decommission it alone.", id)
 		}
 	}
@@ -106,7 +107,7 @@ func (m *members) quorumNotes(nodes []int32) (notes []string) {
 	if len(staying) < 3 {
 		notes = append(notes, fmt.Sprintf("With %s the quorum survives no failure. kafka-metadata-quorum add-controller adds one.", words.Count(len(staying), "voter")))
 	}
-	if m.features["kraft.version"] == 0 {
+	if m.features[metadata.KRaftVersionFeature] == 0 {
 		notes = append(notes, "The voters will be stored in the metadata log (kraft.version 1) in place of controller.quorum.voters. That cannot be undone.")
 	}
 	return notes

@@ -1,5 +1,10 @@
 package plan
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Cluster is the planner's input. The planner does not modify it.
 type Cluster struct {
 	// Brokers is sorted by id. It includes brokers that are down, or that appear only in replica
@@ -65,4 +70,31 @@ type Replica struct {
 	Broker int32
 	Dir    int16 // an index of the broker's Dirs, or Unknown
 	InSync bool
+}
+
+// Broker returns the broker with the given id, or nil.
+func (c *Cluster) Broker(id int32) *Broker {
+	i, found := slices.BinarySearchFunc(c.Brokers, id, func(b Broker, id int32) int { return cmp.Compare(b.ID, id) })
+	if !found {
+		return nil
+	}
+	return &c.Brokers[i]
+}
+
+// Topic returns the topic with the given name, or nil.
+func (c *Cluster) Topic(name string) *Topic {
+	i, found := slices.BinarySearchFunc(c.Topics, name, func(t Topic, name string) int { return cmp.Compare(t.Name, name) })
+	if !found {
+		return nil
+	}
+	return &c.Topics[i]
+}
+
+// Brokers returns the brokers of the partition's replicas, in order.
+func (p *Partition) Brokers() []int32 {
+	brokers := make([]int32, len(p.Replicas))
+	for i, r := range p.Replicas {
+		brokers[i] = r.Broker
+	}
+	return brokers
 }

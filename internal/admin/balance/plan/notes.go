@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"gregor/internal/base/words"
 )
@@ -232,15 +231,8 @@ func brokersNamed(ids []int32) string {
 // someOf lists up to five items and counts the rest, as in "1, 2 and 3".
 func someOf[T any](things []T) string {
 	const most = 5
-	var words []string
-	for _, thing := range things[:min(len(things), most)] {
-		words = append(words, fmt.Sprint(thing))
-	}
 	if len(things) > most {
-		words = append(words, fmt.Sprintf("%d more", len(things)-most))
+		return words.Some(things, most)
 	}
-	if len(words) < 2 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
+	return words.Enumerate(things)
 }

@@ -42,12 +42,12 @@ func (m *model) checkGoal() error {
 }
 
 func (m *model) checkDir(name DirName) error {
-	i := slices.IndexFunc(m.cluster.Brokers, func(b Broker) bool { return b.ID == name.Broker })
-	if i < 0 {
+	b := m.cluster.Broker(name.Broker)
+	if b == nil {
 		return refuse("The cluster has no broker %d.", name.Broker)
 	}
 	var paths []string
-	for _, dir := range m.cluster.Brokers[i].Dirs {
+	for _, dir := range b.Dirs {
 		paths = append(paths, dir.Path)
 	}
 	if len(paths) == 0 {
@@ -66,12 +66,8 @@ func (m *model) checkFrozen(p int32) error {
 	if !m.topics[m.partitions[p].topic].selected || given.Moving || !m.mustChange(given) {
 		return nil
 	}
-	var brokers []int32
-	for _, r := range given.Replicas {
-		brokers = append(brokers, r.Broker)
-	}
 	return refuse("The partition %s has no leader, so there is nothing to copy it from. Start the broker that had it in sync; "+
-		"its replicas are on %s. If that broker is lost for good, use `gregor recover`.", m.nameOf(p), brokersNamed(brokers))
+		"its replicas are on %s. If that broker is lost for good, use `gregor recover`.", m.nameOf(p), brokersNamed(given.Brokers()))
 }
 
 // checkFactor refuses a replication factor that would stop the writes with acks=all.

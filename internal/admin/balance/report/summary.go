@@ -36,7 +36,7 @@ func Summary(p *plan.Plan, throttle int64) []string {
 	if newLeaders > 0 {
 		parts = append(parts, "changes the preferred leader of "+words.Count(newLeaders, "partition"))
 	}
-	sentences := []string{"The plan " + enumerate(parts) + "."}
+	sentences := []string{"The plan " + words.Enumerate(parts) + "."}
 	switch {
 	case p.Bytes > 0 && throttle > 0:
 		sentences = append(sentences, fmt.Sprintf("With a throttle of %s for each broker, copying takes about %s.", Rate(throttle), Time(copyTime(p, throttle))))
@@ -111,7 +111,7 @@ func NothingToMove(p *plan.Plan, g plan.Goal) string {
 	switch {
 	case len(p.Notes) > 0:
 	case g.ReplicationFactor > 0:
-		return fmt.Sprintf("Nothing to move: each partition of %s has %s.", enumerate(g.Topics), words.Count(g.ReplicationFactor, "replica"))
+		return fmt.Sprintf("Nothing to move: each partition of %s has %s.", words.Enumerate(g.Topics), words.Count(g.ReplicationFactor, "replica"))
 	case g.Even && len(g.Topics) == 0:
 		return "Nothing to move: the cluster is balanced."
 	}
@@ -136,7 +136,7 @@ func Done(r run.Result) string {
 	if parts == nil {
 		return ""
 	}
-	text := enumerate(parts)
+	text := words.Enumerate(parts)
 	return strings.ToUpper(text[:1]) + text[1:] + "."
 }
 
@@ -149,13 +149,4 @@ func Percent(p run.Progress) int {
 		return min(99, int(100*float64(p.BytesDone)/float64(p.Bytes)))
 	}
 	return 100 * p.MovesDone / p.Moves
-}
-
-// enumerate writes "a, b and c".
-func enumerate(parts []string) string {
-	last := len(parts) - 1
-	if last < 1 {
-		return strings.Join(parts, "")
-	}
-	return strings.Join(parts[:last], ", ") + " and " + parts[last]
 }

@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"slices"
 
 	"gregor/internal/admin/balance/plan"
@@ -57,30 +56,6 @@ func joinQueue(skipped, queue []*move, index int) []*move {
 	return append(skipped, queue[index:]...)
 }
 
-func findTopic(c *plan.Cluster, name string) *plan.Topic {
-	i, found := slices.BinarySearchFunc(c.Topics, name, func(t plan.Topic, name string) int { return cmp.Compare(t.Name, name) })
-	if !found {
-		return nil
-	}
-	return &c.Topics[i]
-}
-
-func findBroker(c *plan.Cluster, id int32) *plan.Broker {
-	i, found := slices.BinarySearchFunc(c.Brokers, id, func(b plan.Broker, id int32) int { return cmp.Compare(b.ID, id) })
-	if !found {
-		return nil
-	}
-	return &c.Brokers[i]
-}
-
-func replicasOf(p *plan.Partition) []int32 {
-	brokers := make([]int32, len(p.Replicas))
-	for i, r := range p.Replicas {
-		brokers[i] = r.Broker
-	}
-	return brokers
-}
-
 // differences compares two snapshots of a cluster. moved contains the assignments that this run
 // made in between. differences returns the partitions that others have reassigned, and whether
 // anything changed apart from this run's moves and the partition sizes.
@@ -93,7 +68,7 @@ func differences(before, after *plan.Cluster, moved map[ident.TopicPartition][]i
 	}
 	changed = !slices.EqualFunc(before.Brokers, after.Brokers, sameBroker) || len(before.Topics) != len(after.Topics)
 	for _, topic := range after.Topics {
-		old := findTopic(before, topic.Name)
+		old := before.Topic(topic.Name)
 		if old == nil || old.ID != topic.ID {
 			changed = true
 			continue
@@ -103,9 +78,9 @@ func differences(before, after *plan.Cluster, moved map[ident.TopicPartition][]i
 			name := ident.TopicPartition{Topic: topic.Name, Partition: int32(i)}
 			expected, ours := moved[name]
 			if !ours {
-				expected = replicasOf(&old.Partitions[i])
+				expected = old.Partitions[i].Brokers()
 			}
-			if !sameBrokers(replicasOf(&topic.Partitions[i]), expected) {
+			if !sameBrokers(topic.Partitions[i].Brokers(), expected) {
 				reassigned = append(reassigned, name)
 			}
 			// The last plan skipped moving partitions, so a new plan may achieve more.
@@ -135,7 +110,7 @@ func forExistingTopics(g plan.Goal, c *plan.Cluster) plan.Goal {
 	if len(g.Topics) == 0 {
 		return g
 	}
-	g.Topics = slices.DeleteFunc(slices.Clone(g.Topics), func(name string) bool { return findTopic(c, name) == nil })
+	g.Topics = slices.DeleteFunc(slices.Clone(g.Topics), func(name string) bool { return c.Topic(name) == nil })
 	if len(g.Topics) == 0 {
 		return plan.Goal{}
 	}
@@ -160,11 +135,11 @@ func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Go
 	result := &plan.Cluster{Brokers: c.Brokers, Topics: slices.Clone(c.Topics)}
 	cloned := map[string]bool{}
 	for name := range pinned {
-		topic := findTopic(result, name.Topic)
+		topic := result.Topic(name.Topic)
 		if topic == nil || int(name.Partition) >= len(topic.Partitions) {
 			continue
 		}
-		if dependsOn(g, name.Topic, replicasOf(&topic.Partitions[name.Partition])) {
+		if dependsOn(g, name.Topic, topic.Partitions[name.Partition].Brokers()) {
 			continue
 		}
 		if !cloned[name.Topic] {

@@ -60,7 +60,7 @@ func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return sleep(ctx, time.Second)
 	}
-	edits = append(slices.Clone(edits), k.removeStamps()...)
+	edits = append(slices.Clone(edits), deleteMarks(k.stale)...)
 	k.stamp.count++
 	// Remember the stamp before sending it, because a request that fails may still take effect.
 	k.stale = append(k.stale, k.stamp.name())
@@ -72,9 +72,9 @@ func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	return k.await(ctx, AnyBroker, catchUpPatience, func(m *marks) bool { return slices.Contains(m.stamps, k.stamp) })
 }
 
-func (k *marker) removeStamps() []request.ConfigEdit {
-	var edits []request.ConfigEdit
-	for _, name := range k.stale {
+// deleteMarks returns the edits that delete the named marks.
+func deleteMarks(names []string) (edits []request.ConfigEdit) {
+	for _, name := range names {
 		edits = append(edits, request.DeleteConfig(name))
 	}
 	return edits
@@ -190,7 +190,7 @@ func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error
 	if k.off {
 		return nil
 	}
-	return k.client.editBroker(ctx, allBrokers, slices.Concat(edits, k.removeStamps(), []request.ConfigEdit{request.DeleteConfig(k.claim.name())}))
+	return k.client.editBroker(ctx, allBrokers, slices.Concat(edits, deleteMarks(k.stale), []request.ConfigEdit{request.DeleteConfig(k.claim.name())}))
 }
 
 // awaitRelease waits briefly until the brokers have applied the release, so that the next command

@@ -206,10 +206,10 @@ func uncomparedWarnings(c *plan.Cluster, p *plan.Plan) (warnings []string) {
 	)
 	brokers := map[string]map[int32]bool{ofSettings: {}, ofStore: {}}
 	for _, m := range p.Moves {
-		topic := findTopic(c, m.Topic)
+		topic := c.Topic(m.Topic)
 		needsStore := topic != nil && topic.Tiered && !containsAll(brokersOf(m.From), brokersOf(m.To))
 		for _, place := range slices.Concat(m.From, m.To) {
-			switch b := findBroker(c, place.Broker); {
+			switch b := c.Broker(place.Broker); {
 			case b != nil && b.HidesSettings:
 				brokers[ofSettings][b.ID] = true
 			case b != nil && b.HidesStore && needsStore:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/base/words"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 )
@@ -135,11 +136,8 @@ func (r *runner) noteWhatStays() {
 
 // someOf names the first of some partitions, and counts the others.
 func someOf(partitions []ident.TopicPartition) string {
-	switch len(partitions) {
-	case 1:
-		return partitions[0].String()
-	case 2:
-		return fmt.Sprintf("%s and %s", partitions[0], partitions[1])
+	if len(partitions) <= 2 {
+		return words.Enumerate(partitions)
 	}
 	return fmt.Sprintf("%s and %d more partitions", partitions[0], len(partitions)-1)
 }

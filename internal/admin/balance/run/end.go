@@ -276,9 +276,7 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	}
 	// Delete the move marks last. Until the throttles are gone, a run that takes over after a crash
 	// needs the marks to find them.
-	for _, name := range sortedKeys(r.marked) {
-		edits = append(edits, request.DeleteConfig(name))
-	}
+	edits = append(edits, deleteMarks(sortedKeys(r.marked))...)
 	err = r.marker.release(ctx, edits...)
 	if err == nil {
 		r.marker.awaitRelease(ctx, sortedKeys(r.up))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/base/backoff"
 	"gregor/internal/protocol/request"
 )
 
@@ -149,7 +150,7 @@ func (r *runner) doWithoutMarks(cause error) {
 // work takes steps until the goal is reached.
 func (r *runner) work(ctx context.Context) error {
 	lastSuccess := time.Now()
-	pause := shortestPause
+	idlePolls := 0
 	for {
 		completed := r.result.Moves
 		queued := len(r.queue)
@@ -171,13 +172,13 @@ func (r *runner) work(ctx context.Context) error {
 		}
 		r.report()
 
-		pause *= 2
+		idlePolls++
 		if r.result.Moves != completed || len(r.queue) != queued {
-			pause = shortestPause
+			idlePolls = 0
 		}
-		// A later run takes this one for crashed unless it looks often enough.
-		pause = min(pause, r.o.Interval, claimPatience/3)
-		err = sleep(ctx, pause)
+		// Poll often enough to defend the claim, or a later run assumes that this run has crashed.
+		longest := min(r.o.Interval, claimPatience/3)
+		err = sleep(ctx, backoff.Doubled(shortestPause, longest, idlePolls))
 		if err != nil {
 			return err
 		}

@@ -254,7 +254,7 @@ func TestListsForAllReplicasStay(t *testing.T) {
 	})
 }
 
-func containsLines(all, some []string) bool { return len(withoutEntries(some, all)) == 0 }
+func containsLines(all, some []string) bool { return len(without(some, all)) == 0 }
 
 // failing returns a client whose requests go through, until fail says for a write that it is lost, or that its answer is.
 func failing(f *fake, fail func(write int) (request, response bool)) Client {
@@ -415,7 +415,7 @@ func TestBrokerIsNotEmptyBeforeTheMoveOfSomebodyElseHasEnded(t *testing.T) {
 		f := newFake(t, 5, 2, mib)
 		before := foreignMove(f, 1, 2, 5)
 		begin(f.client, emptyThird, slow()).end(t, nil).wantSaid(t, "Somebody else moves")
-		f.wantDone(withoutEntries(before, []string{"other-0 moves"})...)
+		f.wantDone(without(before, []string{"other-0 moves"})...)
 	})
 }
 
@@ -606,7 +606,7 @@ func TestErrorOfAllowLetsTheRunningMovesEndAndStartsNoMore(t *testing.T) {
 		errDown := errors.New("a broker is down")
 		o := slow()
 		o.Allow = func(c *plan.Cluster) error {
-			if findBroker(c, 3).Down {
+			if c.Broker(3).Down {
 				return errDown
 			}
 			return nil
@@ -674,11 +674,11 @@ func TestLookShowsARunningMoveAsDoneAndWaitsForADeadBrokerToBeFenced(t *testing.
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := findTopic(c, "other").Partitions[0]
-		if !got.Moving || got.Bytes != 1000*mib || !slices.Equal(replicasOf(&got), []int32{5, 1, 2}) || got.Replicas[0].InSync {
+		got := c.Topic("other").Partitions[0]
+		if !got.Moving || got.Bytes != 1000*mib || !slices.Equal(got.Brokers(), []int32{5, 1, 2}) || got.Replicas[0].InSync {
 			t.Errorf("got %+v", got)
 		}
-		if !findBroker(c, 4).Down {
+		if !c.Broker(4).Down {
 			t.Errorf("got %+v, want broker 4 down", c.Brokers)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/properties"
 	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -180,7 +181,7 @@ func (f *fake) rate(broker int32, kind rateKind) int64 {
 
 // limit returns the rate at which a broker may send or receive a partition, or noRate.
 func (f *fake) limit(name ident.TopicPartition, broker int32, list string, kind rateKind) int64 {
-	entries := splitList(f.topics[name.Topic].settings[list])
+	entries := properties.List(f.topics[name.Topic].settings[list])
 	if !slices.Contains(entries, everyReplica) && !slices.Contains(entries, entry(name.Partition, broker)) {
 		return noRate
 	}
@@ -549,16 +550,16 @@ func (f *fake) edit(values settings, configs []kmsg.IncrementalAlterConfigsReque
 			f.t.Errorf("a request has %s twice", c.Name)
 		}
 		seen[c.Name] = true
-		present := splitList(values[c.Name])
+		present := properties.List(values[c.Name])
 		switch c.Op {
 		case kmsg.IncrementalAlterConfigOpSet:
 			values[c.Name] = *c.Value
 		case kmsg.IncrementalAlterConfigOpDelete:
 			delete(values, c.Name)
 		case kmsg.IncrementalAlterConfigOpAppend:
-			values[c.Name] = strings.Join(append(present, withoutEntries(splitList(*c.Value), present)...), ",")
+			values[c.Name] = strings.Join(append(present, without(properties.List(*c.Value), present)...), ",")
 		case kmsg.IncrementalAlterConfigOpSubtract:
-			values[c.Name] = strings.Join(withoutEntries(present, splitList(*c.Value)), ",")
+			values[c.Name] = strings.Join(without(present, properties.List(*c.Value)), ",")
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (r *runner) followBrokers(f *facts, now time.Time) {
 	r.up = f.up
 	outdated := false
 	for id := range f.up {
-		planned := findBroker(r.planner.cluster, id)
+		planned := r.planner.cluster.Broker(id)
 		outdated = outdated || planned == nil || planned.Down
 		delete(r.downSince, id)
 	}

@@ -43,12 +43,12 @@ func newMove(planned plan.Move, c *plan.Cluster) *move {
 		from:           brokersOf(planned.From),
 		to:             brokersOf(planned.To),
 	}
-	if topic := findTopic(c, planned.Topic); topic != nil {
+	if topic := c.Topic(planned.Topic); topic != nil {
 		m.topicID = topic.ID
 		m.tiered = topic.Tiered
 	}
 	for _, place := range planned.To {
-		broker := findBroker(c, place.Broker)
+		broker := c.Broker(place.Broker)
 		if place.Dir == "" || broker == nil || len(broker.Dirs) < 2 || slices.Contains(planned.From, place) {
 			continue
 		}

@@ -94,8 +94,7 @@ func (c Client) checkSeesAll(ctx context.Context, unlisted []string, allDescribe
 		return err
 	}
 	_, err = c.someTopics(ctx, append(denied, unusedTopic))
-	var hidden *Denied
-	if errors.As(err, &hidden) && hidden.Topic == unusedTopic {
+	if hidden, ok := errors.AsType[*Denied](err); ok && hidden.Topic == unusedTopic {
 		return &Denied{Operation: toDescribe, Topic: "*"}
 	}
 	return err

@@ -66,7 +66,7 @@ func TestLookKnowsAReassignmentThatBeginsRightBeforeItsMetadata(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := &c.Topics[0].Partitions[0]
-		if !p.Moving || !slices.Equal(replicasOf(p), []int32{1, 2, 4}) {
+		if !p.Moving || !slices.Equal(p.Brokers(), []int32{1, 2, 4}) {
 			t.Errorf("got %+v, want a partition that is moving to 1, 2 and 4", p)
 		}
 	})

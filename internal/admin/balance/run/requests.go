@@ -180,8 +180,8 @@ func (c Client) elect(ctx context.Context, partitions []ident.TopicPartition) (i
 }
 
 // without returns the elements of a that are not in b.
-func without(a, b []int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(a), func(id int32) bool { return slices.Contains(b, id) })
+func without[T comparable](a, b []T) []T {
+	return slices.DeleteFunc(slices.Clone(a), func(item T) bool { return slices.Contains(b, item) })
 }
 
 func containsAll(all, some []int32) bool { return len(without(some, all)) == 0 }

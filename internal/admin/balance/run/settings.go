@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// allBrokers stands for the dynamic settings that all brokers share.
-const allBrokers int32 = -1
+// allBrokers selects the cluster-wide settings in place of a broker id. Requests for these settings
+// can go to any broker.
+const allBrokers = AnyBroker
 
 // settings maps setting names to values. A value that the broker hides is empty.
 type settings map[string]string
@@ -31,7 +32,7 @@ func resourceName(broker int32) string {
 func (c Client) topicSettings(ctx context.Context, topics []string, names ...string) (map[string]settings, error) {
 	all := make(map[string]settings, len(topics))
 	err := c.describeTopics(ctx, topics, names, func(r kmsg.DescribeConfigsResponseResource) {
-		r.Configs = slices.DeleteFunc(r.Configs, func(setting kmsg.DescribeConfigsResponseResourceConfig) bool {
+		r.Configs = slices.DeleteFunc(r.Configs, func(setting request.Config) bool {
 			return setting.Source == kmsg.ConfigSourceDefaultConfig || setting.IsDefault || setting.Value == nil
 		})
 		all[r.ResourceName] = settingsIn(r)
@@ -81,14 +82,12 @@ type layers struct {
 // own throttle rates.
 func (c Client) brokerSettings(ctx context.Context, broker int32) (layers, error) {
 	req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeBroker, []string{resourceName(allBrokers)})
-	target := AnyBroker
 	if broker != allBrokers {
-		target = broker
 		req.IncludeSynonyms = true
 		rates := request.NewDescribeBrokerConfigs(broker, leaderRate.setting(), followerRate.setting(), dirsRate.setting())
 		req.Resources = append(req.Resources, rates.Resources...)
 	}
-	resp, err := req.RequestWith(ctx, c.to(target))
+	resp, err := req.RequestWith(ctx, c.to(broker))
 	if err != nil {
 		return layers{}, err
 	}
@@ -108,7 +107,7 @@ func (c Client) brokerSettings(ctx context.Context, broker int32) (layers, error
 	return found, nil
 }
 
-func (l layers) add(resource string, setting kmsg.DescribeConfigsResponseResourceConfig) {
+func (l layers) add(resource string, setting request.Config) {
 	if resource == resourceName(allBrokers) {
 		l.shared[setting.Name] = valueOf(setting)
 		return
@@ -123,7 +122,7 @@ func (l layers) add(resource string, setting kmsg.DescribeConfigsResponseResourc
 	}
 }
 
-func valueOf(setting kmsg.DescribeConfigsResponseResourceConfig) string {
+func valueOf(setting request.Config) string {
 	if setting.Value == nil {
 		return ""
 	}
@@ -158,12 +157,8 @@ func (c Client) editBroker(ctx context.Context, broker int32, edits []request.Co
 	if len(edits) == 0 {
 		return nil
 	}
-	target := broker
-	if broker == allBrokers {
-		target = AnyBroker
-	}
 	req := request.NewAlterConfigs(kmsg.ConfigResourceTypeBroker, request.ConfigEdits{resourceName(broker): edits})
-	return request.AlterConfigs(ctx, c.to(target), req, func(code int16, message *string) error {
+	return request.AlterConfigs(ctx, c.to(broker), req, func(code int16, message *string) error {
 		if err := answer(code, message, Denied{Operation: toAlterConfigs}); err != nil {
 			return fmt.Errorf("cannot change the settings of %s: %w", brokerName(broker), err)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -94,10 +95,7 @@ func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	if err != nil {
 		return err
 	}
-	earlier := make([]*move, 0, len(r.marked))
-	for _, m := range r.marked {
-		earlier = append(earlier, m)
-	}
+	earlier := slices.Collect(maps.Values(r.marked))
 	added := map[string]*move{}
 	for _, m := range fresh {
 		m.chooseEntries(lists[m.Topic], earlier)
@@ -111,9 +109,7 @@ func (r *runner) mark(ctx context.Context, next, later []*move) error {
 		edits = append(edits, setMark(name))
 		r.marked[name] = added[name]
 	}
-	for _, name := range obsolete {
-		edits = append(edits, request.DeleteConfig(name))
-	}
+	edits = append(edits, deleteMarks(obsolete)...)
 	err = r.marker.write(ctx, edits...)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package run
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"gregor/internal/admin/balance/plan"
@@ -157,10 +158,5 @@ func movesUnderWay(reassignments map[ident.TopicPartition]reassignment, all map[
 			byName[name].betweenDirs = append(byName[name].betweenDirs, broker)
 		}
 	}
-	var moves []*move
-	for _, m := range byName {
-		moves = append(moves, m)
-	}
-	slices.SortFunc(moves, func(a, b *move) int { return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition) })
-	return moves
+	return slices.SortedFunc(maps.Values(byName), func(a, b *move) int { return a.Compare(b.TopicPartition) })
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
@@ -23,10 +24,6 @@ const (
 )
 
 func entry(number, broker int32) string { return fmt.Sprintf("%d:%d", number, broker) }
-
-func splitList(list string) []string {
-	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
-}
 
 // entriesOf returns the entries that moves own in the given throttled-replicas list of a topic.
 func entriesOf(moves []*move, topic, list string) []string {
@@ -46,10 +43,6 @@ func entriesOf(moves []*move, topic, list string) []string {
 	return entries
 }
 
-func withoutEntries(entries, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(entries), func(e string) bool { return slices.Contains(others, e) })
-}
-
 // chooseEntries decides which throttle entries a move owns: the entries that it needs, except those
 // that another tool has added. marked contains our moves whose entries may still be in the lists.
 // The leader list covers old and new replicas, because any of them may become leader during the
@@ -59,7 +52,7 @@ func (m *move) chooseEntries(lists settings, marked []*move) {
 		return
 	}
 	missing := func(list string, brokers []int32) []int32 {
-		theirs := withoutEntries(splitList(lists[list]), entriesOf(marked, m.Topic, list))
+		theirs := without(properties.List(lists[list]), entriesOf(marked, m.Topic, list))
 		return slices.DeleteFunc(brokers, func(broker int32) bool { return slices.Contains(theirs, entry(m.Partition, broker)) })
 	}
 	m.leaderEntries = missing(leaderList, slices.Concat(m.from, m.adding()))
@@ -71,8 +64,8 @@ func addEntries(moves []*move, topics map[string]settings) request.ConfigEdits {
 	edits := request.ConfigEdits{}
 	for topic, lists := range topics {
 		for _, list := range []string{leaderList, followerList} {
-			present := splitList(lists[list])
-			missing := withoutEntries(entriesOf(moves, topic, list), present)
+			present := properties.List(lists[list])
+			missing := without(entriesOf(moves, topic, list), present)
 			if len(missing) > 0 && !slices.Contains(present, everyReplica) {
 				edit := request.ConfigEdit{Name: list, Op: kmsg.IncrementalAlterConfigOpAppend, Value: new(strings.Join(missing, ","))}
 				edits[topic] = append(edits[topic], edit)
@@ -90,10 +83,10 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 	for topic, lists := range topics {
 		shared := sharedEntries(ended, topic, lists, reassignments)
 		for _, list := range []string{leaderList, followerList} {
-			present := splitList(lists[list])
+			present := properties.List(lists[list])
 			needed := slices.Concat(entriesOf(running, topic, list), shared[list])
-			obsolete := withoutEntries(entriesOf(ended, topic, list), needed)
-			rest := withoutEntries(present, obsolete)
+			obsolete := without(entriesOf(ended, topic, list), needed)
+			rest := without(present, obsolete)
 			_, isSet := lists[list]
 			switch {
 			case isSet && len(present) == 0 && len(obsolete) > 0 && len(needed) == 0:
@@ -104,7 +97,7 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 			case len(rest) == 0:
 				edits[topic] = append(edits[topic], request.DeleteConfig(list))
 			default:
-				found := withoutEntries(present, rest)
+				found := without(present, rest)
 				edit := request.ConfigEdit{Name: list, Op: kmsg.IncrementalAlterConfigOpSubtract, Value: new(strings.Join(found, ","))}
 				edits[topic] = append(edits[topic], edit)
 			}
@@ -119,7 +112,7 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 // partition's entries differ from ours.
 func sharedEntries(ended []*move, topic string, lists settings, reassignments map[ident.TopicPartition]reassignment) map[string][]string {
 	var theirs []*move
-	present := splitList(lists[followerList])
+	present := properties.List(lists[followerList])
 	for _, m := range ended {
 		r, reassigning := reassignments[m.TopicPartition]
 		if !reassigning || sameBrokers(r.to, m.to) {

@@ -23,7 +23,7 @@ func minISRWarnings(c *plan.Cluster, p *plan.Plan) []string {
 	var affected []ident.TopicPartition
 	var first plan.Move
 	for _, m := range p.Moves {
-		topic := findTopic(c, m.Topic)
+		topic := c.Topic(m.Topic)
 		if topic == nil || len(m.From) >= topic.MinISR || containsAll(brokersOf(m.From), brokersOf(m.To)) {
 			continue
 		}

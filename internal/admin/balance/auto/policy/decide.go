@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/words"
 )
 
@@ -141,7 +142,7 @@ func relief(survey Survey) []work {
 	if len(survey.FullDirs) == 0 {
 		return nil
 	}
-	reason := "a disk is nearly full (" + list(survey.FullDirs) + ")"
+	reason := "a disk is nearly full (" + words.Some(survey.FullDirs, 10) + ")"
 	return []work{{Decision: Decision{Action: Relieve, Reason: reason, Urgent: survey.Urgent}}}
 }
 
@@ -205,13 +206,11 @@ const maxDoublings = 6
 // doubled returns ms doubled the given number of times, but at most maxDoublings times. The result
 // is small enough that adding a timestamp cannot overflow.
 func doubled(ms int64, times int) int64 {
-	return min(ms, 1<<50) << min(times, maxDoublings)
+	return backoff.Doubled(ms, 1<<56, min(times, maxDoublings))
 }
 
 // name returns a text such as "broker 1" or "brokers 1, 2".
 func name(ids []int32) string { return words.SomeNamed("broker", ids, 10) }
-
-func list(texts []string) string { return words.Some(texts, 10) }
 
 // span formats a duration in the largest unit that needs no rounding.
 func span(ms int64) string {

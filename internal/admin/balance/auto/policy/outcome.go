@@ -15,6 +15,7 @@ const (
 	Interrupted         // An Objection or another run stopped the action.
 	Cancelled           // An operator cancelled the moves.
 	Failed              // The action was refused, failed, or did only part of its work.
+	Deferred            // Like Failed, but the work is not urgent, so no problem is reported.
 )
 
 // These are the pauses before an action is repeated, in multiples of Settings.IntervalMs.
@@ -88,10 +89,11 @@ func (p *Policy) Objection(d Decision) string {
 // Finished records the outcome of an action, and schedules the next attempt. If the outcome is
 // Failed, failure is the cause, and Decision.Blocked reports it to the operator.
 func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, failure string) {
+	unsuccessful := outcome == Failed || outcome == Deferred
 	if d.Action == Fill {
 		p.filled(d.Brokers, outcome)
 	}
-	if d.Action == Relieve && outcome != Failed {
+	if d.Action == Relieve && !unsuccessful {
 		p.movedMs = nowMs // the metadata shows no reassignment for a move between the disks of a broker
 	}
 	next := &attempt{}
@@ -99,8 +101,10 @@ func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, 
 	case outcome == Interrupted:
 		p.reassignedMs = nowMs // the cause may be the run of an operator
 		return
-	case outcome == Failed:
-		next.failure = failure
+	case unsuccessful:
+		if outcome == Failed {
+			next.failure = failure
+		}
 		next.reason = d.Reason
 		next.urgent = d.Urgent
 		next.failures = 1
@@ -134,7 +138,7 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 		if b == nil {
 			continue
 		}
-		unfinished := outcome == Interrupted || outcome == Failed
+		unfinished := outcome != Done && outcome != Cancelled
 		if unfinished && b.State != Filling {
 			continue // the run has not begun, or another broker has ended the filling since
 		}

@@ -1,6 +1,9 @@
 package policy
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Settings are the settings that decisions depend on.
 type Settings struct {
@@ -155,7 +158,7 @@ func (b *broker) observe(now Broker, share int) {
 }
 
 func (p *Policy) broker(id int32) *broker {
-	i, found := slices.BinarySearchFunc(p.brokers, id, func(b *broker, id int32) int { return int(b.ID) - int(id) })
+	i, found := slices.BinarySearchFunc(p.brokers, id, func(b *broker, id int32) int { return cmp.Compare(b.ID, id) })
 	if !found {
 		return nil
 	}

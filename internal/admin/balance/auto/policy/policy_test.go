@@ -392,3 +392,13 @@ func TestLateFailureDoesNotReviveAFilling(t *testing.T) {
 	s.finish(d, Failed)
 	s.waits(deadTime, "")
 }
+
+func TestDeferredReliefIsRetriedWithoutReportingAProblem(t *testing.T) {
+	s := newStory(t, 30, 30, 30)
+	s.survey.FullDirs = []string{"/data of broker 2"}
+	s.finish(s.acts(interval+1, Relieve), Deferred)
+	if got := s.after(interval); got.Action != None || len(got.Blocked) > 0 {
+		t.Errorf("got the action %q and the problems %v, want neither", got.Action, got.Blocked)
+	}
+	s.acts(interval, Relieve)
+}
