@@ -14,9 +14,9 @@ import (
 	"gregor/internal/registry/client"
 )
 
-// visitor identifies the sender of a request for the audit log. The console records the browser's
+// auditClient identifies the sender of a request for the audit log. The console records the browser's
 // address because the brokers see only the console's. user is empty if nobody is logged in.
-func visitor(r *http.Request, user string) audit.Client {
+func auditClient(r *http.Request, user string) audit.Client {
 	client := audit.Client{ClientID: "gregor-console"}
 	if user != "" {
 		client.Principal = "User:" + user
@@ -31,7 +31,7 @@ func (c *Console) auditLogin(r *http.Request, user string, err error) {
 	if c.o.Audit == nil {
 		return
 	}
-	e := audit.Event{Result: audit.Success, Client: visitor(r, user), Mechanism: "console"}
+	e := audit.Event{Result: audit.Success, Client: auditClient(r, user), Mechanism: "console"}
 	if err != nil {
 		e.Result, e.Principal, e.Claimed, e.Reason = audit.Failed, "", user, err.Error()
 	}
@@ -45,7 +45,7 @@ func (c *Console) auditAction(r *http.Request, user string, err error) {
 		return
 	}
 	e := audit.Event{
-		Result: audit.Success, Client: visitor(r, user), Request: r.PostForm.Get("action"),
+		Result: audit.Success, Client: auditClient(r, user), Request: r.PostForm.Get("action"),
 		Resources: []audit.Resource{{Type: "page", Name: audit.Clip(r.URL.RequestURI())}},
 	}
 	if err != nil {

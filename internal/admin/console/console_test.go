@@ -38,7 +38,7 @@ func ask(c *Console, method, address, body string, headers ...string) *httptest.
 	return w
 }
 
-func TestGuards(t *testing.T) {
+func TestCrossSiteOversizedAndExcessRequestsAreRefused(t *testing.T) {
 	c := newConsole(t)
 	expect := func(want int, w *httptest.ResponseRecorder) {
 		t.Helper()
@@ -91,11 +91,11 @@ func TestEveryPageNeedsALogin(t *testing.T) {
 	}
 }
 
-func TestSlotsRest(t *testing.T) {
+func TestSlotStaysOccupiedForAsLongAsItsWorkTook(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s, began := make(slots, 1), time.Now()
 		for range 2 {
-			s.run(t.Context(), workRest, func() { <-time.After(100 * time.Millisecond) })
+			s.run(t.Context(), workCooldown, func() { <-time.After(100 * time.Millisecond) })
 		}
 		if took := time.Since(began); took != 300*time.Millisecond {
 			t.Errorf("work, rest and work took %v", took)

@@ -61,9 +61,9 @@ func (c *Console) admit(w http.ResponseWriter, r *http.Request) {
 	defer context.AfterFunc(c.ctx, cancel)()
 	r = r.WithContext(ctx)
 	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(time.Now().Add(4 * patience))
+	_ = control.SetWriteDeadline(time.Now().Add(4 * waitTimeout))
 	if r.Method == http.MethodPost {
-		_ = control.SetReadDeadline(time.Now().Add(patience))
+		_ = control.SetReadDeadline(time.Now().Add(waitTimeout))
 		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 		if r.ParseForm() != nil {
 			http.Error(w, "The form is invalid, or larger than 256 KiB. Go back and shorten it.", http.StatusBadRequest)

@@ -17,8 +17,8 @@ const (
 	maxQueryBytes = 4 << 10
 	maxFormBytes  = 256 << 10
 
-	// patience limits each wait for a free slot, for the cluster, or for the browser.
-	patience = 10 * time.Second
+	// waitTimeout limits each wait for a free slot, for the cluster, or for the browser.
+	waitTimeout = 10 * time.Second
 )
 
 // slots is a counting semaphore.
@@ -36,18 +36,18 @@ func (s slots) try() bool {
 func (s slots) free() { <-s }
 
 // run calls f once a slot is free. It returns false if ctx ends or the wait times out. Afterwards
-// the slot stays occupied for as long as f took, at least minRest and at most a second. So a flood
+// the slot stays occupied for as long as f took, at least minCooldown and at most a second. So a flood
 // of requests leaves CPU time for the broker, while a single request is not delayed.
-func (s slots) run(ctx context.Context, minRest time.Duration, f func()) bool {
+func (s slots) run(ctx context.Context, minCooldown time.Duration, f func()) bool {
 	select {
 	case s <- struct{}{}:
 	case <-ctx.Done():
 		return false
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		return false
 	}
 	start := time.Now()
-	defer func() { time.AfterFunc(max(minRest, min(time.Since(start), time.Second)), s.free) }()
+	defer func() { time.AfterFunc(max(minCooldown, min(time.Since(start), time.Second)), s.free) }()
 	f()
 	return true
 }

@@ -19,8 +19,8 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// loginRest is the minimum pause after each login attempt, which slows down password guessing.
-const loginRest = 500 * time.Millisecond
+// loginCooldown is the minimum pause after each login attempt, which slows down password guessing.
+const loginCooldown = 500 * time.Millisecond
 
 // PasswordMechanisms returns those of a listener's SASL mechanisms that the console can use, the strongest first.
 func PasswordMechanisms(enabled []string) []string {
@@ -48,7 +48,7 @@ func (c *Console) connect(ctx context.Context, user, password string) (*cluster.
 	if user == "" || password == "" {
 		return nil, kerr.SaslAuthenticationFailed
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for _, name := range c.o.Mechanisms {
 		kafka, err := cluster.New(c.o.Addr, c.o.Dial, mechanism(name, user, password))
@@ -70,7 +70,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	user := r.PostForm.Get("user")
 	var kafka *cluster.Client
 	var err error
-	if !c.logins.run(r.Context(), loginRest, func() { kafka, err = c.connect(r.Context(), user, r.PostForm.Get("password")) }) {
+	if !c.logins.run(r.Context(), loginCooldown, func() { kafka, err = c.connect(r.Context(), user, r.PostForm.Get("password")) }) {
 		busy(w)
 		return
 	}

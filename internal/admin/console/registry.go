@@ -35,7 +35,7 @@ func (r *Registry) forUser(user, password string, cache *serde.Cache) (*pages.Sc
 		options.User = user
 		options.Password = password
 	}
-	options.Timeout = patience / 2
+	options.Timeout = waitTimeout / 2
 	forPages, err := client.New(options)
 	if err != nil {
 		return nil, err

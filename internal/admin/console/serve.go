@@ -11,7 +11,7 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-const workRest = 20 * time.Millisecond
+const workCooldown = 20 * time.Millisecond
 
 var errBusy = errors.New("the console is busy")
 
@@ -38,7 +38,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	var refused error
 	if r.Method == http.MethodPost {
 		var next string
-		refused = c.within(r, route.IsCostly(req, req.Form.Get("action")), func(ctx context.Context) (err error) {
+		refused = c.runLimited(r, route.IsCostly(req, req.Form.Get("action")), func(ctx context.Context) (err error) {
 			next, err = route.Act(ctx, req)
 			return err
 		})
@@ -54,7 +54,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	if c.o.InsecureHost != nil {
 		page.Banner = "This console has no login (web.console=insecure). Everybody who reaches it can do all that you can do here."
 	}
-	err := c.within(r, route.IsCostly(req, ""), func(ctx context.Context) error { return route.Fill(ctx, req, page) })
+	err := c.runLimited(r, route.IsCostly(req, ""), func(ctx context.Context) error { return route.Fill(ctx, req, page) })
 	if r.Method == http.MethodPost {
 		page.Refill(r.PostForm)
 		page.Done, err = req.Answer, cmp.Or(refused, err)
@@ -75,16 +75,16 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	}
 }
 
-// within runs f in a work slot, with a timeout. f is not cancelled if the browser disconnects,
+// runLimited runs f in a work slot, with a timeout. f is not cancelled if the browser disconnects,
 // because cancelling a Kafka request would close a connection that the session's other pages share.
-func (c *Console) within(r *http.Request, costly bool, f func(context.Context) error) error {
+func (c *Console) runLimited(r *http.Request, costly bool, f func(context.Context) error) error {
 	limit := c.work
 	if costly {
 		limit = c.scans
 	}
 	err := errBusy
-	limit.run(r.Context(), workRest, func() {
-		ctx, cancel := context.WithTimeout(c.ctx, patience)
+	limit.run(r.Context(), workCooldown, func() {
+		ctx, cancel := context.WithTimeout(c.ctx, waitTimeout)
 		defer cancel()
 		err = f(ctx)
 	})

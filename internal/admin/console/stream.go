@@ -34,7 +34,7 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, route pages.Rou
 	sent := map[string]string{}
 	for c.sessionOf(r) != nil {
 		u := update{Sections: map[string]string{}}
-		err := c.within(r, route.IsCostly(req, ""), func(ctx context.Context) error {
+		err := c.runLimited(r, route.IsCostly(req, ""), func(ctx context.Context) error {
 			var page view.Page
 			err := route.Fill(ctx, req, &page)
 			for _, s := range page.Sections {
@@ -65,7 +65,7 @@ func send(w http.ResponseWriter, u update) error {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // Keep an nginx proxy from buffering events.
 	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(time.Now().Add(patience))
+	_ = control.SetWriteDeadline(time.Now().Add(waitTimeout))
 	// Clear the deadline afterwards, because HTTP/2 ends a stream at its deadline even while no
 	// write is in progress.
 	defer control.SetWriteDeadline(time.Time{})

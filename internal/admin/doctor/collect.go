@@ -30,8 +30,8 @@ type visit struct {
 	conn   *connection
 }
 
-// missed reports whether err is not nil, and if so marks the given checks as incomplete.
-func (c *collector) missed(subject string, err error, checks ...string) bool {
+// recordGap reports whether err is not nil, and if so marks the given checks as incomplete.
+func (c *collector) recordGap(subject string, err error, checks ...string) bool {
 	if err == nil {
 		return false
 	}
@@ -43,9 +43,9 @@ func (c *collector) missed(subject string, err error, checks ...string) bool {
 	return true
 }
 
-// failed is like missed, with the visited broker as the subject.
+// failed is like recordGap, with the visited broker as the subject.
 func (v *visit) failed(err error, checks ...string) bool {
-	return v.missed(v.broker.String(), err, checks...)
+	return v.recordGap(v.broker.String(), err, checks...)
 }
 
 func inParallel[T any](items []T, do func(T)) {
@@ -66,7 +66,7 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 	defer first.close()
 	c.readMetadata(metadata)
 	c.describeCluster(ctx, first)
-	c.missed("", c.topicSettings(ctx, first), checkMinISR, checkSettings, inBundle)
+	c.recordGap("", c.topicSettings(ctx, first), checkMinISR, checkSettings, inBundle)
 
 	var visits []*visit
 	for _, b := range c.facts.Brokers {
@@ -96,8 +96,8 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 	watched := time.After(c.Interval)
 	var planning sync.WaitGroup
 	defer planning.Wait()
-	planning.Go(func() { c.missed("", c.balance(ctx, visits), checkBalance) })
-	nodes := c.askSilent(ctx)
+	planning.Go(func() { c.recordGap("", c.balance(ctx, visits), checkBalance) })
+	nodes := c.askUnreachable(ctx)
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -109,7 +109,7 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 	})
 	c.certificates(ctx, visits)
 	c.addNodes(append(nodes, c.askThroughBroker(ctx, visits)...))
-	c.missed("", c.describeQuorum(ctx, first), checkQuorum)
+	c.recordGap("", c.describeQuorum(ctx, first), checkQuorum)
 	return &c.facts, nil
 }
 

@@ -18,7 +18,7 @@ func (c *collector) certificates(ctx context.Context, visits []*visit) {
 		return
 	}
 	own, err := c.TLS()
-	if c.missed("", err, checkProblems) {
+	if c.recordGap("", err, checkProblems) {
 		return
 	}
 	inParallel(visits, func(v *visit) {

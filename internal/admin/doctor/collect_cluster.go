@@ -29,17 +29,17 @@ func (c *collector) readMetadata(resp *kmsg.MetadataResponse) {
 		c.addBroker(b.NodeID, b.Host, b.Port, b.Rack)
 	}
 	if len(resp.Brokers) == 0 {
-		c.missed("", errors.New("the metadata lists no broker"), checkListeners, checkHealth, checkProblems, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles)
+		c.recordGap("", errors.New("the metadata lists no broker"), checkListeners, checkHealth, checkProblems, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles)
 	}
 	for _, t := range resp.Topics {
-		if t.Topic == nil || c.missed(named("topic", *t.Topic), kerr.ErrorForCode(t.ErrorCode), checksOfTopics()...) {
+		if t.Topic == nil || c.recordGap(named("topic", *t.Topic), kerr.ErrorForCode(t.ErrorCode), checksOfTopics()...) {
 			continue
 		}
 		found := &topic{Name: *t.Topic, id: t.TopicID}
 		for _, p := range t.Partitions {
 			found.Partitions = append(found.Partitions, partition{at(found.Name, p.Partition), p.Leader, p.Replicas, p.ISR})
 			if p.Leader < 0 {
-				c.missed(named("topic", found.Name), errors.New("a partition has no leader"), checkGroups, checkTransactions)
+				c.recordGap(named("topic", found.Name), errors.New("a partition has no leader"), checkGroups, checkTransactions)
 			}
 		}
 		slices.SortFunc(found.Partitions, func(a, b partition) int { return cmp.Compare(a.Partition, b.Partition) })
@@ -65,18 +65,18 @@ func (c *collector) addBroker(id int32, host string, port int32, rack *string) *
 // describeCluster adds the fenced brokers, which Metadata leaves out (KIP-1073).
 func (c *collector) describeCluster(ctx context.Context, conn *connection) {
 	resp, err := request.DescribeCluster(ctx, conn, request.ClusterOptions{Fenced: true, Operations: true}, request.CodeOnly)
-	if c.missed("", err, checkFenced) {
+	if c.recordGap("", err, checkFenced) {
 		return
 	}
 	if resp.Version < 2 {
-		c.missed("", errors.New("the broker is too old to list fenced brokers"), checkFenced)
+		c.recordGap("", errors.New("the broker is too old to list fenced brokers"), checkFenced)
 	}
 	for _, b := range resp.Brokers {
 		c.addBroker(b.NodeID, b.Host, b.Port, b.Rack).Fenced = b.IsFenced
 	}
 	// Metadata and ListGroups silently omit the topics and groups that the user may not see.
 	if resp.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) == 0 {
-		c.missed("", errors.New("topics and groups may be hidden from this user. Allow it Describe on the cluster"), checksOfTopics()...)
+		c.recordGap("", errors.New("topics and groups may be hidden from this user. Allow it Describe on the cluster"), checksOfTopics()...)
 	}
 }
 
@@ -90,9 +90,9 @@ func (c *collector) describeQuorum(ctx context.Context, conn *connection) error 
 	p, err := request.DescribeQuorum(ctx, conn, request.CodeOnly)
 	// A timeout also means that there is no active controller, because the broker holds the request
 	// while it looks for one.
-	if errors.Is(err, errSilent) || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
+	if errors.Is(err, errTimeout) || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
 		c.facts.Quorum = &quorum{Leader: -1}
-		c.missed("", errors.New("without an active controller the metadata may be stale"), checkFenced, checkOffline, checkReplicas, checkMinISR)
+		c.recordGap("", errors.New("without an active controller the metadata may be stale"), checkFenced, checkOffline, checkReplicas, checkMinISR)
 		return nil
 	}
 	if err != nil {

@@ -43,7 +43,7 @@ func (v *visit) logDirs(ctx context.Context, s *sample) error {
 	}
 	// Unlike Metadata, this answer has the topics that the user may not describe.
 	if unlisted && (v.broker.settings == nil || v.broker.settings["authorizer.class.name"] != "") {
-		v.missed("", errors.New("some topics are new, or hidden from this user. Allow it Describe on all topics"), checksOfTopics()...)
+		v.recordGap("", errors.New("some topics are new, or hidden from this user. Allow it Describe on all topics"), checksOfTopics()...)
 	}
 	return err
 }

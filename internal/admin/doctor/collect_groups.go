@@ -50,7 +50,7 @@ func (v *visit) groups(ctx context.Context, s *sample) error {
 // as incomplete and returns nil.
 func (v *visit) answered(s *sample, name string, code int16) *group {
 	if code != 0 {
-		v.missed(named("group", name), kerr.ErrorForCode(code), checkGroups)
+		v.recordGap(named("group", name), kerr.ErrorForCode(code), checkGroups)
 		return nil
 	}
 	return s.Groups[name]

@@ -12,8 +12,8 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// lastTry is the timeout for querying an address that has already failed.
-const lastTry = 2 * time.Second
+// failedAddressTimeout is the timeout for querying an address that has already failed.
+const failedAddressTimeout = 2 * time.Second
 
 // askNodes asks a node for its own problems, the controllers' problems, and the problems of nodes
 // that are waiting for the controllers.
@@ -34,7 +34,7 @@ func (c *collector) askAddresses(ctx context.Context, addresses []string) map[st
 	inParallel(addresses, func(address string) {
 		conn := c.connect(address)
 		defer conn.close()
-		limit, cancel := context.WithTimeout(ctx, lastTry)
+		limit, cancel := context.WithTimeout(ctx, failedAddressTimeout)
 		defer cancel()
 		nodes, _ := askNodes(limit, conn) // The failure of this address is already recorded.
 		mu.Lock()
@@ -46,8 +46,8 @@ func (c *collector) askAddresses(ctx context.Context, addresses []string) map[st
 	return answers
 }
 
-// askSilent requests the problems from unreachable brokers and failed bootstrap addresses.
-func (c *collector) askSilent(ctx context.Context) (nodes []health.Node) {
+// askUnreachable requests the problems from unreachable brokers and failed bootstrap addresses.
+func (c *collector) askUnreachable(ctx context.Context) (nodes []health.Node) {
 	addresses := slices.Clone(c.failedSeeds)
 	for _, b := range c.facts.Brokers {
 		if b.Unreachable != "" && !b.foreign && !slices.Contains(addresses, b.Address) {
@@ -68,12 +68,12 @@ func (c *collector) askSilent(ctx context.Context) (nodes []health.Node) {
 
 // askThroughBroker asks one broker to collect the problems of the nodes that clients cannot reach.
 func (c *collector) askThroughBroker(ctx context.Context, visits []*visit) []health.Node {
-	i := slices.IndexFunc(visits, func(v *visit) bool { return v.broker.toldProblems && v.conn.failed == nil })
+	i := slices.IndexFunc(visits, func(v *visit) bool { return v.broker.reportedProblems && v.conn.failed == nil })
 	if i < 0 {
 		return nil // The brokers' failures are already recorded.
 	}
 	nodes, err := askNodes(ctx, visits[i].conn)
-	c.missed("the controllers", err, checkProblems)
+	c.recordGap("the controllers", err, checkProblems)
 	return nodes
 }
 
@@ -92,7 +92,7 @@ func (c *collector) addNodes(nodes []health.Node) {
 	slices.SortStableFunc(nodes, func(a, b health.Node) int { return rank(a) - rank(b) })
 	known := map[int32]bool{}
 	for _, b := range c.facts.Brokers {
-		known[b.ID] = b.toldProblems
+		known[b.ID] = b.reportedProblems
 	}
 	for _, n := range nodes {
 		if known[n.ID] {
@@ -100,7 +100,7 @@ func (c *collector) addNodes(nodes []health.Node) {
 		}
 		known[n.ID] = true
 		if n.Unknown != "" {
-			c.missed(n.String(), errors.New(n.Unknown), checkProblems)
+			c.recordGap(n.String(), errors.New(n.Unknown), checkProblems)
 			continue
 		}
 		c.facts.Nodes = append(c.facts.Nodes, n)

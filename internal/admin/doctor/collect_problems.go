@@ -18,6 +18,6 @@ func (v *visit) problems(ctx context.Context) error {
 		return errors.New("it does not report its problems, because it is Apache Kafka or an older gregor. Read its log")
 	}
 	v.broker.Problems = answer.Problems
-	v.broker.toldProblems = true
+	v.broker.reportedProblems = true
 	return nil
 }

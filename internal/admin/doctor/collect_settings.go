@@ -35,7 +35,7 @@ func (c *collector) topicSettings(ctx context.Context, conn *connection) error {
 	for _, r := range resp.Resources {
 		if t := waiting[r.ResourceName]; t != nil {
 			delete(waiting, t.Name)
-			if !c.missed(named("topic", t.Name), kerr.ErrorForCode(r.ErrorCode), checkMinISR, checkSettings, inBundle) {
+			if !c.recordGap(named("topic", t.Name), kerr.ErrorForCode(r.ErrorCode), checkMinISR, checkSettings, inBundle) {
 				t.settings = readSettings(r.Configs)
 			}
 		}

@@ -45,7 +45,7 @@ func (v *visit) tieredLogs(ctx context.Context) error {
 		switch {
 		case !hasStart || !hasNext || !hasEnd:
 		case next < 0:
-			v.missed(named("topic", p.Topic), errors.New("a leader does not know yet what is copied"), checkTiered)
+			v.recordGap(named("topic", p.Topic), errors.New("a leader does not know yet what is copied"), checkTiered)
 		default:
 			v.broker.Tiered = append(v.broker.Tiered, tieredLog{TopicPartition: p, LocalStart: start, NotCopied: next, End: end})
 		}
@@ -73,7 +73,7 @@ func (v *visit) listOffsets(ctx context.Context, led []ident.TopicPartition, tim
 	}
 	offsets := map[ident.TopicPartition]int64{}
 	for _, p := range ident.SortedPartitions(listed) {
-		if !v.missed(named("topic", p.Topic), kerr.ErrorForCode(listed[p].ErrorCode), check) {
+		if !v.recordGap(named("topic", p.Topic), kerr.ErrorForCode(listed[p].ErrorCode), check) {
 			offsets[p] = listed[p].Offset
 		}
 	}

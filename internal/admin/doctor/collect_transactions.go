@@ -22,7 +22,7 @@ func (v *visit) openTransactions(ctx context.Context, s *sample) error {
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			v.missed(named("topic", t.Topic), kerr.ErrorForCode(p.ErrorCode), checkTransactions)
+			v.recordGap(named("topic", t.Topic), kerr.ErrorForCode(p.ErrorCode), checkTransactions)
 			for _, a := range p.ActiveProducers {
 				if a.CurrentTxnStartOffset >= 0 {
 					s.Open = append(s.Open, openTransaction{at(t.Topic, p.Partition), a.ProducerID, a.CurrentTxnStartOffset, a.LastTimestamp})

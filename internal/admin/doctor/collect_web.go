@@ -152,7 +152,7 @@ func (s *site) get(ctx context.Context, path string) (body []byte, code int, err
 	switch {
 	case err != nil:
 		if ctx.Err() != nil {
-			err = errSilent
+			err = errTimeout
 		}
 		for errors.Unwrap(err) != nil {
 			err = errors.Unwrap(err)

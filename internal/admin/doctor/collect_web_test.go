@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestWebAddress(t *testing.T) {
+func TestWebAddressUsesTheAdvertisedHost(t *testing.T) {
 	for setting, want := range map[string]string{
 		"http://:81": "http://[::1]:81", "https://other.invalid:81/path": "https://[::1]:81", "ftp://h:81": "", "http://h": "", "": "",
 	} {
@@ -19,14 +19,14 @@ func TestWebAddress(t *testing.T) {
 	}
 }
 
-func TestSilentHTTPListener(t *testing.T) {
+func TestUnresponsiveHTTPListenerTimesOut(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
 	s := &site{base: "http://" + l.Addr().String(), timeout: 50 * time.Millisecond, transport: &http.Transport{}}
-	if _, _, err := s.get(t.Context(), "/health"); err == nil || !strings.Contains(err.Error(), errSilent.Error()) {
+	if _, _, err := s.get(t.Context(), "/health"); err == nil || !strings.Contains(err.Error(), errTimeout.Error()) {
 		t.Errorf("a silent HTTP listener gives %v", err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/base/health"
 )
 
-var errSilent = errors.New("no answer within --timeout-ms")
+var errTimeout = errors.New("no answer within --timeout-ms")
 
 // connection sends requests to one address, one at a time. It never retries or fails over, because
 // that would hide the failures that the doctor looks for.
@@ -48,8 +48,8 @@ func (c *connection) Request(ctx context.Context, req kmsg.Request) (kmsg.Respon
 	defer cancel()
 	resp, err := c.client.SeedBrokers()[0].Request(ctx, req)
 	if err != nil && !time.Now().Before(deadline) { // a dial can notice the deadline before ctx does
-		c.failed = errSilent
-		return nil, errSilent
+		c.failed = errTimeout
+		return nil, errTimeout
 	}
 	return resp, err
 }

@@ -50,9 +50,9 @@ type broker struct {
 	// Tiered describes the tiered partitions that the broker leads.
 	Tiered []tieredLog `json:"tieredPartitions,omitempty"`
 
-	toldProblems bool
-	foreign      bool // foreign is set if the address leads to another cluster's broker.
-	settings     settings
+	reportedProblems bool
+	foreign          bool // foreign is set if the address leads to another cluster's broker.
+	settings         settings
 	// ends holds the last stable offsets of the partitions that the broker leads, read before the
 	// first sample.
 	ends     map[ident.TopicPartition]int64

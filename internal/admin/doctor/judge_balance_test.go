@@ -10,7 +10,7 @@ import (
 	"gregor/internal/base/health"
 )
 
-func TestJudgeBalance(t *testing.T) {
+func TestImbalanceStalledMovesAndLeftoverThrottlesAreReported(t *testing.T) {
 	var f *facts
 	loads := func(has, share plan.Load) {
 		f.balance.plan = &plan.Plan{Before: []plan.Load{has}, After: []plan.Load{share}}

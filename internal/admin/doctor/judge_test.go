@@ -29,7 +29,7 @@ func healthy() *facts {
 	return f
 }
 
-func TestJudge(t *testing.T) {
+func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 	var (
 		f *facts
 		b *broker

@@ -120,7 +120,7 @@ func (r toolRequestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Resp
 func (w *moveWorld) startCommand(c command) *tool {
 	parallel := 1 + w.random.IntN(3)
 	return w.startTool(c.name, func(ctx context.Context, client run.Client, say func(string)) error {
-		return c.execute(ctx, client, run.Options{Throttle: moveThrottle, RaiseThrottle: true, Parallel: parallel, Patience: 15 * time.Second, Say: say})
+		return c.execute(ctx, client, run.Options{Throttle: moveThrottle, RaiseThrottle: true, Parallel: parallel, WaitTimeout: 15 * time.Second, Say: say})
 	})
 }
 

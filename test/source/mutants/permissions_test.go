@@ -68,7 +68,7 @@ var permissions = []mutation{
 		"internal/config", "TestSecretsAreNotShown"},
 	{"let other sites send forms to the console", "admin/console/guard.go",
 		"c.origins.Check(r) != nil || ", "",
-		"internal/admin/console", "TestGuards"},
+		"internal/admin/console", "TestCrossSiteOversizedAndExcessRequestsAreRefused"},
 	{"let who may write a znode change its ACL", "zookeeper/tree/decide.go",
 		"!v.allowed(s, proto.PermAdmin)", "!v.allowed(s, proto.PermAdmin|proto.PermWrite)",
 		"internal/zookeeper/tree", "TestScenarios"},

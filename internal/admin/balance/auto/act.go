@@ -63,7 +63,7 @@ func (w *worker) act(d policy.Decision) {
 		w.cleanedUp = w.leftovers
 	}
 	settings := w.settings()
-	w.consult(func(p *policy.Policy, _ *metadata.Image) { p.Finished(w.nowMs(), settings, d, outcome, failure) })
+	w.withPolicy(func(p *policy.Policy, _ *metadata.Image) { p.Finished(w.nowMs(), settings, d, outcome, failure) })
 }
 
 // execute plans and runs the moves for a decision. It also returns an error if the run succeeded
@@ -114,7 +114,7 @@ func hasEmptyBroker(c *plan.Cluster, ids []int32) bool {
 // if c, the run's own view of the cluster, shows at most one broker down.
 func (w *worker) allow(d policy.Decision, c *plan.Cluster) error {
 	reason := turnedOff
-	w.consult(func(p *policy.Policy, _ *metadata.Image) { reason = objection(p.Objection(d)) })
+	w.withPolicy(func(p *policy.Policy, _ *metadata.Image) { reason = objection(p.Objection(d)) })
 	if reason != "" {
 		return reason
 	}

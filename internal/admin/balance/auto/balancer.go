@@ -102,9 +102,9 @@ func (b *Balancer) Publish(delta *metadata.Delta, image *metadata.Image) {
 
 func (b *Balancer) nowMs() int64 { return time.Since(b.origin).Milliseconds() }
 
-// consult calls use with the policy and the current image, unless automatic balancing is off. use
+// withPolicy calls use with the policy and the current image, unless automatic balancing is off. use
 // runs under b.mu and must not block.
-func (b *Balancer) consult(use func(*policy.Policy, *metadata.Image)) {
+func (b *Balancer) withPolicy(use func(*policy.Policy, *metadata.Image)) {
 	controller := b.o.Controller()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -114,9 +114,9 @@ func (b *Balancer) consult(use func(*policy.Policy, *metadata.Image)) {
 	}
 }
 
-// goesOn reports whether automatic balancing is still on. If it returns false, the worker must
+// keepRunning reports whether automatic balancing is still on. If it returns false, the worker must
 // exit.
-func (b *Balancer) goesOn() bool {
+func (b *Balancer) keepRunning() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.running = b.policy != nil
@@ -157,7 +157,7 @@ func (b *Balancer) work() {
 	w := &worker{Balancer: b, client: client, checked: map[int32]int64{}, lastFailure: map[policy.Action]string{}}
 	defer w.setBlocked(nil)
 	b.o.Logger.Info("automatic balancing is on; the active controller, or a broker on its behalf, logs the decisions")
-	for b.goesOn() {
+	for b.keepRunning() {
 		w.step()
 		if !clock.Sleep(b.ctx, tick(w.settings())) {
 			return
@@ -172,7 +172,7 @@ func (w *worker) settings() policy.Settings { return policySettings(w.o.Live.Loa
 func (w *worker) step() {
 	var image *metadata.Image
 	responsible := int32(-1)
-	w.consult(func(p *policy.Policy, current *metadata.Image) {
+	w.withPolicy(func(p *policy.Policy, current *metadata.Image) {
 		image = current
 		responsible = p.Responsible()
 	})
@@ -212,7 +212,7 @@ func (w *worker) step() {
 
 func (w *worker) decide() (d policy.Decision) {
 	settings := w.settings()
-	w.consult(func(p *policy.Policy, _ *metadata.Image) { d = p.Decide(w.nowMs(), settings, w.survey) })
+	w.withPolicy(func(p *policy.Policy, _ *metadata.Image) { d = p.Decide(w.nowMs(), settings, w.survey) })
 	return d
 }
 

@@ -22,7 +22,7 @@ type goal struct {
 // settings of the brokers to fill.
 func (w *worker) prepare(d policy.Decision) (goal, error) {
 	var image *metadata.Image
-	w.consult(func(_ *policy.Policy, current *metadata.Image) { image = current })
+	w.withPolicy(func(_ *policy.Policy, current *metadata.Image) { image = current })
 	if image == nil {
 		return goal{}, turnedOff
 	}

@@ -45,8 +45,8 @@ func runOptions(v *config.Values) run.Options {
 	}
 	// Wait no longer for a broker than it takes to declare the broker dead. Stalled copies keep the
 	// default timeout, because a throttled copy pauses for seconds between bursts.
-	o.StallPatience = o.Patience
-	patienceMs := min(o.Patience.Milliseconds(), max(policySettings(v).DeadBrokerMs, 10_000))
-	o.Patience = time.Duration(patienceMs) * time.Millisecond
+	o.StallTimeout = o.WaitTimeout
+	timeoutMs := min(o.WaitTimeout.Milliseconds(), max(policySettings(v).DeadBrokerMs, 10_000))
+	o.WaitTimeout = time.Duration(timeoutMs) * time.Millisecond
 	return o
 }

@@ -20,7 +20,7 @@ import (
 // updates are retried after the next survey.
 func (w *worker) storeStates() {
 	var outdated []policy.Broker
-	w.consult(func(p *policy.Policy, _ *metadata.Image) { outdated = p.States() })
+	w.withPolicy(func(p *policy.Policy, _ *metadata.Image) { outdated = p.States() })
 	for _, b := range outdated {
 		_ = w.store(b.ID, stateKey, string(b.State))
 	}
@@ -31,7 +31,7 @@ func (w *worker) storeStates() {
 func (w *worker) storeReplacements() {
 	settings := w.settings()
 	var counts, stored map[int32]int
-	w.consult(func(p *policy.Policy, image *metadata.Image) {
+	w.withPolicy(func(p *policy.Policy, image *metadata.Image) {
 		counts = p.Replacements(w.nowMs(), settings)
 		stored = storedReplacements(image)
 	})
@@ -62,7 +62,7 @@ func storedReplacements(image *metadata.Image) map[int32]int {
 
 // store changes a dynamic setting of a broker, or of the cluster for run.AnyBroker. An empty value deletes it.
 func (w *worker) store(broker int32, key, value string) error {
-	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(w.ctx, requestTimeout)
 	defer cancel()
 	edit := request.DeleteConfig(key)
 	if value != "" {

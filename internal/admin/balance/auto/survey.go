@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// askTimeout is how long a broker may take to answer a survey.
-const askTimeout = 10 * time.Second
+// requestTimeout is how long a broker may take to answer a survey.
+const requestTimeout = 10 * time.Second
 
 // takeSurvey asks each running broker for the space on its disks.
 func (w *worker) takeSurvey(image *metadata.Image) {
@@ -73,7 +73,7 @@ var errOtherProgram = errors.New("it runs Apache Kafka or an older gregor; autom
 
 // surveyBroker adds the directories of a broker that are nearly full to a survey.
 func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
-	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(w.ctx, requestTimeout)
 	defer cancel()
 	epoch, isKnown := w.checked[b.ID]
 	if !isKnown || epoch != b.Epoch {
@@ -131,7 +131,7 @@ func (w *worker) checkResponsible(id int32) {
 		return
 	}
 	w.surveyed = time.Now()
-	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(w.ctx, requestTimeout)
 	defer cancel()
 	enabled, err := w.isEnabledAt(ctx, id)
 	if err == nil && !enabled {

@@ -34,7 +34,7 @@ type decommission struct {
 // unregistered. It runs the checks of Prepare before it changes anything. If ctx ends, Execute
 // returns promptly; the cordon stays, and running moves continue.
 func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Outcome, error) {
-	t, err := t.checked()
+	t, err := t.validated()
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -253,7 +253,7 @@ func (d *decommission) replicasLeft(ctx context.Context) (left int, err error) {
 // Cancel cancels the moves of any balancing run, and removes the cordon that Execute set for the
 // task. Completed moves are not reverted, and a removed voter is not added again. say may be nil.
 func Cancel(ctx context.Context, client run.Client, t Task, say func(string)) (run.Result, error) {
-	t, err := t.checked()
+	t, err := t.validated()
 	if err != nil {
 		return run.Result{}, err
 	}

@@ -14,7 +14,7 @@ import (
 
 // Prepare returns what Execute would do, and changes nothing. If the cluster does not allow the task, the error is a *plan.Refusal.
 func Prepare(ctx context.Context, client run.Client, t Task) (*Preview, error) {
-	t, err := t.checked()
+	t, err := t.validated()
 	if err != nil {
 		return nil, err
 	}

@@ -19,9 +19,9 @@ import (
 
 const (
 	requestTimeout = 10 * time.Second
-	// previewPatience is how long Prepare and Cancel retry a request. It is long enough for a
+	// previewTimeout is how long Prepare and Cancel retry a request. It is long enough for a
 	// controller election.
-	previewPatience = 15 * time.Second
+	previewTimeout = 15 * time.Second
 )
 
 // withTimeout returns a requestor that gives up on a broker that does not respond within requestTimeout.
@@ -60,13 +60,13 @@ func isRefused(err error) bool {
 // timing holds the interval between retries, and their total time limit.
 type timing struct {
 	interval time.Duration
-	patience time.Duration
+	timeout  time.Duration
 }
 
-var previewTiming = timing{interval: 250 * time.Millisecond, patience: previewPatience}
+var previewTiming = timing{interval: 250 * time.Millisecond, timeout: previewTimeout}
 
 func timingOf(o run.Options) timing {
-	return timing{interval: cmp.Or(o.Interval, run.DefaultInterval), patience: cmp.Or(o.Patience, run.DefaultPatience)}
+	return timing{interval: cmp.Or(o.Interval, run.DefaultInterval), timeout: cmp.Or(o.WaitTimeout, run.DefaultWaitTimeout)}
 }
 
 // pause waits for one interval.
@@ -79,7 +79,7 @@ func (t timing) pause(ctx context.Context) error {
 // the operation in the error, as in "cannot set the cordon".
 func (t timing) retry(ctx context.Context, what string, attempt func() error) error {
 	began := time.Now()
-	again := func(err error) bool { return !IsFinal(err) && time.Since(began) <= t.patience }
+	again := func(err error) bool { return !IsFinal(err) && time.Since(began) <= t.timeout }
 	err := backoff.Retry(ctx, backoff.Backoff{First: t.interval, Max: t.interval}, again, attempt)
 	if err == nil || isRefused(err) {
 		return err

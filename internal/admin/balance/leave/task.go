@@ -45,8 +45,8 @@ type Outcome struct {
 	Summary []string // Summary tells the operator the result, and what to do next.
 }
 
-// checked validates the task, and returns it with Nodes sorted and deduplicated.
-func (t Task) checked() (Task, error) {
+// validated checks the task, and returns it with Nodes sorted and deduplicated.
+func (t Task) validated() (Task, error) {
 	t.Nodes = slices.Compact(slices.Sorted(slices.Values(t.Nodes)))
 	switch {
 	case len(t.Nodes) == 0:

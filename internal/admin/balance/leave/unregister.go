@@ -108,7 +108,7 @@ func (d *decommission) findRunning(ctx context.Context) (m *members, running []i
 				doubtful = append(doubtful, id)
 			}
 		}
-		if len(doubtful) == 0 || time.Since(began) > d.timing.patience {
+		if len(doubtful) == 0 || time.Since(began) > d.timing.timeout {
 			return m, slices.Sorted(slices.Values(append(running, doubtful...))), nil
 		}
 		err = d.timing.pause(ctx)

@@ -122,7 +122,7 @@ func oneIf(condition bool) float64 {
 
 // complete assigns a disk to each unassigned replica of a partition.
 func (m *model) complete(p int32, targets *ranking) error {
-	var homeless []int32
+	var unplaced []int32
 	hasSuccessor := false
 	for i, replica := range m.replicasOf(p) {
 		r := m.partitions[p].first + int32(i)
@@ -137,10 +137,10 @@ func (m *model) complete(p int32, targets *ranking) error {
 		case m.placeOnSuccessor(r, targets):
 			hasSuccessor = true
 		default:
-			homeless = append(homeless, r)
+			unplaced = append(unplaced, r)
 		}
 	}
-	for _, r := range homeless {
+	for _, r := range unplaced {
 		best := m.bestPlace(r, targets, true)
 		if !best.found {
 			return m.refuseWithoutPlace(r)
@@ -150,10 +150,10 @@ func (m *model) complete(p int32, targets *ranking) error {
 	if m.partitions[p].factor < m.partitions[p].slots {
 		m.regainRacks(p, targets)
 	}
-	if len(homeless) == 0 || hasSuccessor || m.goal.FewerRacks {
+	if len(unplaced) == 0 || hasSuccessor || m.goal.FewerRacks {
 		return nil
 	}
-	return m.checkRacks(p, homeless[len(homeless)-1])
+	return m.checkRacks(p, unplaced[len(unplaced)-1])
 }
 
 // placeOnOwnBroker tries to move a replica from a directory being emptied to another directory of

@@ -63,7 +63,7 @@ func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	if d == nil {
 		return nil, Unknown
 	}
-	for _, r := range m.standards(p) {
+	for _, r := range m.referenceReplicas(p) {
 		if harm := d.Between(r.Broker, b.id); harm != nil {
 			return harm, r.Broker
 		}
@@ -71,8 +71,8 @@ func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	return nil, Unknown
 }
 
-// standards returns the existing replicas whose retention settings a new replica must match.
-func (m *model) standards(p int32) []Replica {
+// referenceReplicas returns the existing replicas whose retention settings a new replica must match.
+func (m *model) referenceReplicas(p int32) []Replica {
 	given := m.given(p)
 	if !m.isRepair(p) {
 		return given.Replicas
@@ -166,7 +166,7 @@ func (m *model) holdings() []*holding {
 			continue
 		}
 		for index := range t.Partitions {
-			for _, r := range m.standards(m.topics[i].firstPartition + int32(index)) {
+			for _, r := range m.referenceReplicas(m.topics[i].firstPartition + int32(index)) {
 				group, known := t.Differences.Group[r.Broker]
 				k := key{t.Differences, group}
 				switch h := byKey[k]; {

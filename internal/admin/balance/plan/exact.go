@@ -21,13 +21,13 @@ const (
 // exactSearch is a branch-and-bound search over the placements of all partitions.
 type exactSearch struct {
 	*model
-	isPaid  func(p int32, d *disk) bool
-	choices []placements // choices has one entry per partition, largest first.
-	allowed score        // how badly a placement may break each rule
-	limit   float64      // limit is the price that a new placement must beat.
-	path    []placement
-	best    []placement
-	tries   int
+	countsAsCopy func(p int32, d *disk) bool
+	choices      []placements // choices has one entry per partition, largest first.
+	allowed      score        // how badly a placement may break each rule
+	limit        float64      // limit is the price that a new placement must beat.
+	path         []placement
+	best         []placement
+	tries        int
 }
 
 // placements are the ways to place the movable replicas of one partition.
@@ -44,13 +44,13 @@ type placement struct {
 }
 
 // searchExactly replaces the result of the round with the cheapest placement that satisfies all
-// rules. Failing that, it takes the cheapest placement that is no worse in any rule. isPaid reports
+// rules. Failing that, it takes the cheapest placement that is no worse in any rule. countsAsCopy reports
 // whether a replica of p on d counts towards the price.
-func (m *model) searchExactly(isPaid func(p int32, d *disk) bool) {
+func (m *model) searchExactly(countsAsCopy func(p int32, d *disk) bool) {
 	if !m.goal.Even || len(m.openDisks) > maxExactDisks || len(m.partitions) > 100*maxExactReplicas {
 		return
 	}
-	e := &exactSearch{model: m, isPaid: isPaid}
+	e := &exactSearch{model: m, countsAsCopy: countsAsCopy}
 	if !e.findChoices() {
 		return
 	}
@@ -167,7 +167,7 @@ func (e *exactSearch) isCandidate(p int32, d *disk, current []*disk) bool {
 func (e *exactSearch) priced(p int32, disks []*disk) placement {
 	result := placement{disks: disks}
 	for _, d := range disks {
-		if e.isPaid(p, d) {
+		if e.countsAsCopy(p, d) {
 			result.price += e.partitions[p].bytes + copyOverhead
 		}
 	}

@@ -33,7 +33,7 @@ func (m *model) solve() (*Plan, error) {
 	} else {
 		m.refine()
 	}
-	m.isCutShort = !m.hasTime()
+	m.isCutShort = !m.hasBudget()
 	m.restoreOrder()
 	m.evenLeaders()
 	return m.plan(), nil
@@ -53,7 +53,7 @@ func (m *model) search() {
 			m.undoRound()
 			return
 		}
-		if !m.hasTime() {
+		if !m.hasBudget() {
 			return
 		}
 		if round > 0 {
@@ -157,5 +157,5 @@ func (m *model) undoRound() {
 	}
 }
 
-// hasTime reports whether the search is still within its work limit.
-func (m *model) hasTime() bool { return m.work < m.workLimit }
+// hasBudget reports whether the search is still within its work limit.
+func (m *model) hasBudget() bool { return m.work < m.workLimit }

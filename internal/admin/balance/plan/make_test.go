@@ -43,7 +43,7 @@ func onOneFullMachine(c *Cluster) {
 	}
 }
 
-func TestGoals(t *testing.T) {
+func TestEachGoalGivesTheExpectedPlanOrRefusal(t *testing.T) {
 	even := Goal{Even: true}
 	tests := []struct {
 		name     string

@@ -19,7 +19,7 @@ func (m *model) restoreOrder() {
 		}
 		ordered = ordered[:0]
 		for _, old := range given {
-			ordered = append(ordered, m.heirOf(old.Broker, replicas, &added))
+			ordered = append(ordered, m.replacementOf(old.Broker, replicas, &added))
 		}
 		for slot := range ordered {
 			if ordered[slot].disk == none && len(added) > 0 {
@@ -36,10 +36,10 @@ func (m *model) restoreOrder() {
 	}
 }
 
-// heirOf returns the replica that takes broker id's position in a replica list. That is the
+// replacementOf returns the replica that takes broker id's position in a replica list. That is the
 // broker's own replica if it stays. Otherwise it is the replica of the broker's successor, which is
 // removed from added, or else an empty slot.
-func (m *model) heirOf(id int32, replicas []replica, added *[]replica) replica {
+func (m *model) replacementOf(id int32, replicas []replica, added *[]replica) replica {
 	for _, r := range replicas {
 		if r.disk != none && m.brokers[r.broker].id == id {
 			return r

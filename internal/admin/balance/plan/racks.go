@@ -130,7 +130,7 @@ func (m *model) spreadOverRacks() {
 	m.neededSteps += len(crowded)
 	targets := newRanking(binsOf(m.open), countOf)
 	for _, p := range crowded {
-		if m.hasTime() {
+		if m.hasBudget() {
 			m.spreadPartition(p, targets)
 		}
 	}

@@ -89,7 +89,7 @@ func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer fu
 	r := newRanking(bins, measure)
 	m.work += len(bins)
 	changed := false
-	for len(r.entries) > 1 && m.hasTime() {
+	for len(r.entries) > 1 && m.hasBudget() {
 		last := len(r.entries) - 1
 		lack := -r.entries[0].outside
 		excess := r.entries[last].outside
@@ -112,7 +112,7 @@ func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer fu
 // into the most underloaded bin. It reports whether it found a partner.
 func (m *model) transferOnce(r *ranking, forLast bool, with partners, transfer func(from, to *bin) bool) bool {
 	last := len(r.entries) - 1
-	for i := 0; i < last && m.hasTime(); i++ {
+	for i := 0; i < last && m.hasBudget(); i++ {
 		from := r.entries[last-i]
 		to := r.entries[0]
 		if forLast {

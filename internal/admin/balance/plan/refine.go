@@ -170,11 +170,11 @@ func (m *model) drawSecondStep(first step, changed []int32) step {
 	left := m.diskOf(first.replica)
 	switch m.draw(5) {
 	case 0, 1:
-		return m.homeward(m.drawMovable(first.to), left)
+		return m.stepPreferringHome(m.drawMovable(first.to), left)
 	case 2:
-		return m.homeward(m.drawMovable(m.drawOpenDisk(left)), left)
+		return m.stepPreferringHome(m.drawMovable(m.drawOpenDisk(left)), left)
 	case 3:
-		return m.homeward(m.drawMovable(first.to), m.drawOpenDisk(left))
+		return m.stepPreferringHome(m.drawMovable(first.to), m.drawOpenDisk(left))
 	}
 	// Sample the changed partitions directly, because a random replica of the disk would rarely
 	// belong to one.
@@ -182,7 +182,7 @@ func (m *model) drawSecondStep(first step, changed []int32) step {
 		p := changed[m.draw(len(changed))]
 		for i, r := range m.replicasOf(p) {
 			if r.disk == first.to.index {
-				return m.homeward(m.partitions[p].first+int32(i), left)
+				return m.stepPreferringHome(m.partitions[p].first+int32(i), left)
 			}
 		}
 	}
@@ -203,10 +203,10 @@ func (m *model) drawMovable(d *disk) int32 {
 	return d.movable[m.draw(len(d.movable))].replica
 }
 
-// homeward returns the step that moves r to the given disk. If r would return to a broker that held
+// stepPreferringHome returns the step that moves r to the given disk. If r would return to a broker that held
 // the partition at the start of the round, the step uses the original disk instead, which avoids a
 // copy.
-func (m *model) homeward(r int32, to *disk) step {
+func (m *model) stepPreferringHome(r int32, to *disk) step {
 	if r == none || m.replicas[r].broker == to.broker.index {
 		return step{r, to}
 	}

@@ -215,7 +215,7 @@ func (m *model) fillWithTopics() {
 
 // spreadTopic evens out the brokers' replicas of a topic. transfer gets some allowed steps of the topic to choose from.
 func (m *model) spreadTopic(t *topic, with partners, transfer func(from, to *bin, steps []step) bool) bool {
-	if !m.hasTime() || m.topicPenalty(t) == 0 {
+	if !m.hasBudget() || m.topicPenalty(t) == 0 {
 		return false
 	}
 	replicas := map[int32][]int32{}

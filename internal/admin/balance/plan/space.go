@@ -158,7 +158,7 @@ func (m *model) relieveDisks() {
 	targets := newRanking(binsOf(m.open), bytesOf)
 	for _, f := range m.fileSystems {
 		for _, d := range f.disks {
-			for f.excess(0) > 0 && m.hasTime() {
+			for f.excess(0) > 0 && m.hasBudget() {
 				if !m.relieve(d, targets) {
 					break
 				}

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/admin/balance/run"
 )
 
-func TestParseThrottle(t *testing.T) {
+func TestThrottleAcceptsByteUnitsAndRefusesOthers(t *testing.T) {
 	for text, want := range map[string]int64{
 		"1": 1, "50000000": 50e6, "50MB": 50e6, "50mb": 50e6, "50M": 50e6, " 50 MiB/s": 50 << 20, "1.5GiB": 3 << 29, "1kB": 1000, "none": 0,
 	} {
@@ -26,7 +26,7 @@ func TestParseThrottle(t *testing.T) {
 	}
 }
 
-func TestTime(t *testing.T) {
+func TestLongerEstimatesAreRoundedMoreCoarsely(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		time.Millisecond: "1 s", 99 * time.Second: "99 s", 100 * time.Second: "2 min", 125 * time.Minute: "2 h 5 min", 70 * time.Hour: "3 days",
 	} {

@@ -12,7 +12,7 @@ import (
 // also limits the moves per receiving broker, to use the bandwidth of several brokers.
 func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest []*move) {
 	perBroker := max(parallel/2, 5)
-	room := min(movesPerPlace*parallel, MaxParallel)
+	room := min(movesPerSlot*parallel, MaxParallel)
 	copying := 0
 	receiving := map[int32]int{}
 	count := func(receivers []int32) {

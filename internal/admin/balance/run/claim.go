@@ -13,7 +13,7 @@ import (
 
 // Kafka's APIs offer no lock, so runs exclude each other with claim marks. Each run writes a claim,
 // and the first claim by generation and id holds the cluster. On every poll the holder deletes all
-// later claims, which makes their runs give up. If a later run's claim survives for claimPatience,
+// later claims, which makes their runs give up. If a later run's claim survives for claimTimeout,
 // that run assumes that the holder has crashed, and deletes the holder's claim.
 //
 // A holder that was merely slow finds its claim gone on its next poll, and stops. So two runs can
@@ -21,10 +21,10 @@ import (
 // before it starts, and the new holder adopts all marked moves.
 
 const (
-	claimPatience = 5 * time.Second
-	claimPoll     = 250 * time.Millisecond
-	// catchUpPatience is how long a broker may take to learn of a change.
-	catchUpPatience = 10 * time.Second
+	claimTimeout = 5 * time.Second
+	claimPoll    = 250 * time.Millisecond
+	// catchUpTimeout is how long a broker may take to learn of a change.
+	catchUpTimeout = 10 * time.Second
 )
 
 var errBehind = errors.New("the broker is behind the controller")
@@ -69,7 +69,7 @@ func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 		return err
 	}
 	k.stale = []string{k.stamp.name()}
-	return k.await(ctx, AnyBroker, catchUpPatience, func(m *marks) bool { return slices.Contains(m.stamps, k.stamp) })
+	return k.await(ctx, AnyBroker, catchUpTimeout, func(m *marks) bool { return slices.Contains(m.stamps, k.stamp) })
 }
 
 // deleteMarks returns the edits that delete the named marks.
@@ -81,8 +81,8 @@ func deleteMarks(names []string) (edits []request.ConfigEdit) {
 }
 
 // await waits until a broker shows marks that meet a condition.
-func (k *marker) await(ctx context.Context, broker int32, patience time.Duration, isMet func(*marks) bool) error {
-	return request.Retry(ctx, patience, func() error {
+func (k *marker) await(ctx context.Context, broker int32, timeout time.Duration, isMet func(*marks) bool) error {
+	return request.Retry(ctx, timeout, func() error {
 		found, err := k.client.brokerSettings(ctx, broker)
 		if err == nil && !isMet(parseMarks(found.shared)) {
 			return request.Transient(errBehind)
@@ -102,14 +102,14 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 		}
 	}
 	displaced = len(edits) > 0
-	err = request.Retry(ctx, lookPatience, func() error { return k.write(ctx, append(edits, setMark(k.claim.name()))...) })
+	err = request.Retry(ctx, retryTimeout, func() error { return k.write(ctx, append(edits, setMark(k.claim.name()))...) })
 	if err != nil {
 		return false, err
 	}
-	deadline := time.Now().Add(claimPatience)
+	deadline := time.Now().Add(claimTimeout)
 	for {
 		var now *marks
-		err := request.Retry(ctx, lookPatience, func() error {
+		err := request.Retry(ctx, retryTimeout, func() error {
 			now, err = k.read(ctx)
 			return err
 		})
@@ -126,7 +126,7 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 			isAlive := func(s stamp) bool {
 				return slices.ContainsFunc(now.claims[place:], func(c claim) bool { return c.id == s.id })
 			}
-			return displaced, k.removeRemains(ctx, slices.DeleteFunc(now.stamps, isAlive), now.claims[:place])
+			return displaced, k.removeOldClaims(ctx, slices.DeleteFunc(now.stamps, isAlive), now.claims[:place])
 		}
 		err = sleep(ctx, claimPoll)
 		if err != nil {
@@ -135,8 +135,8 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 	}
 }
 
-// removeRemains removes the stamps and claims of earlier runs.
-func (k *marker) removeRemains(ctx context.Context, stamps []stamp, claims []claim) error {
+// removeOldClaims removes the stamps and claims of earlier runs.
+func (k *marker) removeOldClaims(ctx context.Context, stamps []stamp, claims []claim) error {
 	var edits []request.ConfigEdit
 	for _, s := range stamps {
 		edits = append(edits, request.DeleteConfig(s.name()))
@@ -147,7 +147,7 @@ func (k *marker) removeRemains(ctx context.Context, stamps []stamp, claims []cla
 	if len(edits) == 0 {
 		return nil
 	}
-	return request.Retry(ctx, lookPatience, func() error { return k.write(ctx, edits...) })
+	return request.Retry(ctx, retryTimeout, func() error { return k.write(ctx, edits...) })
 }
 
 // hold checks that this run still holds the cluster, deletes the claims of later runs, and returns

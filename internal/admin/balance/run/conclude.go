@@ -14,7 +14,7 @@ import (
 // makeFirstPlan surveys the cluster, makes a plan, and checks that the user has the permissions to
 // execute it.
 func (r *runner) makeFirstPlan(ctx context.Context) error {
-	s, err := r.client.patientSurvey(ctx)
+	s, err := r.client.surveyWithRetries(ctx)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (r *runner) makeFirstPlan(ctx context.Context) error {
 		return nil
 	}
 	r.sayWarnings(next)
-	return request.Retry(ctx, lookPatience, func() error { return Check(ctx, r.client, next, r.o) })
+	return request.Retry(ctx, retryTimeout, func() error { return Check(ctx, r.client, next, r.o) })
 }
 
 func (r *runner) sayWarnings(next *plan.Plan) {
@@ -49,7 +49,7 @@ func (r *runner) plan(s *survey) (*plan.Plan, error) {
 		return nil, err
 	}
 	now := time.Now()
-	queue, isNew, err := r.planner.queue(next, now, r.o.Patience)
+	queue, isNew, err := r.planner.queue(next, now, r.o.WaitTimeout)
 	if err != nil {
 		return nil, err
 	}

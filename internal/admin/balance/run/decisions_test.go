@@ -100,7 +100,7 @@ func TestThrottleListFitsIntoASettingWithAnyParallel(t *testing.T) {
 	}
 }
 
-func TestOneBrokerDoesNotGetAllPlacesOfARun(t *testing.T) {
+func TestOneBrokerDoesNotGetAllSlotsOfARun(t *testing.T) {
 	var queue []*move
 	for i := range int32(30) {
 		queue = append(queue, &move{TopicPartition: ident.TopicPartition{Topic: "t", Partition: i}, from: []int32{1}, to: []int32{2 + i/10}})

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leaveTimeout limits the cleanup, and separately the release of the claim, after a run's context
+// detachTimeout limits the cleanup, and separately the release of the claim, after a run's context
 // has ended.
-const leaveTimeout = 2 * time.Second
+const detachTimeout = 2 * time.Second
 
 // Cancel cancels the moves that Execute has started in any process, and removes their throttles. A
 // live run ends with ErrCancelled. Completed moves and the moves of other tools are not affected.
@@ -43,7 +43,7 @@ func (r *runner) cancel(ctx context.Context) error {
 	if len(found.claims) > 0 {
 		// The displaced run may be alive, and start more moves before it notices. So keep its
 		// marks, wait, and let r.end adopt and cancel the marked moves a second time.
-		err = request.Retry(ctx, r.o.Patience, func() error { return r.takeBackAll(ctx) })
+		err = request.Retry(ctx, r.o.WaitTimeout, func() error { return r.takeBackAll(ctx) })
 		if err == nil {
 			err = sleep(ctx, r.o.Interval)
 		}
@@ -58,18 +58,18 @@ func (r *runner) end(ctx context.Context, cause error) error {
 	r.queue = nil
 	r.awaited = nil
 	if ctx.Err() != nil {
-		r.leave(ctx)
+		r.detach(ctx)
 		return ctx.Err()
 	}
 	if errors.Is(cause, ErrBusy) {
 		r.release(ctx)
 		return cause
 	}
-	patience := r.o.Patience
+	timeout := r.o.WaitTimeout
 	if request.IsTransient(cause) {
-		patience = 0 // The caller has already retried for the full timeout.
+		timeout = 0 // The caller has already retried for the full timeout.
 	}
-	err := request.Retry(ctx, patience, func() error {
+	err := request.Retry(ctx, timeout, func() error {
 		err := r.takeBackAll(ctx)
 		if err != nil {
 			return err
@@ -87,12 +87,12 @@ func (r *runner) end(ctx context.Context, cause error) error {
 	return errors.Join(cause, fmt.Errorf("%s: %w", advice, err))
 }
 
-// leave ends a run without cancelling its moves. It makes a brief attempt to remove throttles that
+// detach ends a run without cancelling its moves. It makes a brief attempt to remove throttles that
 // are no longer needed, and releases the claim so that the next run need not wait.
-func (r *runner) leave(ctx context.Context) {
+func (r *runner) detach(ctx context.Context) {
 	r.queue = nil
 	r.awaited = nil
-	brief, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	brief, cancel := context.WithTimeout(context.WithoutCancel(ctx), detachTimeout)
 	defer cancel()
 	f, err := r.settleAll(brief)
 	if err == nil && len(r.running) == 0 && r.cleanUp(brief) == nil {
@@ -107,7 +107,7 @@ func (r *runner) leave(ctx context.Context) {
 // release deletes the run's claim, even if ctx has ended. If that fails, the next run treats this
 // run as crashed.
 func (r *runner) release(ctx context.Context) {
-	brief, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	brief, cancel := context.WithTimeout(context.WithoutCancel(ctx), detachTimeout)
 	defer cancel()
 	_ = r.marker.release(brief)
 }

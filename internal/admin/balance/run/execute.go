@@ -34,7 +34,7 @@ type runner struct {
 
 	up        map[int32]bool
 	downSince map[int32]time.Time // downSince tracks brokers that went down after the last plan.
-	pace      pace
+	meter     rateMeter
 	waiting   string
 	said      map[string]bool
 	// stop, once set, prevents new moves. The run returns this error after its running moves have
@@ -101,7 +101,7 @@ func (r *runner) execute(ctx context.Context) error {
 	err = r.makeFirstPlan(ctx)
 	if err != nil {
 		if claimed {
-			r.leave(ctx)
+			r.detach(ctx)
 		}
 		return err
 	}
@@ -165,8 +165,8 @@ func (r *runner) work(ctx context.Context) error {
 			lastSuccess = time.Now()
 		case !request.IsTransient(err):
 			return err
-		case time.Since(lastSuccess) > r.o.Patience:
-			return fmt.Errorf("the cluster has not answered for %v: %w", r.o.Patience, err)
+		case time.Since(lastSuccess) > r.o.WaitTimeout:
+			return fmt.Errorf("the cluster has not answered for %v: %w", r.o.WaitTimeout, err)
 		default:
 			r.waiting = fmt.Sprintf("the cluster to answer (%v)", err)
 		}
@@ -177,7 +177,7 @@ func (r *runner) work(ctx context.Context) error {
 			idlePolls = 0
 		}
 		// Poll often enough to defend the claim, or a later run assumes that this run has crashed.
-		longest := min(r.o.Interval, claimPatience/3)
+		longest := min(r.o.Interval, claimTimeout/3)
 		err = sleep(ctx, backoff.Doubled(shortestPause, longest, idlePolls))
 		if err != nil {
 			return err
@@ -232,10 +232,10 @@ func (r *runner) report() {
 	for _, m := range r.awaited {
 		p.Running = append(p.Running, m.public(false))
 	}
-	p.Rate, _ = r.pace.rates()
-	p.Left = r.pace.timeLeft(p.Bytes - p.BytesDone)
+	p.Rate, _ = r.meter.rates()
+	p.Left = r.meter.timeLeft(p.Bytes - p.BytesDone)
 	if p.BytesDone == p.Bytes && len(r.queue) > 0 {
-		p.Left = r.pace.timeForMoves(p.Moves - p.MovesDone)
+		p.Left = r.meter.timeForMoves(p.Moves - p.MovesDone)
 	}
 	r.o.Progress(p)
 }

@@ -492,7 +492,7 @@ func TestTargetThatRestartsGetsItsReplicasAfterAll(t *testing.T) {
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
 		f.change(func() { f.kill(4) })
-		time.Sleep(DefaultPatience / 2)
+		time.Sleep(DefaultWaitTimeout / 2)
 		f.change(func() { f.revive(4) })
 		j.end(t, nil).wantSaid(t, "Broker 4 is down")
 		f.wantDone()
@@ -722,21 +722,21 @@ func TestThrottleBelowTheProducersIsHonouredAndEndsTheRunWithAdvice(t *testing.T
 		j.wantSaid(t, "producers write 20.0 MiB/s to t-0, and 10.0 MiB/s are copied", "the throttle of 10.0 MiB/s is too low", "--throttle 8")
 		f.wantReplicas(4, 0)
 		f.wantRemains()
-		if took := time.Since(start); took > DefaultPatience+10*time.Second || f.unthrottled > 0 {
+		if took := time.Since(start); took > DefaultWaitTimeout+10*time.Second || f.unthrottled > 0 {
 			t.Errorf("it took %v, and %d bytes were not throttled", took, f.unthrottled)
 		}
 	})
 }
 
-func TestStallCanHaveALongerPatienceThanABrokerThatIsDown(t *testing.T) {
+func TestStallCanHaveALongerTimeoutThanABrokerThatIsDown(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := withProducers(t, 1, 20*mib)
 		o := slow()
-		o.Patience = 10 * time.Second
-		o.StallPatience = time.Minute
+		o.WaitTimeout = 10 * time.Second
+		o.StallTimeout = time.Minute
 		start := time.Now()
 		begin(f.client, emptyThird, o).end(t, ErrStalled)
-		if took := time.Since(start); took < o.StallPatience {
+		if took := time.Since(start); took < o.StallTimeout {
 			t.Errorf("the run has given up after %v", took)
 		}
 	})

@@ -82,8 +82,8 @@ func (f *facts) size(broker int32, p ident.TopicPartition) int64 {
 	return f.disks[broker].logs[p].bytes
 }
 
-// silence says why a broker has not described its logs.
-func (f *facts) silence(broker int32) string {
+// whyUnavailable says why a broker has not described its logs.
+func (f *facts) whyUnavailable(broker int32) string {
 	if f.up[broker] {
 		return fmt.Sprintf("broker %d does not answer", broker)
 	}

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// unclearPatience is how long a run waits for a broker's metadata to show a change, before it
+// staleMetadataTimeout is how long a run waits for a broker's metadata to show a change, before it
 // forces the broker to catch up with marker.write.
-const unclearPatience = time.Second
+const staleMetadataTimeout = time.Second
 
 // adopt adds the moves marked by other runs to r.running. The next poll shows whether they are
 // really in progress.
@@ -70,7 +70,7 @@ func (r *runner) follow(ctx context.Context) error {
 
 func (r *runner) needsCurrentFacts() bool {
 	return slices.ContainsFunc(r.running, func(m *move) bool {
-		return !m.confirmed && m.adopted || !m.unclearSince.IsZero() && time.Since(m.unclearSince) >= unclearPatience
+		return !m.confirmed && m.adopted || !m.unclearSince.IsZero() && time.Since(m.unclearSince) >= staleMetadataTimeout
 	})
 }
 
@@ -99,7 +99,7 @@ func (r *runner) observeRunning(ctx context.Context, current bool) (*facts, erro
 }
 
 // followBrokers discards the queued moves if the set of running brokers has changed since the plan.
-// A broker that goes down first gets Options.Patience to return, because a plan made without it
+// A broker that goes down first gets Options.WaitTimeout to return, because a plan made without it
 // would later have to be undone.
 func (r *runner) followBrokers(f *facts, now time.Time) {
 	r.up = f.up
@@ -115,9 +115,9 @@ func (r *runner) followBrokers(f *facts, now time.Time) {
 		}
 		if r.downSince[b.ID].IsZero() {
 			r.downSince[b.ID] = now
-			r.say("Broker %d is down. The moves to it wait for up to %v.", b.ID, r.o.Patience)
+			r.say("Broker %d is down. The moves to it wait for up to %v.", b.ID, r.o.WaitTimeout)
 		}
-		outdated = outdated || now.Sub(r.downSince[b.ID]) >= r.o.Patience
+		outdated = outdated || now.Sub(r.downSince[b.ID]) >= r.o.WaitTimeout
 		if len(r.running) == 0 {
 			r.waiting = fmt.Sprintf("broker %d, which is down", b.ID)
 		}
@@ -173,7 +173,7 @@ func (r *runner) count(m *move, now time.Time) {
 	if m.adopted && !m.confirmed {
 		return
 	}
-	r.pace.finish(&m.amount, now)
+	r.meter.finish(&m.copyProgress, now)
 	r.result.Moves++
 	r.result.Copies += len(m.receivers())
 	r.result.Bytes += m.total
@@ -206,47 +206,47 @@ func (r *runner) followCopies(ctx context.Context, f *facts, now time.Time) erro
 		}
 		obstacle := m.obstacle(f)
 		if obstacle == "" {
-			if !m.hinderedSince.IsZero() {
-				m.hinderedSince = time.Time{}
+			if !m.blockedSince.IsZero() {
+				m.blockedSince = time.Time{}
 				m.measured = false
 			}
 			total, copied := m.measure(f)
 			if m.adopted && !m.measured {
 				m.copied = copied // Exclude an earlier run's bytes from the copy rate.
 			}
-			r.pace.update(&m.amount, total, copied, now)
+			r.meter.update(&m.copyProgress, total, copied, now)
 			copying = append(copying, m)
 			continue
 		}
-		m.hinderedSince = cmp.Or(m.hinderedSince, now)
+		m.blockedSince = cmp.Or(m.blockedSince, now)
 		r.waiting = fmt.Sprintf("%s: %s", m.TopicPartition, obstacle)
-		if now.Sub(m.hinderedSince) >= r.o.Patience {
+		if now.Sub(m.blockedSince) >= r.o.WaitTimeout {
 			overdue = append(overdue, m)
 		}
 	}
-	r.pace.record(now)
+	r.meter.record(now)
 	for _, m := range overdue {
-		r.say("The move of %s has waited for %v, because %s. It is given up.", m.TopicPartition, r.o.Patience, m.obstacle(f))
-		r.planner.fail(m, m.hinderedSince, m.obstacle(f))
+		r.say("The move of %s has waited for %v, because %s. It is given up.", m.TopicPartition, r.o.WaitTimeout, m.obstacle(f))
+		r.planner.fail(m, m.blockedSince, m.obstacle(f))
 	}
 	err := r.takeBack(ctx, overdue)
 	if err != nil {
 		return err
 	}
-	r.giveWay(now)
+	r.flagStuckMoves(now)
 	return r.followStall(ctx, copying, f, now)
 }
 
 // followStall reacts when no copy makes progress. It first warns or raises the throttle, then
 // continues with a single move, and finally gives up.
 func (r *runner) followStall(ctx context.Context, copying []*move, f *facts, now time.Time) error {
-	stage := r.pace.escalate(copying, now, r.o.StallPatience)
-	if r.pace.stage == flowing {
+	stage := r.meter.escalate(copying, now, r.o.StallTimeout)
+	if r.meter.stage == flowing {
 		return nil
 	}
 	limit := r.limiter.lowest()
-	throttled := r.pace.isLimitedBy(limit)
-	copied, written := r.pace.rates()
+	throttled := r.meter.isLimitedBy(limit)
+	copied, written := r.meter.rates()
 	diagnosis := fmt.Sprintf("producers write %s to %s, and %s are copied", perSecond(written), someOf(partitionsOf(copying)), perSecond(copied))
 	advice := ""
 	switch {
@@ -255,7 +255,7 @@ func (r *runner) followStall(ctx context.Context, copying []*move, f *facts, now
 		advice = "Raise or delete their throttled rates with kafka-configs."
 	case throttled:
 		diagnosis += fmt.Sprintf("; the throttle of %s is too low", perSecond(limit))
-		advice = fmt.Sprintf("Run the command again with a higher throttle, such as --throttle %d.", r.pace.sufficientThrottle(limit))
+		advice = fmt.Sprintf("Run the command again with a higher throttle, such as --throttle %d.", r.meter.sufficientThrottle(limit))
 	case stage == noticed || stage == hopeless:
 		advice = r.stallCause(ctx, copying, f)
 	}
@@ -267,11 +267,11 @@ func (r *runner) followStall(ctx context.Context, copying []*move, f *facts, now
 
 	switch {
 	case stage == noticed && throttled && r.o.RaiseThrottle && limit == r.limiter.throttle:
-		r.limiter.raise(r.pace.sufficientThrottle(limit))
-		r.pace.startOver(copying, now)
+		r.limiter.raise(r.meter.sufficientThrottle(limit))
+		r.meter.startOver(copying, now)
 		r.say("The moves make no progress: %s. It is raised to %s.", diagnosis, perSecond(r.limiter.throttle))
 	case stage == noticed:
-		r.say("The moves make no progress: %s. Unless that changes, they are taken back after %v. %s", diagnosis, r.o.StallPatience, advice)
+		r.say("The moves make no progress: %s. Unless that changes, they are taken back after %v. %s", diagnosis, r.o.StallTimeout, advice)
 	case stage == halfTime && throttled && len(copying) > 1:
 		return r.keepOnlyNearest(ctx, copying)
 	case stage == hopeless:
@@ -296,7 +296,7 @@ func (r *runner) unthrottleEnded(ctx context.Context, f *facts) error {
 	if err != nil {
 		return err
 	}
-	r.unthrottled = append(r.unthrottled, atRest(r.ended, f.reassignments)...)
+	r.unthrottled = append(r.unthrottled, notReassigning(r.ended, f.reassignments)...)
 	r.ended = nil
 	return nil
 }
@@ -311,12 +311,12 @@ func (r *runner) unthrottleAgain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.limiter.removeEntries(ctx, atRest(r.unthrottled, reassignments), nil, nil)
+	return r.limiter.removeEntries(ctx, notReassigning(r.unthrottled, reassignments), nil, nil)
 }
 
-// atRest returns the moves whose partitions are not being reassigned. Another tool's reassignment
+// notReassigning returns the moves whose partitions are not being reassigned. Another tool's reassignment
 // may need the same throttle entries.
-func atRest(moves []*move, reassignments map[ident.TopicPartition]reassignment) []*move {
+func notReassigning(moves []*move, reassignments map[ident.TopicPartition]reassignment) []*move {
 	return slices.DeleteFunc(slices.Clone(moves), func(m *move) bool {
 		_, reassigning := reassignments[m.TopicPartition]
 		return reassigning

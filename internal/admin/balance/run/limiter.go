@@ -166,7 +166,7 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	}
 	// Wait until this broker shows the change, so that the next call does not decide on stale
 	// rates.
-	return l.marker.await(ctx, broker, catchUpPatience, func(m *marks) bool { return slices.Contains(m.stamps, l.marker.stamp) })
+	return l.marker.await(ctx, broker, catchUpTimeout, func(m *marks) bool { return slices.Contains(m.stamps, l.marker.stamp) })
 }
 
 // followsSharedRate reports whether a broker applies a cluster-wide throttle rate. Old versions of
@@ -252,7 +252,7 @@ func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[
 	if err != nil {
 		return err
 	}
-	err = request.Retry(ctx, unclearPatience, func() error {
+	err = request.Retry(ctx, staleMetadataTimeout, func() error {
 		edits, err := read()
 		if err == nil && len(edits) > 0 {
 			return request.Transient(errBehind)

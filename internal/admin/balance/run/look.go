@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// lookPatience is how long a survey or a claim is retried. It is long enough for a dead broker to
+// retryTimeout is how long a survey or a claim is retried. It is long enough for a dead broker to
 // be fenced, or for a controller failover.
-const lookPatience = 30 * time.Second
+const retryTimeout = 30 * time.Second
 
 const minISRSetting = "min.insync.replicas"
 
@@ -25,22 +25,22 @@ const minISRSetting = "min.insync.replicas"
 // result: it fails with a *Denied if a topic is hidden from the user, and also fails if an unfenced
 // broker does not respond for half a minute.
 func Look(ctx context.Context, client Client) (*plan.Cluster, error) {
-	s, err := client.patientSurvey(ctx)
+	s, err := client.surveyWithRetries(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return s.cluster(), nil
 }
 
-// patientSurvey is like survey, but retries transient errors. It fails immediately if no broker
+// surveyWithRetries is like survey, but retries transient errors. It fails immediately if no broker
 // responds at all, because the address or the login is then probably wrong.
-func (c Client) patientSurvey(ctx context.Context) (*survey, error) {
+func (c Client) surveyWithRetries(ctx context.Context) (*survey, error) {
 	_, err := c.someTopics(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
 	var s *survey
-	err = request.Retry(ctx, lookPatience, func() error {
+	err = request.Retry(ctx, retryTimeout, func() error {
 		s, err = c.survey(ctx)
 		return err
 	})

@@ -27,13 +27,13 @@ type move struct {
 	confirmed    bool // confirmed is set if the move is known to have started.
 	inSyncBefore int  // inSyncBefore is the ISR size when the move started.
 
-	amount
-	hinderedSince time.Time // hinderedSince is when the move became blocked, or zero.
-	unclearSince  time.Time // unclearSince is when its outcome became unclear, or zero.
+	copyProgress
+	blockedSince time.Time // blockedSince is when the move became blocked, or zero.
+	unclearSince time.Time // unclearSince is when its outcome became unclear, or zero.
 
-	tiered    bool
-	stuck     bool // A stuck move keeps running, but does not count towards Options.Parallel.
-	likeStuck int  // likeStuck scores the similarity to stuck moves; see postponeAlike.
+	tiered          bool
+	stuck           bool // A stuck move keeps running, but does not count towards Options.Parallel.
+	stuckSimilarity int  // stuckSimilarity scores the similarity to stuck moves; see postponeAlike.
 }
 
 // newMove converts a planned move. c is the cluster for which the plan was made.
@@ -206,7 +206,7 @@ func (m *move) objection(f *facts) string {
 func (m *move) objectionOf(broker int32, f *facts) string {
 	d := f.disks[broker]
 	if d == nil {
-		return f.silence(broker)
+		return f.whyUnavailable(broker)
 	}
 	chosen := slices.IndexFunc(m.places, func(p plan.Place) bool { return p.Broker == broker })
 	bytes := f.size(f.partitions[m.TopicPartition].leader, m.TopicPartition)
@@ -224,14 +224,14 @@ func (m *move) obstacle(f *facts) string {
 	state := f.partitions[m.TopicPartition]
 	for _, broker := range m.receivers() {
 		if f.disks[broker] == nil {
-			return f.silence(broker)
+			return f.whyUnavailable(broker)
 		}
 	}
 	if state.leader < 0 {
 		return "it has no leader"
 	}
 	if f.disks[state.leader] == nil && len(m.adding()) > 0 {
-		return f.silence(state.leader)
+		return f.whyUnavailable(state.leader)
 	}
 	// Some versions complete a reassignment only when the replicas that stay are in sync too.
 	_, reassigning := f.reassignments[m.TopicPartition]

@@ -9,10 +9,10 @@ import (
 
 // These are the default values of Options.
 const (
-	DefaultThrottle = 50 << 20 // bytes per second
-	DefaultParallel = 10
-	DefaultInterval = time.Second
-	DefaultPatience = 2 * time.Minute
+	DefaultThrottle    = 50 << 20 // bytes per second
+	DefaultParallel    = 10
+	DefaultInterval    = time.Second
+	DefaultWaitTimeout = 2 * time.Minute
 )
 
 // MaxParallel is the most partitions that are copied at a time. With more, the throttle lists of one topic could outgrow the 32,767
@@ -31,11 +31,11 @@ type Options struct {
 	Parallel int
 	// Interval is the longest time between two polls of the running moves. 0 means DefaultInterval.
 	Interval time.Duration
-	// Patience is how long the run waits for a broker that is down, or for a blocked move. It does
-	// not limit the run as a whole. 0 means DefaultPatience.
-	Patience time.Duration
-	// StallPatience is how long the run waits for copies that make no progress. 0 means Patience.
-	StallPatience time.Duration
+	// WaitTimeout is how long the run waits for a broker that is down, or for a blocked move. It does
+	// not limit the run as a whole. 0 means DefaultWaitTimeout.
+	WaitTimeout time.Duration
+	// StallTimeout is how long the run waits for copies that make no progress. 0 means WaitTimeout.
+	StallTimeout time.Duration
 	// Yield lets a non-yielding run take over immediately. The yielding run then ends with ErrBusy.
 	Yield bool
 
@@ -59,7 +59,7 @@ func Defaults() Options {
 		RaiseThrottle: true,
 		Parallel:      DefaultParallel,
 		Interval:      DefaultInterval,
-		Patience:      DefaultPatience,
+		WaitTimeout:   DefaultWaitTimeout,
 	}
 }
 
@@ -72,11 +72,11 @@ func (o Options) withDefaults() Options {
 	if o.Interval <= 0 {
 		o.Interval = DefaultInterval
 	}
-	if o.Patience <= 0 {
-		o.Patience = DefaultPatience
+	if o.WaitTimeout <= 0 {
+		o.WaitTimeout = DefaultWaitTimeout
 	}
-	if o.StallPatience <= 0 {
-		o.StallPatience = o.Patience
+	if o.StallTimeout <= 0 {
+		o.StallTimeout = o.WaitTimeout
 	}
 	return o
 }

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/base/words"
 )
 
-// amount is the progress of a move in bytes, summed over all its copies.
-type amount struct {
+// copyProgress is the progress of a move in bytes, summed over all its copies.
+type copyProgress struct {
 	total  int64 // total is the size to reach. It grows while producers write.
 	copied int64
 	// closest is the smallest number of remaining bytes seen so far. It is valid only if measured
@@ -20,7 +20,7 @@ type amount struct {
 	atHalfTime int64
 }
 
-func (a *amount) remaining() int64 { return max(a.total-a.copied, 0) }
+func (a *copyProgress) remaining() int64 { return max(a.total-a.copied, 0) }
 
 // measure returns the size that the copies of a move must reach, and the size that they have.
 func (m *move) measure(f *facts) (total, copied int64) {
@@ -50,8 +50,8 @@ func (m *move) measure(f *facts) (total, copied int64) {
 // broker's throttle, within which the broker copies in bursts.
 const rateWindow = 20 * time.Second
 
-// pace measures the copy rate of a run, and detects stalls.
-type pace struct {
+// rateMeter measures the copy rate of a run, and detects stalls.
+type rateMeter struct {
 	// copied is the total number of bytes copied. written is the total by which producers have
 	// increased the bytes to copy.
 	copied, written int64
@@ -82,14 +82,14 @@ const (
 
 // advance ends the current stall, if any. It is called when a move starts, ends, or gets closer to
 // completion than ever before.
-func (p *pace) advance(now time.Time) {
+func (p *rateMeter) advance(now time.Time) {
 	p.advanced = now
 	p.stage = flowing
 }
 
 // update records a new measurement of a move. Shrinkage through retention or compaction is ignored,
 // so that rates are never negative.
-func (p *pace) update(a *amount, total, copied int64, now time.Time) {
+func (p *rateMeter) update(a *copyProgress, total, copied int64, now time.Time) {
 	grown := copied > a.copied
 	p.copied += max(copied-a.copied, 0)
 	if a.measured {
@@ -108,14 +108,14 @@ func (p *pace) update(a *amount, total, copied int64, now time.Time) {
 }
 
 // finish records a completed move, and counts its remaining bytes as copied.
-func (p *pace) finish(a *amount, now time.Time) {
+func (p *rateMeter) finish(a *copyProgress, now time.Time) {
 	p.copied += a.remaining()
 	p.finished++
 	p.advance(now)
 }
 
 // record stores a sample of the totals after a poll, and drops samples that have left the window.
-func (p *pace) record(now time.Time) {
+func (p *rateMeter) record(now time.Time) {
 	p.samples = append(p.samples, sample{now, p.copied, p.written, p.finished})
 	for len(p.samples) > 2 && now.Sub(p.samples[1].at) >= rateWindow {
 		p.samples = p.samples[1:]
@@ -123,7 +123,7 @@ func (p *pace) record(now time.Time) {
 }
 
 // rates returns the recent bytes per second.
-func (p *pace) rates() (copied, written int64) {
+func (p *rateMeter) rates() (copied, written int64) {
 	if len(p.samples) < 2 {
 		return 0, 0
 	}
@@ -135,7 +135,7 @@ func (p *pace) rates() (copied, written int64) {
 
 // timeLeft estimates the time to copy the given bytes. It returns -1 if producers write at least as
 // fast as the moves copy.
-func (p *pace) timeLeft(bytes int64) time.Duration {
+func (p *rateMeter) timeLeft(bytes int64) time.Duration {
 	const longest = 10 * 365 * 24 * time.Hour
 	copied, written := p.rates()
 	if copied <= written {
@@ -147,7 +147,7 @@ func (p *pace) timeLeft(bytes int64) time.Duration {
 
 // timeForMoves estimates the time for a number of moves that copy no data. It returns -1 if no move
 // has completed recently.
-func (p *pace) timeForMoves(moves int) time.Duration {
+func (p *rateMeter) timeForMoves(moves int) time.Duration {
 	if len(p.samples) == 0 {
 		return -1
 	}
@@ -161,12 +161,12 @@ func (p *pace) timeForMoves(moves int) time.Duration {
 
 // escalate advances a stall to its next stage when that stage is due, and returns the new stage.
 // Otherwise it returns flowing. moves must exclude blocked moves.
-func (p *pace) escalate(moves []*move, now time.Time, patience time.Duration) stage {
+func (p *rateMeter) escalate(moves []*move, now time.Time, timeout time.Duration) stage {
 	if len(moves) == 0 {
 		p.advance(now)
 		return flowing
 	}
-	due := map[stage]time.Duration{flowing: patience / 8, noticed: patience / 2, halfTime: patience, hopeless: patience}
+	due := map[stage]time.Duration{flowing: timeout / 8, noticed: timeout / 2, halfTime: timeout, hopeless: timeout}
 	if now.Sub(p.advanced) < due[p.stage] {
 		return flowing
 	}
@@ -188,7 +188,7 @@ func (p *pace) escalate(moves []*move, now time.Time, patience time.Duration) st
 }
 
 // startOver restarts stall detection, measuring progress from the moves' current positions.
-func (p *pace) startOver(moves []*move, now time.Time) {
+func (p *rateMeter) startOver(moves []*move, now time.Time) {
 	for _, m := range moves {
 		m.closest = m.remaining()
 		m.advanced = now
@@ -199,14 +199,14 @@ func (p *pace) startOver(moves []*move, now time.Time) {
 // isLimitedBy reports whether throttle could be the reason that the copies do not catch up. A
 // leader also charges its traffic to in-sync followers against the throttle, so that traffic alone
 // can use it up.
-func (p *pace) isLimitedBy(throttle int64) bool {
+func (p *rateMeter) isLimitedBy(throttle int64) bool {
 	const followers = 3
 	copied, written := p.rates()
 	return throttle > 0 && written > 0 && copied+followers*written >= throttle/2
 }
 
 // sufficientThrottle returns a rate at which the copies are likely to catch up with the producers.
-func (p *pace) sufficientThrottle(throttle int64) int64 {
+func (p *rateMeter) sufficientThrottle(throttle int64) int64 {
 	_, written := p.rates()
 	return max(2*throttle, 4*written, 4*p.writtenAtHalfTime)
 }

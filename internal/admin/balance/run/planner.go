@@ -101,9 +101,9 @@ func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 }
 
 // queue returns the moves of a plan, omitting moves that have been failing for longer than
-// patience. It returns an error if all moves are omitted. isNew reports whether any returned move
+// timeout. It returns an error if all moves are omitted. isNew reports whether any returned move
 // has not been tried before.
-func (p *planner) queue(next *plan.Plan, now time.Time, patience time.Duration) (moves []*move, isNew bool, err error) {
+func (p *planner) queue(next *plan.Plan, now time.Time, timeout time.Duration) (moves []*move, isNew bool, err error) {
 	for _, planned := range next.Moves {
 		m := newMove(planned, p.cluster)
 		if len(m.to) != len(m.from) && len(m.to) != p.goal.ReplicationFactor {
@@ -113,7 +113,7 @@ func (p *planner) queue(next *plan.Plan, now time.Time, patience time.Duration) 
 		if len(p.failed) > 0 {
 			earlier = p.failed[m.key()]
 		}
-		if earlier.reason != "" && now.Sub(earlier.since) >= patience {
+		if earlier.reason != "" && now.Sub(earlier.since) >= timeout {
 			err = fmt.Errorf("%w: %s cannot be moved, because %s", ErrStalled, m.TopicPartition, earlier.reason)
 			continue
 		}

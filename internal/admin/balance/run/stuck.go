@@ -12,24 +12,24 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// movesPerPlace limits the running moves, including stuck moves, to this multiple of
+// movesPerSlot limits the running moves, including stuck moves, to this multiple of
 // Options.Parallel. The limit matters because all stuck moves may resume at once.
-const movesPerPlace = 4
+const movesPerSlot = 4
 
-// giveWay flags moves without recent progress as stuck, so that queued moves can start. Stuck moves
+// flagStuckMoves flags moves without recent progress as stuck, so that queued moves can start. Stuck moves
 // keep running, and keep the data that they have copied.
-func (r *runner) giveWay(now time.Time) {
+func (r *runner) flagStuckMoves(now time.Time) {
 	// While the throttle is used up a move may only be waiting for its turn, and more moves would gain nothing.
 	limit := r.limiter.lowest()
-	copied, _ := r.pace.rates()
-	isThrottled := r.pace.isLimitedBy(limit) || limit > 0 && copied >= limit/2
+	copied, _ := r.meter.rates()
+	isThrottled := r.meter.isLimitedBy(limit) || limit > 0 && copied >= limit/2
 	var stuck []*move
 	for _, m := range r.running {
 		m.advanced = cmp.Or(m.advanced, now)
 		switch {
-		case now.Sub(m.advanced) < r.o.StallPatience/8:
+		case now.Sub(m.advanced) < r.o.StallTimeout/8:
 			m.stuck = false
-		case !m.stuck && (!isThrottled || !m.hinderedSince.IsZero()):
+		case !m.stuck && (!isThrottled || !m.blockedSince.IsZero()):
 			m.stuck = true
 			stuck = append(stuck, m)
 		}
@@ -60,11 +60,11 @@ func postponeAlike(queue, stuck []*move) {
 		sharesReceiver := slices.ContainsFunc(m.receivers(), func(id int32) bool { return receivers[id] })
 		for weight, shares := range []bool{senders[m.from[0]], sharesReceiver, topics[m.Topic], allTiered && m.tiered} {
 			if shares {
-				m.likeStuck += 1 << weight
+				m.stuckSimilarity += 1 << weight
 			}
 		}
 	}
-	slices.SortStableFunc(queue, func(a, b *move) int { return cmp.Compare(a.likeStuck, b.likeStuck) })
+	slices.SortStableFunc(queue, func(a, b *move) int { return cmp.Compare(a.stuckSimilarity, b.stuckSimilarity) })
 }
 
 // giveUpStalled cancels stalled moves so that the rest of the plan can proceed, after which the run

@@ -32,7 +32,7 @@ func TestStuckMovesGiveWayAndTheEndNamesTheirCause(t *testing.T) {
 			f := withStoreDown(t, topics)
 			before := f.remains()
 			j := begin(f.client, emptyThird, slow())
-			time.Sleep(DefaultPatience / 4)
+			time.Sleep(DefaultWaitTimeout / 4)
 			f.change(func() {
 				if isr := f.partition("t", 0).isr; !containsAll(isr, []int32{4}) {
 					t.Errorf("behind %d stuck moves t-0 has the ISR %v, want broker 4 in it", topics, isr)
@@ -43,7 +43,7 @@ func TestStuckMovesGiveWayAndTheEndNamesTheirCause(t *testing.T) {
 			j.wantSaid(t, "remote store", "connection refused")
 			f.wantReplicas(4, 1)
 			f.wantRemains(before...)
-			if most := movesPerPlace * slow().Parallel; f.mostAtOnce > most {
+			if most := movesPerSlot * slow().Parallel; f.mostAtOnce > most {
 				t.Errorf("%d moves ran at once, want at most %d", f.mostAtOnce, most)
 			}
 		})
@@ -55,7 +55,7 @@ func TestStuckMovesEndWhenTheirCauseDoes(t *testing.T) {
 		f := withStoreDown(t, 12)
 		before := f.remains()
 		j := begin(f.client, emptyThird, slow())
-		time.Sleep(DefaultPatience)
+		time.Sleep(DefaultWaitTimeout)
 		f.change(func() { f.each(func(_ ident.TopicPartition, p *fakePartition) { p.stuck = "" }) })
 		j.end(t, nil)
 		f.wantDone(before...)

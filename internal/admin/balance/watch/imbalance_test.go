@@ -9,7 +9,7 @@ import (
 	"gregor/test/kit/problems"
 )
 
-func TestJudge(t *testing.T) {
+func TestOnlyBrokersFarBelowTheOthersAreReported(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		shares []share

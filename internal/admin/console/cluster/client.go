@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 )
 
-// brokerPatience limits how long a page waits for an unresponsive broker.
-const brokerPatience = 3 * time.Second
+// brokerTimeout limits how long a page waits for an unresponsive broker.
+const brokerTimeout = 3 * time.Second
 
 // Dialer connects to a broker, with TLS if the listener has it.
 type Dialer = func(ctx context.Context, addr string) (net.Conn, error)
@@ -47,7 +47,7 @@ func New(addr string, dial Dialer, login sasl.Mechanism) (*Client, error) {
 		kgo.RequestRetries(1), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }),
 		kgo.MetadataMaxAge(30 * time.Second),
 		kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, brokerPatience)
+			ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 			defer cancel()
 			return dial(ctx, addr)
 		}),
@@ -90,7 +90,7 @@ func (c *Client) At(id int32) kmsg.Requestor {
 
 // AskAll sends a request to each of some brokers, and returns the responses of those that answer in time.
 func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, build func(id int32) kmsg.Request) (map[int32]R, error) {
-	ctx, cancel := context.WithTimeout(ctx, brokerPatience)
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	responses, errs := make([]kmsg.Response, len(ids)), make([]error, len(ids))
 	var wg sync.WaitGroup

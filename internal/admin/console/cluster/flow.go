@@ -14,14 +14,14 @@ const (
 	// Rates are averaged over one to two rateWindows, or over the time since the previous State if
 	// that is longer.
 	rateWindow = 4 * time.Second
-	// firstLook is the pause between the two offset samples taken when there is no previous State.
-	firstLook = 250 * time.Millisecond
+	// firstSampleGap is the pause between the two offset samples taken when there is no previous State.
+	firstSampleGap = 250 * time.Millisecond
 	// maxGap is the age at which the previous State is too old for computing rates.
 	maxGap = 2 * time.Minute
 )
 
-// mark is a timestamped sample of a partition's end offset.
-type mark struct {
+// offsetSample is a timestamped sample of a partition's end offset.
+type offsetSample struct {
 	end int64
 	at  time.Time
 }
@@ -54,7 +54,7 @@ func (c *Client) readFlow(ctx context.Context, s, before *State) {
 func (c *Client) beginWatching(ctx context.Context, s *State, all []*Partition) {
 	c.sampleEnds(ctx, s, all)
 	s.watchedSince = s.at
-	pause := time.After(firstLook)
+	pause := time.After(firstSampleGap)
 	written := slices.DeleteFunc(slices.Clone(all), func(p *Partition) bool { return p.End <= 0 })
 	recent := c.Offsets(ctx, s, written, s.at.Add(-ActiveWindow).UnixMilli())
 	written = slices.DeleteFunc(written, func(p *Partition) bool { return recent.Of(p) < 0 })
@@ -85,21 +85,21 @@ func (c *Client) sampleEnds(ctx context.Context, s *State, all []*Partition) {
 	ends := c.Offsets(ctx, s, all, request.Latest)
 	s.at = time.Now()
 	for _, p := range all {
-		p.observe(mark{ends.Of(p), s.at})
+		p.observe(offsetSample{ends.Of(p), s.at})
 	}
 }
 
 // observe updates the partition's rate and activity from a new sample. now.end is -1 if the leader
 // did not respond.
-func (p *Partition) observe(now mark) {
+func (p *Partition) observe(now offsetSample) {
 	if p.End >= 0 && now.end > p.End {
 		p.writtenAt = now.at
 	}
 	switch {
 	case p.End < 0 || now.end < p.End || p.marks[0].at.IsZero():
-		p.marks = [2]mark{now, now}
+		p.marks = [2]offsetSample{now, now}
 	case now.at.Sub(p.marks[1].at) >= rateWindow:
-		p.marks = [2]mark{p.marks[1], now}
+		p.marks = [2]offsetSample{p.marks[1], now}
 	}
 	p.End = now.end
 	p.Active = now.at.Sub(p.writtenAt) <= ActiveWindow

@@ -12,8 +12,8 @@ import (
 func (c *Client) ForMoves() run.Client { return c.forMoves }
 
 // ForRun is like ForMoves, but opens separate connections that can outlive the session. The caller
-// must call hangUp to close them.
-func (c *Client) ForRun() (client run.Client, hangUp func(), err error) {
+// must call disconnect to close them.
+func (c *Client) ForRun() (client run.Client, disconnect func(), err error) {
 	kafka, err := kgo.NewClient(c.options...)
 	if err != nil {
 		return nil, nil, err

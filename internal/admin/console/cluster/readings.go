@@ -22,7 +22,7 @@ func batchOf(g Listing) batch { return batch{g.Coordinator, g.Type, []string{g.N
 // askGroups calls ask for batches of groups. It returns the results received before the timeout,
 // and the first error.
 func askGroups[T any](ctx context.Context, s *State, groups []Listing, ask func(context.Context, *State, batch) (map[string]T, error)) (map[string]T, error) {
-	ctx, cancel := context.WithTimeout(ctx, brokerPatience)
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	alike := map[Listing][]string{}
 	for _, g := range groups {

@@ -57,7 +57,7 @@ type Partition struct {
 	Active bool    // Active is set if a record arrived within ActiveWindow.
 
 	writtenAt time.Time
-	marks     [2]mark // marks holds two samples. Rate is measured from the older, marks[0].
+	marks     [2]offsetSample // marks holds two samples. Rate is measured from the older, marks[0].
 }
 
 // IsOffline reports whether the partition has no leader.

@@ -21,9 +21,9 @@ import (
 	"gregor/internal/registry/serde"
 )
 
-// registryPatience is the total time that one Decoder may spend fetching schemas. It is longer than
+// registryTimeout is the total time that one Decoder may spend fetching schemas. It is longer than
 // the time budget of a cluster.Scan.
-const registryPatience = 2500 * time.Millisecond
+const registryTimeout = 2500 * time.Millisecond
 
 // Auto names the decoder that guesses the format.
 const Auto = "auto"
@@ -69,7 +69,7 @@ func NewDecoder(ctx context.Context, schemas *serde.Serde, topic, keyAs, valueAs
 			return nil, fmt.Errorf("there is no decoder %q; choose one from the list", choice)
 		}
 	}
-	d.fetching, d.stop = context.WithTimeout(ctx, registryPatience)
+	d.fetching, d.stop = context.WithTimeout(ctx, registryTimeout)
 	return d, nil
 }
 

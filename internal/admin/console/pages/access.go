@@ -79,8 +79,8 @@ func access(ctx context.Context, r *Request, p *view.Page) error {
 		return err
 	}
 	principal, host := r.Query.Get("principal"), cmp.Or(r.Query.Get("host"), "127.0.0.1")
-	p.Add(view.Ask("Explain", r.asked("principal", "Principal", "User:alice"), view.Input("host", "From address", host, ""),
-		resourceChoice(r.Query.Get("type")), r.asked("resource", "Resource name", "all resources")))
+	p.Add(view.Ask("Explain", r.queryInput("principal", "Principal", "User:alice"), view.Input("host", "From address", host, ""),
+		resourceChoice(r.Query.Get("type")), r.queryInput("resource", "Resource name", "all resources")))
 	if principal == "" {
 		return nil
 	}

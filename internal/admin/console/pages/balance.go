@@ -27,7 +27,7 @@ func balance(ctx context.Context, r *Request, page *view.Page) error {
 	if err != nil || !plans {
 		return err
 	}
-	fields := []view.Field{r.asked("topics", "Topics", "all"), r.asked("factor", "New replication factor", "unchanged")}
+	fields := []view.Field{r.queryInput("topics", "Topics", "all"), r.queryInput("factor", "New replication factor", "unchanged")}
 	page.Add(view.Ask("Plan", append(fields, r.paceFields()...)...))
 	b, err := planBalancing(ctx, r)
 	if err != nil {

@@ -23,7 +23,7 @@ func decommission(ctx context.Context, r *Request, page *view.Page) error {
 	if err != nil || !plans {
 		return err
 	}
-	fields := []view.Field{r.asked("node", "Node", "its id"), r.asked("dir", "Only this log directory", "the whole node")}
+	fields := []view.Field{r.queryInput("node", "Node", "its id"), r.queryInput("dir", "Only this log directory", "the whole node")}
 	ask := view.Ask("Plan", append(fields, r.paceFields()...)...)
 	ask.Note = "Empties a node or one of its disks. Do it again after you have stopped the node, to unregister it."
 	page.Add(ask)

@@ -36,8 +36,8 @@ func previewDeletion(ctx context.Context, r *Request, page *view.Page) error {
 	if err != nil {
 		return err
 	}
-	ask := view.Ask("Preview", view.Hidden("name", t.Name), r.asked("partition", "Partition", "all"),
-		view.Choice("before", "Delete records before", r.Query.Get("before"), "offset", "time", "the end"), r.asked("at", "Offset or time", "42, 15m, 2026-01-31"))
+	ask := view.Ask("Preview", view.Hidden("name", t.Name), r.queryInput("partition", "Partition", "all"),
+		view.Choice("before", "Delete records before", r.Query.Get("before"), "offset", "time", "the end"), r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"))
 	ask.Note = "Records can be deleted only from the start of a partition. You see a preview first."
 	page.Add(ask)
 	if !r.Query.Has("before") {

@@ -16,7 +16,7 @@ func overview(ctx context.Context, r *Request, p *view.Page) error {
 	d.choose(matching)
 	picture := &view.Picture{
 		Producers: d.producers(ctx), Brokers: d.brokers(), Groups: d.groups(ctx),
-		Idle: idleWords(r.state, matching), Metadata: "Controllers keep the metadata",
+		Idle: idleText(r.state, matching), Metadata: "Controllers keep the metadata",
 	}
 	if r.Node.ZooKeeperContact != nil {
 		picture.Metadata = "ZooKeeper keeps the metadata"
@@ -34,14 +34,14 @@ func overview(ctx context.Context, r *Request, p *view.Page) error {
 	}
 	p.Add(view.Section{Live: "summary", Facts: summary(r.state)}, firstFindings(r), section)
 	if d.cut || r.Query.Has("filter") {
-		p.Add(view.Ask("Draw", r.asked("filter", "Topic name contains", "")))
+		p.Add(view.Ask("Draw", r.queryInput("filter", "Topic name contains", "")))
 	}
 	return nil
 }
 
-// idleWords returns the text shown when the picture has no producers. The text claims inactivity
+// idleText returns the text shown when the picture has no producers. The text claims inactivity
 // only for the time and the partitions that were actually observed.
-func idleWords(s *cluster.State, topics []*cluster.Topic) string {
+func idleText(s *cluster.State, topics []*cluster.Topic) string {
 	const leastWatched = 5 * time.Second
 	watched := s.Watched()
 	if watched < leastWatched {

@@ -110,13 +110,13 @@ func replicaCells(p *cluster.Partition) view.Row {
 	return view.Row{index, leader, view.Label(view.IDs(p.Replicas)), isr}
 }
 
-func silent(p *cluster.Partition) string {
+func unreachableText(p *cluster.Partition) string {
 	return fmt.Sprintf("Partition %d of %s has no leader that answers. Try again when it has one.", p.Partition, p.Topic.Name)
 }
 
-// warnOfSilence adds a warning that the leader of p does not respond. The warning links to all
+// warnUnreachable adds a warning that the leader of p does not respond. The warning links to all
 // unreachable partitions of the topic.
-func warnOfSilence(section *view.Section, p *cluster.Partition) {
-	section.Problem = silent(p)
+func warnUnreachable(section *view.Section, p *cluster.Partition) {
+	section.Problem = unreachableText(p)
 	section.ProblemURL = view.URL("/partitions", "topic", p.Topic.Name, "state", "unreachable")
 }

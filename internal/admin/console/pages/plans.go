@@ -27,8 +27,8 @@ func (r *Request) mayPlan(command string) error {
 // paceFields are the inputs that runOptions reads.
 func (r *Request) paceFields() []view.Field {
 	return []view.Field{
-		r.asked("throttle", "Throttle for each broker", report.Rate(run.DefaultThrottle)),
-		r.asked("parallel", "Partitions at a time", strconv.Itoa(run.DefaultParallel)),
+		r.queryInput("throttle", "Throttle for each broker", report.Rate(run.DefaultThrottle)),
+		r.queryInput("parallel", "Partitions at a time", strconv.Itoa(run.DefaultParallel)),
 	}
 }
 

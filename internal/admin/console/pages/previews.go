@@ -36,7 +36,7 @@ func (r *Request) keepPreview(action string, partitions []*cluster.Partition, pl
 	planned := preview{rand.Text(), action, r.name(), partitions[0].Topic.ID, map[int32]int64{}}
 	for _, p := range partitions {
 		if places.Of(p) < 0 {
-			return view.Field{}, invalid("%s", silent(p))
+			return view.Field{}, invalid("%s", unreachableText(p))
 		}
 		planned.offsets[p.Partition] = places[p]
 	}

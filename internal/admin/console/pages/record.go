@@ -29,7 +29,7 @@ func oneRecord(ctx context.Context, r *Request, page *view.Page) error {
 	}
 	end := r.Kafka.Offsets(ctx, r.state, []*cluster.Partition{p}, request.Latest).Of(p)
 	if end < 0 {
-		return invalid("%s", silent(p))
+		return invalid("%s", unreachableText(p))
 	}
 	decoder, err := r.decoder(ctx)
 	if err != nil {

@@ -23,8 +23,8 @@ func records(ctx context.Context, r *Request, p *view.Page) error {
 	from := cmp.Or(r.Query.Get("from"), "newest")
 	fields := []view.Field{
 		view.Hidden("name", t.Name),
-		view.Choice("from", "From", from, "newest", "oldest", "offset", "time"), r.asked("at", "Offset or time", "42, 15m, 2026-01-31"),
-		r.asked("partition", "Partition", "all"), r.asked("key", "Key is", ""), r.asked("text", "Contains text", ""),
+		view.Choice("from", "From", from, "newest", "oldest", "offset", "time"), r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"),
+		r.queryInput("partition", "Partition", "all"), r.queryInput("key", "Key is", ""), r.queryInput("text", "Contains text", ""),
 	}
 	p.Add(view.Ask("Show", append(fields, r.decoderFields()...)...))
 	partitions, err := partitionsOf(t, r.Query.Get("partition"))
@@ -102,7 +102,7 @@ func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []
 	for i, p := range partitions {
 		offset, known := places[p]
 		if !known && i < scannedPartitions {
-			warnOfSilence(&section, p)
+			warnUnreachable(&section, p)
 			continue
 		}
 		if p.Partition == resumePartition {

@@ -60,8 +60,8 @@ func explainRegistry(err error) (int, string) {
 // askEach calls ask for each key, concurrently and with an overall timeout. It stops at the first
 // error, but skips keys that are not found or forbidden.
 func askEach[K comparable](ctx context.Context, keys []K, ask func(context.Context, K) (client.Version, error)) (map[K]client.Version, error) {
-	const parallel, patience = 4, 3 * time.Second
-	ctx, stop := context.WithTimeoutCause(ctx, patience, invalid("The list is too long to ask the registry about every row. Filter it."))
+	const parallel, timeout = 4, 3 * time.Second
+	ctx, stop := context.WithTimeoutCause(ctx, timeout, invalid("The list is too long to ask the registry about every row. Filter it."))
 	defer stop()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)

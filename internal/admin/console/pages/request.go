@@ -64,8 +64,8 @@ func (r *Request) name() string { return r.Query.Get("name") }
 
 func (r *Request) field(name string) string { return strings.TrimSpace(r.Form.Get(name)) }
 
-// asked returns a text input that is prefilled from the URL query.
-func (r *Request) asked(name, label, hint string) view.Field {
+// queryInput returns a text input that is prefilled from the URL query.
+func (r *Request) queryInput(name, label, hint string) view.Field {
 	return view.Input(name, label, r.Query.Get(name), hint)
 }
 
@@ -131,23 +131,23 @@ func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
 }
 
-// mistake is an error caused by the user's input, with its HTTP status.
-type mistake struct {
+// inputError is an error caused by the user's input, with its HTTP status.
+type inputError struct {
 	error
 	status int
 }
 
 func invalid(format string, args ...any) error {
-	return mistake{fmt.Errorf(format, args...), http.StatusBadRequest}
+	return inputError{fmt.Errorf(format, args...), http.StatusBadRequest}
 }
 
 func missing(kind, name string) error {
-	return mistake{fmt.Errorf("there is no %s %q, or you may not see it", kind, name), http.StatusNotFound}
+	return inputError{fmt.Errorf("there is no %s %q, or you may not see it", kind, name), http.StatusNotFound}
 }
 
 // Explain returns the HTTP status and the user-facing message for an error of a page or action.
 func Explain(err error) (int, string) {
-	if m, ok := errors.AsType[mistake](err); ok {
+	if m, ok := errors.AsType[inputError](err); ok {
 		return m.status, err.Error()
 	}
 	if denied, ok := errors.AsType[*run.Denied](err); ok {

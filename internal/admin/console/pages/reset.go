@@ -26,8 +26,8 @@ func previewReset(ctx context.Context, r *Request, page *view.Page) error {
 			current[at.Partition.Partition] = at.Offset
 		}
 	}
-	page.Add(view.Ask("Preview", view.Hidden("name", g.Name), view.Input("topic", "Topic", name, ""), r.asked("partition", "Partition", "all"),
-		view.Choice("to", "To", r.Query.Get("to"), "oldest", "newest", "offset", "time"), r.asked("at", "Offset or time", "42, 15m, 2026-01-31")))
+	page.Add(view.Ask("Preview", view.Hidden("name", g.Name), view.Input("topic", "Topic", name, ""), r.queryInput("partition", "Partition", "all"),
+		view.Choice("to", "To", r.Query.Get("to"), "oldest", "newest", "offset", "time"), r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31")))
 	if !r.Query.Has("to") {
 		return nil
 	}

@@ -110,18 +110,18 @@ func startRun(ctx context.Context, r *Request, job background.Job, p *plan.Plan,
 	if err != nil {
 		return err
 	}
-	client, hangUp, err := r.Kafka.ForRun()
+	client, disconnect, err := r.Kafka.ForRun()
 	if err != nil {
 		return err
 	}
 	job.User = r.User
 	job.Execute = func(ctx context.Context, o run.Options) ([]string, error) {
-		defer hangUp()
+		defer disconnect()
 		return execute(ctx, client, o)
 	}
 	err = r.Runs.Start(job, options)
 	if err != nil {
-		hangUp()
+		disconnect()
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-func TestASearchPaysForDecodedText(t *testing.T) {
+func TestDecodedTextCountsTowardsTheScanBudget(t *testing.T) {
 	decoder, err := codec.NewDecoder(t.Context(), nil, "t", "", "hex")
 	if err != nil {
 		t.Fatal(err)

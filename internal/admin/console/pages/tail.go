@@ -49,7 +49,7 @@ func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Parti
 	var due []*cluster.Partition
 	for i := 0; i < len(partitions) && len(due) < tailedPartitions; i++ {
 		if p := partitions[(t.turn+i)%len(partitions)]; p.End < 0 {
-			warnOfSilence(&section, p)
+			warnUnreachable(&section, p)
 		} else if p.End > t.read[p.Partition] {
 			due = append(due, p)
 		}

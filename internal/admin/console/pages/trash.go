@@ -14,8 +14,8 @@ import (
 	"gregor/internal/metadata/trash"
 )
 
-// restoredLeaderPatience is how long a restore waits for leaders. After that the topic's page shows which partitions have none.
-const restoredLeaderPatience = 3 * time.Second
+// restoredLeaderTimeout is how long a restore waits for leaders. After that the topic's page shows which partitions have none.
+const restoredLeaderTimeout = 3 * time.Second
 
 func trashTable(r *Request, topics []trash.Topic) *view.Table {
 	return view.Paged(r.Query, "deleted topics", "Topic, Partitions, Deleted, Kept until, Records", topics, func(t trash.Topic) view.Row {
@@ -105,7 +105,7 @@ func restoreTopic(ctx context.Context, r *Request) error {
 	}
 	r.next = view.URL("/topic", "name", restore.Name)
 	// The topic is restored even if this wait times out.
-	_ = trash.AwaitLeaders(ctx, r.Kafka, t, restore, restoredLeaderPatience)
+	_ = trash.AwaitLeaders(ctx, r.Kafka, t, restore, restoredLeaderTimeout)
 	return nil
 }
 

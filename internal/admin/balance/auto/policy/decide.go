@@ -67,7 +67,7 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 		d.Blocked["brokers"] = survey.Obstacle
 	}
 	if down := p.down(); len(down) > 1 {
-		d.Reason = fmt.Sprintf("%s are down, and nothing is moved while more than one is; start them, or remove them with gregor decommission", name(down))
+		d.Reason = fmt.Sprintf("%s are down, and nothing is moved while more than one is; start them, or remove them with gregor decommission", brokerNames(down))
 		if slices.ContainsFunc(needed, func(w work) bool { return w.waitsFor == "" }) {
 			d.Blocked["brokers"] = d.Reason
 		}
@@ -91,15 +91,15 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 
 // whyWait returns why work cannot begin now, or "".
 func (p *Policy) whyWait(nowMs int64, s Settings, survey Survey, w work) string {
-	calmMs := s.IntervalMs
+	stableMs := s.IntervalMs
 	if w.Action == Replace {
-		calmMs = min(calmMs, s.DeadBrokerMs)
+		stableMs = min(stableMs, s.DeadBrokerMs)
 	}
 	last := p.attempts[w.task()]
 	switch {
 	case w.waitsFor != "":
 		return w.waitsFor
-	case last.holdsUp(nowMs, w.Decision):
+	case last.delays(nowMs, w.Decision):
 		return last.pause
 	case survey.Obstacle != "":
 		return survey.Obstacle
@@ -111,8 +111,8 @@ func (p *Policy) whyWait(nowMs int64, s Settings, survey Survey, w work) string 
 		// Until the old copies are deleted, a relieved disk looks as full as before, and would be
 		// relieved a second time.
 		return "the old copies of the replicas that have moved must first be deleted (log.segment.delete.delay.ms)"
-	case nowMs-max(p.changedMs, p.reassignedMs) < calmMs:
-		return "brokers, controller and reassignments must first stay unchanged for " + span(calmMs)
+	case nowMs-max(p.changedMs, p.reassignedMs) < stableMs:
+		return "brokers, controller and reassignments must first stay unchanged for " + formatMs(stableMs)
 	}
 	return ""
 }
@@ -124,10 +124,10 @@ func (p *Policy) replacements(nowMs int64, s Settings) (needed []work) {
 		}
 		w := work{Decision: Decision{Action: Replace, Brokers: []int32{b.ID}}}
 		if b.isDead(nowMs, s) {
-			w.Reason = fmt.Sprintf("broker %d has been down for %s (balance.auto.dead.broker.ms)", b.ID, span(s.DeadBrokerMs))
+			w.Reason = fmt.Sprintf("broker %d has been down for %s (balance.auto.dead.broker.ms)", b.ID, formatMs(s.DeadBrokerMs))
 		} else {
 			w.Reason = fmt.Sprintf("broker %d is down", b.ID)
-			w.waitsFor = fmt.Sprintf("its replicas are replaced only after %s (balance.auto.dead.broker.ms)", span(s.DeadBrokerMs))
+			w.waitsFor = fmt.Sprintf("its replicas are replaced only after %s (balance.auto.dead.broker.ms)", formatMs(s.DeadBrokerMs))
 		}
 		needed = append(needed, w)
 	}
@@ -166,12 +166,12 @@ func (p *Policy) fills(nowMs int64, s Settings) []work {
 			continue
 		}
 		reason := fmt.Sprintf("broker %d is back after its replicas were replaced", b.ID)
-		later = append(later, work{Decision{Action: Fill, Reason: reason}, "it must first stay up for " + span(provenMs)})
+		later = append(later, work{Decision{Action: Fill, Reason: reason}, "it must first stay up for " + formatMs(provenMs)})
 	}
 	if len(ready) == 0 {
 		return later
 	}
-	w := work{Decision: Decision{Action: Fill, Brokers: ready, Reason: name(ready) + " had no replicas, and can take a share"}}
+	w := work{Decision: Decision{Action: Fill, Brokers: ready, Reason: brokerNames(ready) + " had no replicas, and can take a share"}}
 	for _, b := range p.brokers {
 		if b.Down && b.Replicas > 0 && !b.isDead(nowMs, s) {
 			w.waitsFor = fmt.Sprintf("broker %d is down, and may be restarting", b.ID)
@@ -209,11 +209,11 @@ func doubled(ms int64, times int) int64 {
 	return backoff.Doubled(ms, 1<<56, min(times, maxDoublings))
 }
 
-// name returns a text such as "broker 1" or "brokers 1, 2".
-func name(ids []int32) string { return words.SomeNamed("broker", ids, 10) }
+// brokerNames returns a text such as "broker 1" or "brokers 1, 2".
+func brokerNames(ids []int32) string { return words.SomeNamed("broker", ids, 10) }
 
-// span formats a duration in the largest unit that needs no rounding.
-func span(ms int64) string {
+// formatMs formats a duration in the largest unit that needs no rounding.
+func formatMs(ms int64) string {
 	switch {
 	case ms%60_000 == 0:
 		return fmt.Sprint(ms/60_000, " min")

@@ -56,10 +56,10 @@ type attempt struct {
 
 func (a *attempt) hasFailed() bool { return a != nil && a.failures > 0 }
 
-// holdsUp reports whether d must wait for the pause after the last attempt. A failure delays only
+// delays reports whether d must wait for the pause after the last attempt. A failure delays only
 // an identical decision, so that a disk that cannot be relieved does not delay the relief of
 // another disk.
-func (a *attempt) holdsUp(nowMs int64, d Decision) bool {
+func (a *attempt) delays(nowMs int64, d Decision) bool {
 	if a.hasFailed() && (a.reason != d.Reason || a.urgent != d.Urgent) {
 		return false
 	}
@@ -69,7 +69,7 @@ func (a *attempt) holdsUp(nowMs int64, d Decision) bool {
 // Objection returns why an action that has begun must start no more moves, or "".
 func (p *Policy) Objection(d Decision) string {
 	if down := p.down(); len(down) > 1 {
-		return name(down) + " are down"
+		return brokerNames(down) + " are down"
 	}
 	if p.Responsible() != p.self {
 		return "this broker is no longer responsible for it"
@@ -118,12 +118,12 @@ func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, 
 	case outcome == Cancelled:
 		next.retryMs = nowMs + pauseAfterCancel*s.IntervalMs
 		next.pause = fmt.Sprintf("somebody has cancelled the moves, so they begin again only after %s; balance.auto.enable=false prevents that",
-			span(pauseAfterCancel*s.IntervalMs))
+			formatMs(pauseAfterCancel*s.IntervalMs))
 	case d.Action == Replace:
 		next = nil
 	default:
 		next.retryMs = nowMs + pauseAfterDone*s.IntervalMs
-		next.pause = fmt.Sprintf("the last run was less than %s ago", span(pauseAfterDone*s.IntervalMs))
+		next.pause = fmt.Sprintf("the last run was less than %s ago", formatMs(pauseAfterDone*s.IntervalMs))
 	}
 	if next == nil {
 		delete(p.attempts, d.task())

@@ -303,7 +303,7 @@ func TestFailureIsAProblemAndDoesNotHoldUpOtherWork(t *testing.T) {
 	}
 }
 
-func TestRelievedDiskGetsAPauseAndNothingBack(t *testing.T) {
+func TestRelievedDiskIsNeitherRelievedAgainAtOnceNorRefilled(t *testing.T) {
 	s := newStory(t, 60, 60, 60)
 	full := Survey{FullDirs: []string{"/a of broker 3"}}
 	s.survey = full
@@ -343,7 +343,7 @@ func TestDiskThatCannotBeRelievedDoesNotHoldUpTheNext(t *testing.T) {
 	s.acts(1, Relieve)
 }
 
-func TestThrottlesOfAnotherRunAreRemovedAfterItsMovesWithoutWordsBefore(t *testing.T) {
+func TestCleanupWaitsSilentlyForTheMovesOfAnotherRun(t *testing.T) {
 	s := newStory(t, 60, 60, 60)
 	s.survey = Survey{Leftovers: true}
 	s.moving = true
