@@ -30,13 +30,17 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p := r.Body.(*produceState)
 	p.resp.ThrottleMillis = p.countProduced()
 	p.timeout = time.Duration(max(p.TimeoutMillis, 0)) * time.Millisecond
-	p.uncommitted.Store(1) // one for this function, so that the request is not answered before all partitions are handled
+	// Both counters start at 1. A partition may complete on another goroutine while the loop below
+	// still runs, and without the extra count it could answer the request too early.
+	p.uncommitted.Store(1)
 	p.unwritten.Store(1)
 	p.caughtUp = false
 	p.resp.Topics = slices.Grow(p.resp.Topics[:0], len(p.Topics))[:len(p.Topics)]
 	p.postponing = r.MayPostpone() && p.TransactionID == nil
 	if !p.postponing {
-		r.Conn.RunPostponed() // earlier batches come first
+		// This request writes its batches directly, so the postponed batches of earlier requests
+		// must be written first. Otherwise the records of a producer would be reordered.
+		r.Conn.RunPostponed()
 	}
 	inTransaction := p.mayUseTransaction()
 	for i := range p.Topics {
@@ -61,13 +65,16 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p.partitionWritten()
 }
 
-// partitionWritten is called when a partition is written, and once when all others are. The last call releases the request's
-// memory and starts the timeout, if partitions still wait for their commit.
+// partitionWritten is called after the append of each postponed or transactional batch, and once at
+// the end of the handler. If partitions still wait for their commit, the last call releases the
+// request's memory and starts the timeout.
 func (p *produceState) partitionWritten() {
 	if p.unwritten.Add(-1) > 0 {
 		return
 	}
-	if p.uncommitted.Load() > 1 { // a partition waits for its commit, but does not need the request's memory
+	// Waiting for a commit does not need the request's buffer. The topic names of the response
+	// point into that buffer, so they are cloned before it is released.
+	if p.uncommitted.Load() > 1 {
 		for i := range p.resp.Topics {
 			p.resp.Topics[i].Topic = strings.Clone(p.resp.Topics[i].Topic)
 		}
@@ -88,7 +95,10 @@ type commitWait struct {
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
-	if err == nil && !p.mayWriteNamed(part.Topic()) { // the replicas know the id of a new topic before the image does
+	// Authorize again, by the name of the replica that was found. mayWrite lets an unknown topic id
+	// pass, and the replica manager learns the id of a new topic before the broker's image does.
+	// Without this check, any client could write to the topic in between.
+	if err == nil && !p.mayWriteNamed(part.Topic()) {
 		out.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		return
 	}
@@ -101,7 +111,7 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 	w := producedBatch{p, part, batch, t, in, out, refusal}
 	switch {
 	case err != nil:
-		p.request.Conn.RunPostponed() // sequenceGaps needs the results in order
+		p.request.Conn.RunPostponed() // sequenceGaps must see the results of earlier batches first
 		p.fail(t, in, out, err)
 	case batch.IsTransactional() && batch.HasProducerID():
 		p.unwritten.Add(1)
@@ -124,7 +134,8 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 	}
 }
 
-// write appends the batch.
+// write appends the batch to its partition, unless an earlier batch of the producer was refused or
+// schema validation has failed.
 func (w producedBatch) write(guard producer.Guard) {
 	p := w.request
 	if err := p.gaps().check(p.key(w.topic, w.in), w.batch); err != nil {
@@ -162,6 +173,9 @@ func (w producedBatch) written(info replica.Appended, err error) {
 // awaitPartition waits with one of a partition's Await functions until the records are committed or flushed.
 func (p *produceState) awaitPartition(await func(int64, int32, func(error)) func() bool, info replica.Appended, out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic) {
 	p.shared = true
+	// Count the partition before registering the callback, which may run at once. The response is
+	// sent only when the count reaches zero, so the producer never sees a success before its
+	// records are as durable as acks demands.
 	p.uncommitted.Add(1)
 	cancel := await(info.LastOffset, info.LeaderEpoch, func(err error) {
 		if err != nil {
@@ -199,8 +213,9 @@ func (p *produceState) check(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReques
 	return part, batch, nil
 }
 
-// notVerified returns the client's error if the coordinator does not confirm that the partition is in the transaction.
-// Older clients know neither the errors of finding a coordinator here nor TRANSACTION_ABORTABLE (version 11, KIP-1050).
+// notVerified returns the error for a producer if the coordinator does not confirm that the
+// partition is in the transaction. It translates the errors that a producer does not expect in a
+// Produce response: coordinator errors, and before version 11 TRANSACTION_ABORTABLE (KIP-1050).
 func notVerified(err error, version int16) error {
 	if !errors.Is(err, replica.ErrNotVerified) {
 		return err
@@ -260,7 +275,7 @@ func (p *produceState) fail(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequest
 	if batch, _, err := record.Next(in.Records); err == nil {
 		p.gaps().noteRefused(p.key(t, in), batch, refusal)
 	}
-	if bad := (*record.RecordErrors)(nil); errors.As(refusal, &bad) { // the invalid records (KIP-467)
+	if bad := (*record.RecordErrors)(nil); errors.As(refusal, &bad) { // list the invalid records (KIP-467)
 		for _, r := range bad.Records {
 			out.ErrorRecords = append(out.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{RelativeOffset: r.Index, ErrorMessage: &r.Reason})
 		}
@@ -322,8 +337,13 @@ func (p *produceState) startTimeout(timeout time.Duration) {
 	p.timer = time.AfterFunc(timeout, p.expire)
 }
 
+// expire fails the partitions that still wait for their commit. It reads p.waits without the lock,
+// because the timeout starts only after the last partition was written.
 func (p *produceState) expire() {
 	for _, w := range p.waits {
+		// The commit, the timer and a disconnect race for each partition. cancel returns true at
+		// most once, and only if the commit callback will not run, so exactly one of them sets the
+		// result and calls done.
 		if w.cancel() {
 			*w.out = failedPartition(w.out.Partition, kerr.RequestTimedOut.Code)
 			p.done()

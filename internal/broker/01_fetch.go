@@ -12,25 +12,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Fetch: versions 4-18 (KIP-98 isolation, KIP-227 sessions from 7, KIP-320 leader epochs from 9, KIP-392 preferred
-// replica from 11, KIP-595 diverging epochs from 12, KIP-516 topic ids from 13, KIP-951 leaders from 16).
+// Fetch: versions 4-18 (KIP-98 isolation, KIP-227 sessions from 7, KIP-320 leader epochs from 9,
+// KIP-392 preferred replica from 11, KIP-595 diverging epochs from 12, KIP-516 topic ids from 13,
+// KIP-951 leaders from 16). Package fetch does the work. This file supplies the connection,
+// permissions and quotas of a request.
 //
-// The records of a response are ranges of segment files. They are not read into memory. KIP-74: the first batch of the
-// first partition with records is sent even if it exceeds the limits, so that a consumer always makes progress.
+// The records of a response are ranges of segment files, and are not read into memory. The first
+// batch of the first partition with records is sent even if it exceeds the limits, so that a
+// consumer always makes progress (KIP-74). Unknown partitions are answered last, and do not end a
+// long poll.
 //
-// Unknown partitions are answered last, and a long poll does not end because of them.
+// A follower reads up to the end of the log, and its fetch reports its position and broker epoch to
+// the leader (KIP-903). Below the local log start offset, a consumer gets records from the remote
+// tier, and a follower gets OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405).
 //
-// Deviations: a limit never cuts a batch, and a read_committed response lists only the aborted transactions in the range
-// of its own records. The next request of a session ends the long poll of the one before. A follower's session is not found by anybody
-// else, nor a client's by a follower.
-//
-// The fetch of a follower reads up to the end of the log, and tells the leader the follower's position (KIP-903: with
-// its broker epoch).
-//
-// Below the local start a consumer gets records of the remote tier, and a follower OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405). Deviations:
-// local records do not wait for remote ones, and a failure of the store is KAFKA_STORAGE_ERROR, not UNKNOWN_SERVER_ERROR.
-//
-// Package fetch does the work. This file gives it the connection, the permissions and the quotas of a request.
+// Deviations from Kafka:
+//   - A size limit never cuts a batch.
+//   - A read_committed response lists only the aborted transactions in the range of its own
+//     records.
+//   - A new request in a session ends the long poll of the previous request.
+//   - Only a follower itself can use its session, and a follower cannot use the session of a
+//     consumer.
+//   - Local records do not wait for remote records.
+//   - A failure of the remote store is KAFKA_STORAGE_ERROR, not UNKNOWN_SERVER_ERROR.
 func (b *Broker) fetch(_ context.Context, r *server.Request) {
 	f := &servedFetch{Request: r, b: b, principal: r.Conn.Principal()}
 	b.fetches.Serve(&f.call, f, r.Body.(*kmsg.FetchRequest))
@@ -49,8 +53,10 @@ func (b *Broker) newFetchService() *fetch.Service {
 // servedFetch implements [fetch.Request].
 type servedFetch struct {
 	*server.Request
-	b         *Broker
-	principal string // the connection may log in again while the request waits
+	b *Broker
+	// principal is saved when the request arrives, because the connection may reauthenticate during
+	// a long poll.
+	principal string
 	call      fetch.Call
 }
 
@@ -92,7 +98,8 @@ func (f *servedFetch) Access() fetch.Access {
 	return fetch.Access{Principal: f.principal, Host: f.Conn.ClientHost(), ACLs: f.b.authorizer.Index()}
 }
 
-// MaxBytes implements [fetch.Request]. A consumer fetches no more than its quota allows at once: it would get nothing instead.
+// MaxBytes implements [fetch.Request]. For a consumer it caps the size at the largest burst that
+// the quota allows, because Throttle would replace every larger response by an empty response.
 func (f *servedFetch) MaxBytes(follower bool) int {
 	maxBytes := int(f.b.fetchMaxBytes.Load())
 	if follower || !f.b.quotas.fetched.IsOn() {

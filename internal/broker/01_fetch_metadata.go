@@ -24,7 +24,7 @@ const maxMetadataFetch = 8 << 20
 // committed part of the metadata log from the active controller. gregor's voters get the log through Raft.
 func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Request) {
 	req := r.Park().(*kmsg.FetchRequest)
-	r.FreeWork() // it is from another node
+	r.FreeWork() // requests of other nodes are exempt from the request quota
 	if code := l.checkMetadataFetch(req); code != 0 {
 		resp := kmsg.NewPtrFetchResponse()
 		resp.ErrorCode = code
@@ -41,7 +41,9 @@ func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Reques
 		r.Reply(resp)
 		return
 	}
-	above := resp.Topics[0].Partitions[0].HighWatermark // Apache Kafka's brokers may have records beyond it
+	// Wait for the high watermark to advance. The fetch offset would be the wrong mark, because a
+	// broker of Apache Kafka may already have records beyond the high watermark.
+	above := resp.Topics[0].Partitions[0].HighWatermark
 	if above < 0 {
 		above = l.quorum.Status().Committed
 	}
@@ -58,7 +60,7 @@ func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Reques
 	}
 }
 
-// metadataReader returns the node that fetches; -1 for a client.
+// metadataReader returns the id of the node that sent the fetch, or -1 for a client.
 func metadataReader(req *kmsg.FetchRequest) int32 {
 	if req.Version >= 15 {
 		return req.ReplicaState.ID
@@ -99,8 +101,12 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		return resp, false
 	}
 	s, replica := l.quorum.Status(), metadataReader(req)
-	if s.Leader == replica && replica != l.nodeID { // a broker that has this node's id by mistake must get to its registration
-		s.Leader = -1 // it has restarted, and Apache Kafka stops if it is told that it leads
+	// A fetch from the supposed leader means that the leader has restarted. Report no leader,
+	// because Apache Kafka stops if a response names it as the leader. The exception is a broker
+	// that is misconfigured with this node's id: it must be able to continue until its registration
+	// is refused.
+	if s.Leader == replica && replica != l.nodeID {
+		s.Leader = -1
 	}
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch
 	p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch)
@@ -112,7 +118,7 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 	}
 	from := journal.FetchPosition{Offset: requested.FetchOffset, LastEpoch: requested.LastFetchedEpoch}
 	limit := min(max(req.MaxBytes, 1), maxMetadataFetch)
-	if requested.PartitionMaxBytes > 0 { // Apache Kafka does not set it
+	if requested.PartitionMaxBytes > 0 { // Apache Kafka's nodes leave this limit at 0
 		limit = min(limit, requested.PartitionMaxBytes)
 	}
 	read, err := l.quorum.ReadLog(from, int(limit))
@@ -137,12 +143,12 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		if read.Records != nil {
 			p.RecordBatches = read.Records
 		}
-		return resp, len(read.Records) == 0 && read.HighWatermark <= requested.HighWatermark // KIP-1166
+		return resp, len(read.Records) == 0 && read.HighWatermark <= requested.HighWatermark // a new high watermark is sent at once (KIP-1166)
 	}
 	return resp, false
 }
 
-// voterEndpoint returns the endpoint of a voter for a node that has asked on a listener.
+// voterEndpoint returns the endpoint of a voter, for a response on the given listener.
 func (l *ControllerListener) voterEndpoint(id int32, listener string) (journal.Endpoint, bool) {
 	for _, v := range l.quorum.Voters() {
 		if v.ID == id {
@@ -152,8 +158,8 @@ func (l *ControllerListener) voterEndpoint(id int32, listener string) (journal.E
 	return journal.Endpoint{}, false
 }
 
-// addLeaderEndpoint says where the leader is. Apache Kafka stops if an answer names a leader without an endpoint, unless its log or its
-// settings have that voter.
+// addLeaderEndpoint adds the leader's address to a response. Apache Kafka stops if a response names
+// a leader without an endpoint, unless it knows that voter from its own log or settings.
 func (l *ControllerListener) addLeaderEndpoint(resp *kmsg.FetchResponse, leader int32, listener string) {
 	if at, ok := l.voterEndpoint(leader, listener); ok {
 		n := kmsg.NewFetchResponseBroker()

@@ -17,15 +17,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ListOffsets: versions 1-11 (KIP-98 isolation from 2, KIP-207 and KIP-320 from 4 and 5, KIP-734 max timestamp from 7,
-// KIP-405 earliest local from 8, KIP-1005 latest tiered from 9, KIP-1075 timeout from 10, KIP-1023 earliest pending
-// upload from 11).
+// ListOffsets: versions 1-11 (KIP-98 isolation from 2, KIP-207 and KIP-320 from 4 and 5, KIP-734
+// max timestamp from 7, KIP-405 earliest local from 8, KIP-1005 latest tiered from 9, KIP-1075
+// timeout from 10, KIP-1023 earliest pending upload from 11).
 //
-// Only the search for a time that remote records may have needs the store. Workers do it (remote_searches.go). A partition whose search
-// is not done in time gets REQUEST_TIMED_OUT, and the others keep their answers.
+// The remote store is needed only to search for a timestamp that may lie in remote segments. Such
+// searches run on the workers of searchQueue. A partition whose search does not finish in time gets
+// REQUEST_TIMED_OUT, and the other partitions keep their results.
 //
-// Deviation: if the store fails, or too many requests wait for it, the error is KAFKA_STORAGE_ERROR, after which clients try again.
-// Kafka answers UNKNOWN_SERVER_ERROR.
+// Deviation: if the remote store fails, or too many requests wait for it, the error is
+// KAFKA_STORAGE_ERROR, which clients retry. Kafka answers UNKNOWN_SERVER_ERROR.
 func (b *Broker) listOffsets(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ListOffsetsRequest)
 	resp, searches := b.listLocalOffsets(req)
@@ -33,7 +34,9 @@ func (b *Broker) listOffsets(ctx context.Context, r *server.Request) {
 		r.Reply(resp)
 		return
 	}
-	r.Park() // while the store hangs, this request must not hold memory that producers need for theirs
+	// Release the request's share of queued.max.request.bytes, so that a hung remote store cannot
+	// starve producers of memory.
+	r.Park()
 	ctx, cancel := context.WithTimeout(ctx, b.remoteSearchTimeout(req))
 	r.OnEnd(cancel, cancel)
 	b.searches.run(ctx, searches, func() {
@@ -42,13 +45,14 @@ func (b *Broker) listOffsets(ctx context.Context, r *server.Request) {
 	})
 }
 
-// listLocalOffsets answers what needs no store, and returns the searches that complete the response.
+// listLocalOffsets answers the partitions that do not need the remote store. For the other
+// partitions it returns searches, which complete the response.
 func (b *Broker) listLocalOffsets(req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, []remoteSearch) {
 	var searches []remoteSearch
 	repeated := repeatedPartitions(req)
 	resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
 	resp.Topics = protocol.AnswerAll(req.Topics, func(topic *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
-		answers := make([]offsetAnswer, 0, len(topic.Partitions)) // it never grows, so searches can point into it
+		answers := make([]offsetAnswer, 0, len(topic.Partitions)) // never reallocated, so searches can point into it
 		var refused map[int32]bool
 		for i := range topic.Partitions {
 			p := &topic.Partitions[i]
@@ -56,7 +60,7 @@ func (b *Broker) listLocalOffsets(req *kmsg.ListOffsetsRequest) (*kmsg.ListOffse
 				if refused == nil {
 					refused = make(map[int32]bool)
 				}
-				if !refused[p.Partition] { // it is answered once
+				if !refused[p.Partition] { // a repeated partition appears once in the response
 					answers = append(answers, protocol.ListOffsetsError(p.Partition, kerr.InvalidRequest.Code))
 				}
 				refused[p.Partition] = true
@@ -76,8 +80,9 @@ func (b *Broker) listLocalOffsets(req *kmsg.ListOffsetsRequest) (*kmsg.ListOffse
 // offsetAnswer is the answer for one partition.
 type offsetAnswer = kmsg.ListOffsetsResponseTopicPartition
 
-// debuggingReplica is the replica id with which `gregor recover` asks where the logs of a partition without a leader end. Apache Kafka
-// refuses that. A follower of a leader refuses it here too.
+// debuggingReplica is the replica id with which `gregor recover` asks for the log end offset of a
+// leaderless partition. Apache Kafka refuses such a request. gregor refuses it only on a follower
+// whose partition has a leader.
 const debuggingReplica = -2
 
 func isLeaderless(p *replica.Partition) bool {
@@ -85,20 +90,23 @@ func isLeaderless(p *replica.Partition) bool {
 	return leader < 0
 }
 
-// addRecoveryTags tells `gregor recover` which records a replica knows to be committed, and how a leader has gone on that had waited for
-// the remote store.
+// addRecoveryTags adds the tagged fields that `gregor recover` reads. A leaderless replica reports
+// which records it knows to be committed. A leader that had to wait for the remote store reports
+// how it continued its log.
 func addRecoveryTags(answer *offsetAnswer, p *replica.Partition) {
 	if l := p.Log(); l != nil && isLeaderless(p) {
 		answer.UnknownTags.Set(log.HighWatermarkTag, binary.BigEndian.AppendUint64(nil, uint64(l.HighWatermark())))
 		answer.UnknownTags.Set(log.CleanSinceTag, binary.BigEndian.AppendUint32(nil, uint32(p.CleanSince())))
 	}
 	if c := p.Continuation(); c != nil {
-		text, _ := json.Marshal(c) // numbers always have a text
+		text, _ := json.Marshal(c) // a struct of numbers cannot fail to encode
 		answer.UnknownTags.Set(log.ContinuationTag, text)
 	}
 }
 
-// listOffset answers for one partition. If that needs the store, search finds the answer, and the one returned holds until then.
+// listOffset looks up the offset for one partition. If the lookup needs the remote store,
+// listOffset returns a search that finds the result, and REQUEST_TIMED_OUT as the answer in case
+// the search does not finish.
 func (b *Broker) listOffset(
 	req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition,
 ) (answer offsetAnswer, search func(context.Context) offsetAnswer) {
@@ -156,7 +164,7 @@ func (b *Broker) offsetAnswerOf(version int16, partition int32, found replica.Of
 	return answer
 }
 
-// remoteSearchTimeout returns how long a request may wait for the store.
+// remoteSearchTimeout returns how long a request may wait for the remote store.
 func (b *Broker) remoteSearchTimeout(req *kmsg.ListOffsetsRequest) time.Duration {
 	if req.Version >= 10 && req.TimeoutMillis > 0 {
 		return time.Duration(req.TimeoutMillis) * time.Millisecond
@@ -182,7 +190,8 @@ func timestampKnown(timestamp int64, version int16) bool {
 	return timestamp >= 0
 }
 
-// repeatedPartitions says of each partition of a request whether it is named more than once.
+// repeatedPartitions maps each partition of a request to whether the request names it more than
+// once.
 func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[partitionKey]bool {
 	repeated := make(map[partitionKey]bool)
 	for i := range req.Topics {

@@ -60,7 +60,8 @@ func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 	})
 }
 
-// deniedTopics returns the names of the topics that a request is about and that the client may not describe, whether they exist or not.
+// deniedTopics returns the requested topics that the client may not describe. It includes topics
+// that do not exist, so that the error does not reveal whether a topic exists.
 func (b *Broker) deniedTopics(r *server.Request, req *kmsg.MetadataRequest) map[string]bool {
 	if b.authorizer == nil {
 		return nil
@@ -114,8 +115,9 @@ func (b *Broker) metadataOfAll(r *server.Request) *wire.MetadataResponse {
 	return resp
 }
 
-// metadataOf answers for the topics of a request. The client may not describe those in denied. failed contains the
-// errors of topics that could not be created.
+// metadataOf builds the response for the topics that a request names. denied contains the topics
+// that the client may not describe, and failed the error codes of the topics that could not be
+// created.
 func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied map[string]bool, failed map[string]int16) *wire.MetadataResponse {
 	image := b.image()
 	view := b.views.View(image, r.Conn.Listener(), r.Version)
@@ -143,8 +145,9 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 			t = image.TopicByID(metadata.UUID(requested.TopicID))
 			if t == nil {
 				bad.Name, bad.ErrorCode = nil, kerr.UnknownTopicID.Code
-			} else if denied[t.Name] || !b.caller(r).Sees(toDescribe, topics, t.Name) { // the topic may be newer than denied
-				// An id is no secret, but a name is.
+			} else if denied[t.Name] || !b.caller(r).Sees(toDescribe, topics, t.Name) {
+				// The second check covers a topic that was created after denied was computed. The
+				// response repeats the id, but must not reveal the name.
 				t, bad.Name, bad.ErrorCode = nil, nil, noTopic
 			}
 		case requested.Topic == nil:
@@ -187,7 +190,8 @@ func (b *Broker) metadataBase(r *server.Request, image *metadata.Image) *wire.Me
 	resp := &wire.MetadataResponse{MetadataResponse: kmsg.NewMetadataResponse()}
 	resp.ClusterID = &b.clusterID
 	resp.ControllerID = b.clientController(image)
-	// The last broker that stops or is fenced still names itself. After an empty list, librdkafka forgets all brokers and may never connect again.
+	// If all brokers are fenced or stopping, this broker still lists itself. After an empty list,
+	// librdkafka forgets all brokers and may never connect again.
 	allFenced := resp.ControllerID < 0
 	for broker := range image.Brokers() {
 		isLast := allFenced && broker.ID == b.nodeID
@@ -206,9 +210,9 @@ func (b *Broker) metadataBase(r *server.Request, image *metadata.Image) *wire.Me
 	return resp
 }
 
-// clientController returns the broker that clients see as the controller. With controllers of their own this is any live
-// broker, because all brokers forward requests to the controller (KIP-590). With ZooKeeper it is the active controller,
-// which is a broker too.
+// clientController returns the broker that clients see as the controller. With a controller quorum
+// this is any live broker, because all brokers forward requests to the controller (KIP-590). With
+// ZooKeeper it is the active controller, which is a broker too.
 func (b *Broker) clientController(image *metadata.Image) int32 {
 	if b.control != nil {
 		if leader := image.Broker(b.control.leader()); leader != nil && !leader.Fenced {

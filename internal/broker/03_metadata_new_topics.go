@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A group's coordinator assigns a new topic by its id, and the member asks any broker for the name. That broker may learn of the topic
-// a moment later. Kafka's Java consumer does not recover from UNKNOWN_TOPIC_ID then, so the answer waits for the topic.
+// A Metadata request for an unknown topic id waits up to newTopicWait for the topic to appear. A
+// group coordinator assigns a new topic by its id, and the member may ask for the name at a broker
+// that has not yet learned of the topic. Kafka's Java consumer does not recover from
+// UNKNOWN_TOPIC_ID in that case.
 const (
 	newTopicWait  = 2 * time.Second
 	newTopicPause = 20 * time.Millisecond
@@ -36,7 +38,8 @@ func isUnheardOf(image *metadata.Image, id metadata.UUID) bool {
 	return !id.IsZero() && image.TopicByID(id) == nil && !image.WasDeleted(id)
 }
 
-// awaitNewTopics blocks until this broker knows all topic ids of a request, but not for long.
+// awaitNewTopics blocks until this broker knows all topic ids of a request, for at most
+// newTopicWait.
 func (b *Broker) awaitNewTopics(ctx context.Context, req *kmsg.MetadataRequest) {
 	ctx, cancel := context.WithTimeout(ctx, newTopicWait)
 	defer cancel()

@@ -24,7 +24,8 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return len(t.Partitions) == 0 })
 	resp.Topics = make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
 	var known []kmsg.OffsetCommitRequestTopic
-	var unanswered []*kmsg.OffsetCommitResponseTopicPartition // the answers to the partitions in known
+	// unanswered points to the response entries of the partitions in known, in the same order.
+	var unanswered []*kmsg.OffsetCommitResponseTopicPartition
 	for i := range req.Topics {
 		topic, rt := &req.Topics[i], &resp.Topics[i]
 		rt.Topic, rt.TopicID = topic.Topic, topic.TopicID

@@ -35,7 +35,7 @@ func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 	b.autoCreate(ctx, b.caller(r), b.brokerCaller(r), []string{topic.name}, func(failed map[string]int16) {
 		if err := kerr.ErrorForCode(failed[topic.name]); err != nil && err != kerr.LeaderNotAvailable {
 			b.failures.Note(health.InternalTopicMissing, topic.name, err.Error()+" Its settings: "+topic.settings)
-			if times, ok := b.server.MayLog(logging.Source{}, "topics of coordinators", topic.name); ok { // clients ask again and again
+			if times, ok := b.server.MayLog(logging.Source{}, "topics of coordinators", topic.name); ok { // rate-limited, because clients keep retrying
 				b.log.Error("cannot create the coordinator's topic: check its settings", "topic", topic.name, "error", err.Error(), "settings", topic.settings, "times", times)
 			}
 		}
@@ -51,7 +51,7 @@ var coordinatorTopics = map[int8]struct{ name, settings string }{
 	protocol.ShareCoordinator: {ident.ShareStateTopic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
 }
 
-// coordinators answers with the current metadata.
+// coordinators builds the FindCoordinator response from the current metadata.
 func (b *Broker) coordinators(r *server.Request, req *kmsg.FindCoordinatorRequest) *kmsg.FindCoordinatorResponse {
 	resp := kmsg.NewPtrFindCoordinatorResponse()
 	if r.Version >= 4 {
@@ -105,7 +105,8 @@ func (b *Broker) coordinator(r *server.Request, kind int8, key string) kmsg.Find
 	return c
 }
 
-// whyMissing says why the topic of a coordinator could not be created. Too few brokers are the usual cause.
+// whyMissing returns a message that explains why the internal topic of a coordinator does not
+// exist. The usual cause is that too few brokers are running.
 func (b *Broker) whyMissing(image *metadata.Image, topic string) string {
 	v := b.config.Load()
 	setting := v.InternalTopics()[topic].ReplicasKey

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SaslHandshake: versions 0-1 (KIP-43). After version 0 the client's messages come without requests around them.
+// SaslHandshake: versions 0-1 (KIP-43). After a handshake of version 0, the client sends raw SASL
+// tokens instead of SaslAuthenticate requests.
 func (n *node) saslHandshake(_ context.Context, r *server.Request) {
 	mechanism := r.Body.(*kmsg.SASLHandshakeRequest).Mechanism
 	resp := kmsg.NewPtrSASLHandshakeResponse()

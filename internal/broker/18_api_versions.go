@@ -63,7 +63,8 @@ func apiKeysOf(table *server.Table) []kmsg.ApiVersionsResponseApiKey {
 	return keys
 }
 
-// checkGreeting checks what the client says about itself, and about the node that it wants to reach.
+// checkGreeting validates the software name and version in an ApiVersions request, and checks that
+// the client has reached the cluster and node that it expects.
 func (n *node) checkGreeting(req *kmsg.ApiVersionsRequest) *kerr.Error {
 	switch {
 	case req.Version >= 3 && !(validSoftware(req.ClientSoftwareName) && validSoftware(req.ClientSoftwareVersion)):
@@ -87,7 +88,9 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 		supported = self.Features
 	}
 	for _, name := range slices.Sorted(maps.Keys(supported)) {
-		if strings.HasPrefix(name, "gregor.") { // it is for controllers, and has no level to choose
+		// gregor's own features only inform controllers. Users cannot set their level, so they are
+		// not listed.
+		if strings.HasPrefix(name, "gregor.") {
 			continue
 		}
 		f := kmsg.NewApiVersionsResponseSupportedFeature()
@@ -112,8 +115,9 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 	resp.FinalizedFeaturesEpoch = image.Offset()
 }
 
-// isNodeOrDoctor reports whether another node of gregor sent the request, or gregor doctor. They are answered before the broker is
-// ready. Clients must wait, because they use the broker as soon as they know the versions.
+// isNodeOrDoctor reports whether an ApiVersions request comes from another gregor node or from
+// `gregor doctor`. These requests are answered before the broker is ready. Ordinary clients must
+// wait, because they use the broker as soon as they know its versions.
 func isNodeOrDoctor(req kmsg.Request) bool {
 	software := req.(*kmsg.ApiVersionsRequest).ClientSoftwareName
 	return software == peer.SoftwareName || software == health.DoctorSoftware

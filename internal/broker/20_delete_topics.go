@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DeleteTopics: versions 1-6 (KIP-516: by topic id from version 6). The controller answers, unless delete.topic.enable
-// is false, or it would ignore deleted.topic.retention.ms.
+// DeleteTopics: versions 1-6 (KIP-516: by topic id from version 6). The request is forwarded to the
+// controller. It is refused here if delete.topic.enable is false, or if deleted.topic.retention.ms
+// is set and the active controller does not support it.
 func (n *node) deleteTopics(ctx context.Context, r *server.Request) {
 	code, message := kerr.PolicyViolation.Code, n.whyNoTrash()
 	if !n.config.Load().Bool("delete.topic.enable") {

@@ -56,7 +56,7 @@ func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in 
 	case err != nil:
 	case ident.IsInternal(topic), topic == ident.RemoteLogTopic:
 		err = kerr.InvalidTopicException
-	case schemausage.Of(b.image(), topic) != nil: // also if the topic of the schemas is not compacted
+	case schemausage.Of(b.image(), topic) != nil: // the schema registry's topic, whatever its cleanup policy
 		err = kerr.PolicyViolation
 	case config.IsProtected(b.image().Config(metadata.TopicConfig, topic)):
 		err = kerr.PolicyViolation

@@ -21,7 +21,7 @@ func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 
 // AddPartitionsToTxn answers a request that this broker sends to itself, without a connection.
 func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
-	if version > protocol.LastProducerVersion && txn.IsInquiry(req) { // these versions need ClusterAction
+	if version > protocol.LastProducerVersion && txn.IsInquiry(req) { // only brokers get here: these versions require ClusterAction
 		b.txns.Inquire(req, done)
 		return
 	}
@@ -52,7 +52,8 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 		done(resp)
 	})
 	image := b.image()
-	// A producer has its own connection. A broker's connection may carry the requests of many producers.
+	// The coordinator may hold a request back only if that delays no other producer. A producer has
+	// its own connection, but a broker's connection may carry the requests of many producers.
 	mayWait := version <= protocol.LastProducerVersion || txn.AllowsWaiting(req)
 	for i := range all {
 		waiting.begin()

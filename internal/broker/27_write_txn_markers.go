@@ -74,13 +74,16 @@ type markerWait struct {
 	cancel func() bool
 }
 
-// write writes one marker. It completes the answer before it calls waiting.end.
+// write appends the marker of one partition. It sets the error code in answer before it calls
+// waiting.end, which may send the response.
 func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.WriteTxnMarkersRequestMarkerTopic, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) {
 	partition, code := answer.Partition, &answer.ErrorCode
 	w.waiting.begin()
 	part, err := w.b.replicas.Partition(t.Topic, partition)
 	if id := metadata.UUID(txn.MarkedTopicID(t)); err == nil && !id.IsZero() && id != part.TopicID() {
-		err = kerr.UnknownTopicOrPartition // the coordinator looks at the metadata again
+		// The marker is for another topic of the same name. This error makes the coordinator check
+		// the metadata again.
+		err = kerr.UnknownTopicOrPartition
 	}
 	marker := log.Marker{
 		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
@@ -114,7 +117,8 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 	}
 }
 
-// writeToGroups is the rest of write for a partition of __consumer_offsets.
+// writeToGroups writes a marker to a partition of __consumer_offsets through the group coordinator,
+// and then calls waiting.end.
 func (w *writeMarkersState) writeToGroups(m *kmsg.WriteTxnMarkersRequestMarker, part *replica.Partition, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) {
 	done := func(kafka *kerr.Error, err error) {
 		switch {
@@ -132,7 +136,8 @@ func (w *writeMarkersState) writeToGroups(m *kmsg.WriteTxnMarkersRequestMarker, 
 		done(nil, err)
 		return
 	}
-	// A client that keeps its epoch ends its transaction after the answer to its offsets, so those are in the log.
+	// The current log end lies after all offset commits of the transaction: a producer that keeps
+	// its epoch ends a transaction only after its TxnOffsetCommit was answered.
 	txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), answer.Partition, end.LeaderEpoch, end.Offset))
 	w.b.groups.EndTransaction(answer.Partition, coordinator.Marker{
 		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeAcls: versions 1-3 (KIP-140, KIP-290), from what this node knows.
+// DescribeAcls: versions 1-3 (KIP-140, KIP-290). It is answered from this node's copy of the ACLs.
 func (n *node) describeACLs(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeACLsRequest)
 	resp := kmsg.NewPtrDescribeACLsResponse()
@@ -24,7 +24,7 @@ func (n *node) describeACLs(_ context.Context, r *server.Request) {
 		ResourceType: req.ResourceType, ResourceName: req.ResourceName, PatternType: req.ResourcePatternType,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType,
 	}
-	resp.ErrorMessage = new("") // as Kafka has it
+	resp.ErrorMessage = new("") // Kafka sends an empty message, not null
 	var found []*metadata.AccessControlEntryRecord
 	if index := n.authorizer.Index(); index != nil {
 		found = index.Select(&filter)

@@ -109,8 +109,9 @@ func (n *node) describe(requested *kmsg.DescribeConfigsRequestResource) ([]confi
 	return nil, kerr.InvalidRequest
 }
 
-// isThisBroker returns an error if name is not the id of this broker, because no other broker knows its configuration.
-// what and other are parts of the message, which differ between Kafka's requests.
+// isThisBroker returns an error unless name is the id of this broker, because a broker knows only
+// its own configuration. Kafka words the error differently for each API: noun is "Broker" or
+// "Node", and mismatchFormat is the message for a wrong id.
 func (n *node) isThisBroker(name, what, other string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
@@ -146,9 +147,10 @@ func configEntry(e config.Entry, req *kmsg.DescribeConfigsRequest) kmsg.Describe
 	return c
 }
 
-// tooLongToSend reports whether a value does not fit into a response. A properties file can have such a value, for
-// example a long list in super.users. It is withheld like a password, which tells the client that the key is set, and
-// keeps the other keys readable. A value that was cut could be written back by a client.
+// tooLongToSend reports whether a value exceeds the protocol's limit for strings. A properties file
+// can contain such a value, for example a long list in super.users. The value is withheld like a
+// password, so the client sees that the key is set and can still read the other keys. Truncating
+// would be unsafe, because a client could write the truncated value back.
 func tooLongToSend(value *string) bool { return value != nil && len(*value) > wire.MaxStringBytes }
 
 // requestError is an error of Kafka with its own message.
@@ -164,7 +166,7 @@ func invalidRequest(format string, args ...any) error {
 	return &requestError{kerr.InvalidRequest, fmt.Sprintf(format, args...)}
 }
 
-// codeOf returns the code of Kafka's error. Other errors are invalid configurations: INVALID_CONFIG.
+// codeOf returns the code of the Kafka error that err wraps, or INVALID_CONFIG if it wraps none.
 func codeOf(err error) int16 {
 	var k *kerr.Error
 	if errors.As(err, &k) {

@@ -60,7 +60,7 @@ func (b *Broker) describeLogDirs(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-// logsOf returns the logs of those partitions that have one here.
+// logsOf returns the logs that this broker stores for the given partitions.
 func (b *Broker) logsOf(partitions map[partitionKey]bool) (logs []*log.Log) {
 	for p := range partitions {
 		if l := b.dirs.Get(p.topic, p.partition); l != nil {

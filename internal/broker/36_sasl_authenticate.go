@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SaslAuthenticate: versions 0-2 (KIP-152, KIP-368). Without a SaslHandshake before it, it is refused in Kafka's words.
+// SaslAuthenticate: versions 0-2 (KIP-152, KIP-368). If no SaslHandshake precedes the request, it
+// is refused with the same message as in Kafka.
 func (n *node) saslAuthenticate(_ context.Context, r *server.Request) {
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
 	answer, session, err := r.Conn.ContinueLogin(r.Body.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes)

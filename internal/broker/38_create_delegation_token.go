@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CreateDelegationToken: versions 1-3 (KIP-48, KIP-373 owners). A client gets a token for itself. For another owner it needs CreateTokens
-// on that user.
+// CreateDelegationToken: versions 1-3 (KIP-48, KIP-373 owners). A client needs no ACL to create a
+// token for itself. To create a token for another user, it needs CreateTokens on that user.
 func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.CreateDelegationTokenRequest)
 	if !r.Conn.MayGetTokens() {
@@ -32,7 +32,8 @@ func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 	n.forward(ctx, r)
 }
 
-// checkTokenOwner checks whether the client may have a token for the owner in the request. nil: it may.
+// checkTokenOwner returns an error response if the client may not create a token for the requested
+// owner, and nil otherwise.
 func checkTokenOwner(c caller, req *kmsg.CreateDelegationTokenRequest) kmsg.Response {
 	requester := c.Client.Principal
 	if owner := controller.TokenOwner(requester, req); owner != requester && !c.May(toCreateTokens, users, owner) {
@@ -41,7 +42,7 @@ func checkTokenOwner(c caller, req *kmsg.CreateDelegationTokenRequest) kmsg.Resp
 	return nil
 }
 
-// noToken refuses to create a token.
+// noToken returns a CreateDelegationToken response with the given error.
 func noToken(requester string, req *kmsg.CreateDelegationTokenRequest, err *kerr.Error) kmsg.Response {
 	resp := controller.Refusal(req, err).(*kmsg.CreateDelegationTokenResponse)
 	resp.PrincipalType, resp.PrincipalName, _ = strings.Cut(controller.TokenOwner(requester, req), ":")

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// RenewDelegationToken: versions 1-2 (KIP-48). The controller checks whose token it is.
+// RenewDelegationToken: versions 1-2 (KIP-48). The controller checks that the client may renew the
+// token.
 func (n *node) renewDelegationToken(ctx context.Context, r *server.Request) {
 	if !r.Conn.MayGetTokens() {
 		r.Reply(controller.Refusal(r.Body, kerr.DelegationTokenRequestNotAllowed))

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ExpireDelegationToken: versions 1-2 (KIP-48). The controller checks whose token it is.
+// ExpireDelegationToken: versions 1-2 (KIP-48). The controller checks that the client may expire
+// the token.
 func (n *node) expireDelegationToken(ctx context.Context, r *server.Request) {
 	if !r.Conn.MayGetTokens() {
 		r.Reply(controller.Refusal(r.Body, kerr.DelegationTokenRequestNotAllowed))

@@ -36,7 +36,8 @@ func (n *node) describeDelegationToken(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-// asksFor reports whether the request is about a token: one that a principal in the request has. null is about all tokens.
+// asksFor reports whether a token belongs to one of the principals that the request lists. A null
+// list matches all tokens.
 func asksFor(req *kmsg.DescribeDelegationTokenRequest, t *metadata.DelegationTokenRecord) bool {
 	return req.Owners == nil || slices.ContainsFunc(req.Owners, func(o kmsg.DescribeDelegationTokenRequestOwner) bool {
 		return belongsTo(t, o.PrincipalType+":"+o.PrincipalName)
@@ -56,7 +57,8 @@ func tokenDetail(t *metadata.DelegationTokenRecord, secret string) kmsg.Describe
 	d := kmsg.NewDescribeDelegationTokenResponseTokenDetail()
 	d.PrincipalType, d.PrincipalName, _ = strings.Cut(t.Owner, ":")
 	d.TokenRequesterPrincipalType, d.TokenRequesterPrincipalName, _ = strings.Cut(t.Requester, ":")
-	// The metadata log can have a token with a name that no response can hold. It must not hide all other tokens.
+	// A stored principal name may exceed the protocol's limit for strings. Clip it, so that one
+	// such token does not make the whole response fail.
 	d.PrincipalName = controller.ClipText(d.PrincipalName)
 	d.TokenRequesterPrincipalName = controller.ClipText(d.TokenRequesterPrincipalName)
 	d.IssueTimestamp, d.ExpiryTimestamp, d.MaxTimestamp = t.IssueTimestamp, t.ExpirationTimestamp, t.MaxTimestamp

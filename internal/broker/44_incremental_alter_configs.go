@@ -15,10 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// IncrementalAlterConfigs: versions 0-1 (KIP-339, KIP-412 loggers, KIP-714 client metrics, KIP-848 groups).
+// IncrementalAlterConfigs: versions 0-1 (KIP-339, KIP-412 loggers, KIP-714 client metrics, KIP-848
+// groups).
 //
-// This broker checks what only it knows: the levels of its loggers, which are not stored, and its own configuration.
-// The controller checks the rest and stores all changes.
+// This node applies changes of its log levels, which are not stored, and validates changes of its
+// own configuration. The controller validates the other changes, and stores the configurations.
 func (n *node) incrementalAlterConfigs(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.IncrementalAlterConfigsRequest)
 	answers := make([]alterAnswer, len(req.Resources))
@@ -86,7 +87,8 @@ func (n *node) incrementalAlterConfigs(ctx context.Context, r *server.Request) {
 	})
 }
 
-// configResource identifies a resource. It is a map key, because a request may name a million resources.
+// configResource identifies a topic, broker or other resource with a configuration. It is used as a
+// map key, because a request may name too many resources for a linear search.
 type configResource struct {
 	kind kmsg.ConfigResourceType
 	name string
@@ -110,7 +112,8 @@ func (a *alterAnswer) fail(err error) {
 	a.code, a.message = codeOf(err), new(messageOf(err))
 }
 
-// checkIncremental checks the changes of one resource, but not their keys and values.
+// checkIncremental checks the changes of one resource for duplicate keys, null values and an
+// unknown resource type.
 func checkIncremental(res *kmsg.IncrementalAlterConfigsRequestResource) error {
 	var null []string
 	seen := map[string]bool{}
@@ -157,13 +160,17 @@ func (n *node) checkBrokerAlteration(res *kmsg.IncrementalAlterConfigsRequestRes
 	return n.checkBrokerProps(res.ResourceName, props, named)
 }
 
-// checkBrokerProps checks all settings of a broker, or of all brokers. named are those that the request sets.
+// checkBrokerProps validates props, the complete dynamic configuration of the broker with the given
+// name, or the cluster-wide defaults if name is empty. named contains the keys that the request
+// changes.
 func (n *node) checkBrokerProps(name string, props map[string]string, named map[string]bool) error {
 	if name != "" && n.isBroker { // a controller accepts changes for every broker
 		if err := n.isThisBroker(name, "Node", "Unexpected broker id, expected %d, but received %s"); err != nil {
 			return err
 		}
-		// A stored cordon may name a directory that has left log.dirs since. That must not block its deletion, or other changes.
+		// Refuse an invalid cordoned.log.dirs only if this request sets it. The stored value may
+		// name a directory that was since removed from log.dirs, and must not block other changes
+		// or its own deletion.
 		if err := n.config.Load().CheckCordoned(props); err != nil && named[cordonKey] && props[cordonKey] != "" {
 			return invalidBrokerConfig(err)
 		}

@@ -20,7 +20,8 @@ func (b *Broker) offsetDelete(_ context.Context, r *server.Request) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.OffsetDeleteRequestTopic) bool { return len(t.Partitions) == 0 })
 	resp.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(req.Topics))
 	var known []kmsg.OffsetDeleteRequestTopic
-	var unanswered []*kmsg.OffsetDeleteResponseTopicPartition // the answers to the partitions in known
+	// unanswered points to the response entries of the partitions in known, in the same order.
+	var unanswered []*kmsg.OffsetDeleteResponseTopicPartition
 	for i := range req.Topics {
 		topic, rt := &req.Topics[i], &resp.Topics[i]
 		rt.Topic = topic.Topic

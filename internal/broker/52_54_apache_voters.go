@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ApacheVoters is the metadata log for the voters that run Apache Kafka, during a migration.
+// ApacheVoters answers the Raft requests of controllers that still run Apache Kafka during a
+// migration.
 type ApacheVoters interface {
-	// RunsApache reports whether a node is such a voter.
+	// RunsApache reports whether a node is a voter that runs Apache Kafka.
 	RunsApache(id int32) bool
-	// AnswerApache waits for the answer to one of their requests. It may keep the request.
+	// AnswerApache handles a request from an Apache Kafka voter, and blocks until the response is
+	// ready. It may retain req.
 	AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Response
 }
 
@@ -28,7 +30,9 @@ func (l *ControllerListener) answerApacheVoter(ctx context.Context, r *server.Re
 	listener := r.Conn.Listener()
 	answer := func() {
 		resp := l.quorum.AnswerApache(ctx, req)
-		if fetched, ok := resp.(*kmsg.FetchResponse); ok && len(fetched.Topics) > 0 { // the voter may have a new, empty disk
+		// Always add the leader's address: a voter with a new, empty disk cannot find it in its own
+		// log.
+		if fetched, ok := resp.(*kmsg.FetchResponse); ok && len(fetched.Topics) > 0 {
 			l.addLeaderEndpoint(fetched, fetched.Topics[0].Partitions[0].CurrentLeader.LeaderID, listener)
 		}
 		r.Reply(resp)

@@ -31,7 +31,9 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 			record(inner)
 		}
 		inner.SetVersion(h.Version)
-		wire.SetMetadataOffset(&resp.UnknownTags, p.image().Offset()) // the broker waits for it before it answers its client
+		// The forwarding broker waits until it has applied this offset before it answers its
+		// client.
+		wire.SetMetadataOffset(&resp.UnknownTags, p.image().Offset())
 		resp.ResponseData = wire.AppendResponseMessage(nil, h.CorrelationID, inner)
 		if resp.ResponseData == nil {
 			p.log.Warn("cannot send the response in an Envelope", "address", from.ClientHost, "error", wire.TooLong(inner).Error())
@@ -40,7 +42,9 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 		r.Reply(resp)
 	}
 	var amend func(kmsg.Response)
-	if p.authorizer != nil { // the client in the Envelope; the broker that sent it has been authorized
+	// So far only the forwarding broker has been authorized, with ClusterAction. Now authorize the
+	// inner request for the original client, which must not gain the broker's permissions.
+	if p.authorizer != nil {
 		var refusal kmsg.Response
 		refusal, amend = p.rules[h.Key](&client, req)
 		if refusal != nil {
@@ -57,7 +61,9 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	}
 	p.local.Do(context.WithoutCancel(ctx), from, req, func(inner kmsg.Response) {
 		if controller.IsNotController(inner) {
-			if record != nil && active { // it may have written the change before it lost its role
+			// The controller may have written the change before it lost its role, so audit the
+			// request with an unknown result.
+			if record != nil && active {
 				record(nil)
 			}
 			resp.ErrorCode = kerr.NotController.Code

@@ -44,7 +44,7 @@ func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *
 		return p
 	}
 	s := l.quorum.Status()
-	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch // Apache Kafka ignores an answer without its epoch
+	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch // Apache Kafka ignores a response without the leader epoch
 	p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch)
 	if p.ErrorCode != 0 {
 		if at, ok := l.voterEndpoint(s.Leader, listener); ok {

@@ -42,7 +42,7 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 			resp.Brokers = append(resp.Brokers, m)
 		}
 	}
-	if wire.MetadataOffset(&req.UnknownTags) >= 0 { // a tool waits for its change
+	if wire.MetadataOffset(&req.UnknownTags) >= 0 { // a tool asks how far this broker has applied the metadata
 		wire.SetMetadataOffset(&resp.UnknownTags, image.Offset())
 	}
 	if req.IncludeClusterAuthorizedOperations {
@@ -58,8 +58,9 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-// replyWithProblems answers gregor doctor. Problems name files and addresses, as the settings of a broker do, so they need the same
-// permission. A worker collects them, because that may wait for a disk.
+// replyWithProblems adds this broker's health problems to resp for `gregor doctor`, and sends resp.
+// Problems reveal file names and addresses, as the broker's configuration does, so they also
+// require DescribeConfigs. They are collected on a worker, because collecting may wait for a disk.
 func (b *Broker) replyWithProblems(r *server.Request, resp *kmsg.DescribeClusterResponse) {
 	if !b.caller(r).MayCluster(kmsg.ACLOperationDescribeConfigs) {
 		health.Answer{Denied: true}.Put(&resp.UnknownTags)
@@ -75,16 +76,18 @@ func (b *Broker) replyWithProblems(r *server.Request, resp *kmsg.DescribeCluster
 	}
 }
 
-// AskNodes calls done with the problems of this node, and of those that clients cannot ask themselves. It does not block. With nil the
-// server ignores the question.
+// AskNodes collects the health problems of this node and of the nodes that clients cannot reach,
+// and passes them to done. It must not block. If the AskNodes option is nil, requests for these
+// problems are treated as ordinary DescribeCluster requests.
 type AskNodes func(done func([]health.Node))
 
 func asksForNodes(req kmsg.Request) bool {
 	return health.IsAskedForNodes(&req.(*kmsg.DescribeClusterRequest).UnknownTags)
 }
 
-// describeNodes answers a request that asks for the problems of other nodes, and reports whether it is one. Such a request also comes to
-// controllers, and to brokers that are not ready.
+// describeNodes answers a DescribeCluster request if it asks for the health problems of other
+// nodes, and reports whether it did. Controllers, and brokers that are not ready yet, serve such
+// requests too.
 func (n *node) describeNodes(r *server.Request) bool {
 	if n.askNodes == nil || !asksForNodes(r.Body) {
 		return false

@@ -8,8 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// BrokerRegistration: versions 0-4, on controller listeners (KIP-631, KIP-858 log directories, KIP-866, KIP-1022). From
-// then on brokerWatch watches the connection.
+// BrokerRegistration: versions 0-4, on controller listeners (KIP-631, KIP-858 log directories,
+// KIP-866, KIP-1022). After a successful registration, brokerWatch watches the connection to detect
+// a crash of the broker.
 func (p *controlPlane) brokerRegistration(ctx context.Context, r *server.Request) {
 	id := r.Body.(*kmsg.BrokerRegistrationRequest).BrokerID
 	from := callerOf(r)

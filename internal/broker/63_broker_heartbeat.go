@@ -8,8 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// BrokerHeartbeat: versions 0-2, on controller listeners (KIP-631, KIP-858 offline directories, KIP-1066 cordoned
-// ones). From then on brokerWatch watches the connection.
+// BrokerHeartbeat: versions 0-2, on controller listeners (KIP-631, KIP-858 offline directories,
+// KIP-1066 cordoned directories). After a successful heartbeat, brokerWatch watches the connection
+// to detect a crash of the broker.
 func (p *controlPlane) brokerHeartbeat(ctx context.Context, r *server.Request) {
 	id := r.Body.(*kmsg.BrokerHeartbeatRequest).BrokerID
 	p.controller.Do(context.WithoutCancel(ctx), callerOf(r), r.Body, func(resp kmsg.Response) {

@@ -21,8 +21,8 @@ func (b *Broker) getTelemetrySubscriptions(_ context.Context, r *server.Request)
 	r.Reply(b.telemetry.Subscriptions(telemetryClient(r, id), b.config.Load().Int32("telemetry.max.bytes"), b.telemetry.Clock.MonotonicMs()))
 }
 
-// offeredKeys returns the APIs that ApiVersions lists for a client. Those of telemetry are served even if they are not listed, because
-// a client may remember an earlier list.
+// offeredKeys returns the APIs that ApiVersions lists for a client. The telemetry APIs are served
+// even if they are not listed, because a client may have cached an earlier list.
 func (b *Broker) offeredKeys(software, clientID string) []kmsg.ApiVersionsResponseApiKey {
 	if b.offersTelemetry(software, clientID) {
 		return b.apiKeys
@@ -32,12 +32,14 @@ func (b *Broker) offeredKeys(software, clientID string) []kmsg.ApiVersionsRespon
 	})
 }
 
-// offersTelemetry reports whether a client is told of the APIs of telemetry. Kafka offers them only with a plugin that receives the
-// metrics, and librdkafka prints a line at its start if they are offered. There is no plugin here, so a subscription takes its place.
+// offersTelemetry reports whether ApiVersions lists the telemetry APIs for a client. Kafka lists
+// them only if a plugin receives the metrics, and librdkafka logs a line at startup if they are
+// listed. gregor has no plugins, so it lists them if a subscription exists.
 //
-// Java's clients are offered them in any case. They print nothing, and would otherwise turn telemetry off until they restart, and so
-// miss a later subscription. That does not hold for the admin clients of Kafka's tools, which push nothing: kafka-broker-api-versions
-// must show the same list whether it is Apache's or ours.
+// Java clients are always offered the APIs. They log nothing, and would otherwise disable telemetry
+// until they restart, and miss a later subscription. The admin clients of Kafka's tools are
+// excluded: they push no metrics, and Apache's kafka-broker-api-versions must print the same list
+// as gregor's.
 func (b *Broker) offersTelemetry(software, clientID string) bool {
 	isTool := strings.HasPrefix(clientID, "adminclient-") || clientID == "admin-1"
 	return software == "apache-kafka-java" && !isTool || b.telemetry.HasSubscriptions()

@@ -30,7 +30,7 @@ func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	}
 	named := s.update(req)
 	if req.ShareSessionEpoch != share.OpenEpoch {
-		named = nil // only the first response has the partitions without changes
+		named = nil // only the first response of a session lists unchanged partitions
 	}
 	fetch := share.Fetch{
 		MinBytes: int(min(req.MinBytes, req.MaxBytes)), MaxBytes: int(min(req.MaxBytes, b.fetchMaxBytes.Load())),
@@ -53,7 +53,8 @@ func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	})
 }
 
-// validShareFetch refuses acknowledgements in a session that is just being opened, and a renewal that also fetches.
+// validShareFetch reports whether a request is valid. A request that opens a session must not
+// acknowledge records, and a request that renews locks must not also fetch.
 func validShareFetch(req *kmsg.ShareFetchRequest) bool {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {

@@ -8,8 +8,9 @@ import (
 	"gregor/internal/network/server"
 )
 
-// InitializeShareGroupState, ReadShareGroupState, DeleteShareGroupState: version 0. WriteShareGroupState, ReadShareGroupStateSummary:
-// versions 0-1 (KIP-932; KIP-1226 the count for the lag in 1). Other brokers send them to this broker's share coordinator.
+// InitializeShareGroupState, ReadShareGroupState, DeleteShareGroupState: version 0.
+// WriteShareGroupState, ReadShareGroupStateSummary: versions 0-1 (KIP-932; KIP-1226 count of
+// completed deliveries in 1). Other brokers send these requests to this broker's share coordinator.
 func (b *Broker) shareGroupState(_ context.Context, r *server.Request) {
 	b.answerOnWorker(r, func() kmsg.Response { return b.shares.Coordinate(r.Body) })
 }

@@ -63,7 +63,9 @@ func (b *Broker) shareOffsets(c caller, asked kmsg.DescribeShareGroupOffsetsRequ
 	return g
 }
 
-// readShareOffset asks the share coordinator for the start, and the leader for the end. Without the leader the lag is unknown.
+// readShareOffset fills in p with the start offset from the share coordinator, and with the lag,
+// for which it asks the partition's leader for the end offset. If the leader does not answer, the
+// lag is -1.
 func (b *Broker) readShareOffset(ctx context.Context, key sharestate.Key, topic string, p *shareOffsetsPartition) {
 	p.StartOffset, p.Lag = -1, -1
 	s := b.shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: key})

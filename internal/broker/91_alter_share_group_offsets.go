@@ -23,7 +23,9 @@ func (b *Broker) alterShareGroupOffsets(_ context.Context, r *server.Request) {
 	})
 }
 
-// changeShareOffsets asks the group, and then the share coordinators. It blocks. A request that has failed can be repeated.
+// changeShareOffsets alters or deletes the offsets of a share group. It passes the request to the
+// group coordinator, and then applies the resulting changes at the share coordinators. It blocks. A
+// failed request is safe to retry.
 func (b *Broker) changeShareOffsets(r *server.Request) (kmsg.Response, sharestate.Result) {
 	id := authorize.GroupOf(r.Body)
 	if id == "" {

@@ -18,12 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// auditClient says who a caller is, and where.
+// auditClient returns the identity and address of a caller for an audit event.
 func (n *node) auditClient(c caller) audit.Client {
 	client := audit.Client{Principal: c.Client.Principal, Address: strings.TrimPrefix(c.Host, "/"), ClientID: c.ClientID}
 	switch {
 	case c.Conn == nil:
-	case c.Forwarded: // an Envelope has no port, listener or token of its client
+	case c.Forwarded: // an Envelope does not carry the client's port, listener or token
 		client.ForwardedBy, client.ForwardedFrom = c.Conn.Principal(), strings.TrimPrefix(c.Conn.ClientHost(), "/")
 	default:
 		client.Listener, client.Token = c.Conn.Listener(), c.Conn.TokenID()
@@ -56,16 +56,19 @@ func (n *node) onLogin() func(*server.Conn, server.LoginResult) {
 	}
 }
 
-// auditChange has a request recorded when it ends, if its row in the table says that it changes something. It comes before the
-// authorization, which takes out of the request what the client may not do.
+// auditChange arranges for a request to be written to the audit log when it ends, if its API
+// changes something. It must run before authorization, which removes the denied parts from the
+// request: the audit event has to show these attempts too.
 func (n *node) auditChange(r *server.Request) {
 	if n.changes[r.Key] != change.None && !n.isRoutine(r) {
 		r.Observe = n.beginChange(n.caller(r), r.Body, false)
 	}
 }
 
-// beginChange returns the function that records a request with its response, or nil if there is nothing to record. That function
-// suits [server.Request.Observe]: the node that answers the client confirms a change only when its event is stored.
+// beginChange returns a function that writes a request and its response to the audit log, or nil if
+// there is nothing to record. That function may in turn return wait, which blocks until the event
+// is stored. Through [server.Request.Observe], wait delays the reply, so that a change is confirmed
+// only after it was audited.
 func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg.Response) (wait func()) {
 	if n.audit == nil {
 		return nil
@@ -86,7 +89,8 @@ func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg
 	}
 }
 
-// tokenID returns the id of the token with an HMAC, among those that a principal may renew or expire, or "".
+// tokenID returns the id of the delegation token with the given HMAC. It searches only the tokens
+// that the principal may renew or expire, and returns "" if none matches.
 func (n *node) tokenID(image *metadata.Image, principal string, mac []byte) string {
 	secret := n.config.Load().String(token.SecretKey)
 	for t := range image.DelegationTokens() {
@@ -98,7 +102,8 @@ func (n *node) tokenID(image *metadata.Image, principal string, mac []byte) stri
 	return ""
 }
 
-// createAutomatically asks the controller for topics that are missing for a client, and records that.
+// createAutomatically sends a CreateTopics request to the controller, and records it in the audit
+// log as an automatic creation on behalf of client.
 func (b *Broker) createAutomatically(ctx context.Context, client caller, from Caller, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
 	record := b.beginChange(client, req, true)
 	b.controller.Do(ctx, from, req, func(resp kmsg.Response) {
@@ -109,21 +114,26 @@ func (b *Broker) createAutomatically(ctx context.Context, client caller, from Ca
 	})
 }
 
-// isRoutine reports whether a request is the ordinary work of a consumer or a broker, although administrators use its API too.
+// isRoutine reports whether an OffsetCommit or WriteTxnMarkers request is the ordinary work of a
+// consumer or a broker. Only administrative uses of these APIs are audited.
 func (n *node) isRoutine(r *server.Request) bool {
 	switch req := r.Body.(type) {
 	case *kmsg.OffsetCommitRequest:
 		return req.Generation >= 0 || r.Conn.State.(*connState).commits.isRoutine(req.Group, n.now())
 	case *kmsg.WriteTxnMarkersRequest:
-		// The client ids of coordinators, here and in Apache Kafka. They count only for a principal that may act as a broker.
+		// Recognize the client ids of the transaction coordinators of gregor and Apache Kafka. Any
+		// client can choose such an id to evade the audit log, so the principal must also have
+		// ClusterAction.
 		coordinator := strings.HasPrefix(r.ClientID, "broker-") && (strings.HasSuffix(r.ClientID, "-transactions") || strings.HasSuffix(r.ClientID, "-txn-marker-sender"))
 		return coordinator && n.caller(r).SeesCluster(toAct)
 	}
 	return false
 }
 
-// commitSeries counts the commits that one connection makes for a group without being a member. An administrator's reset is such a
-// commit, but so is each commit of a consumer that assigns partitions to itself. Only the consumer goes on for ever.
+// commitSeries counts the consecutive offset commits that a connection makes for a group without
+// being a member. Such a commit may be an administrator's offset reset, or come from a consumer
+// that assigns its own partitions. Only a consumer keeps committing, so only the first
+// recordedCommits of a series are audited.
 type commitSeries struct {
 	group string
 	count int
@@ -132,7 +142,7 @@ type commitSeries struct {
 
 const (
 	recordedCommits = 10
-	commitPause     = 10 * time.Minute // ends a series
+	commitPause     = 10 * time.Minute // a longer pause between commits starts a new series
 )
 
 func (s *commitSeries) isRoutine(group string, now time.Time) bool {
@@ -143,8 +153,9 @@ func (s *commitSeries) isRoutine(group string, now time.Time) bool {
 	return s.count > recordedCommits
 }
 
-// mayWriteTo reports whether a client may write to a topic. Only brokers write to the audit log's topic, and they need no ACL for it.
-// An ACL that allows writing to all topics does not let anybody forge events.
+// mayWriteTo reports whether a client may write to a topic. The audit log's topic requires
+// ClusterAction instead of Write. So brokers need no extra ACL for it, and an ACL that allows
+// writing to all topics does not let a client forge audit events.
 func (n *node) mayWriteTo(c caller, topic string) bool {
 	if topic != "" && topic == n.audit.Topic() {
 		return c.MayCluster(toAct)
@@ -152,7 +163,8 @@ func (n *node) mayWriteTo(c caller, topic string) bool {
 	return c.May(toWrite, topics, topic)
 }
 
-// IsOrdinaryTopic reports whether a topic can have a name, and producers can write to it.
+// IsOrdinaryTopic reports whether name is a valid topic name that is not reserved for a coordinator
+// or the metadata log.
 func IsOrdinaryTopic(name string) bool {
 	return validTopicName(name) && !ident.IsInternal(name) && name != ident.MetadataTopic
 }

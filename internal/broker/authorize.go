@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Short names for the tables of APIs.
+// Short names of ACL operations and resource types, which keep the API tables readable.
 const (
 	toRead            = kmsg.ACLOperationRead
 	toWrite           = kmsg.ACLOperationWrite
@@ -39,7 +39,8 @@ const (
 // noTopic is the error code for a topic that the client may not use.
 var noTopic = kerr.TopicAuthorizationFailed.Code
 
-// api is a row of a table: how the server serves an API, what a client must be allowed to do for it, and what it changes.
+// api is a row of an API table. It combines the handler and its versions, the authorization rule,
+// and the kind of change that the audit log records.
 type api struct {
 	server.API
 	needs   authorize.Rule
@@ -56,12 +57,13 @@ func (n *node) caller(r *server.Request) caller {
 	return c
 }
 
-// callerAt returns a client that sends a request with this key from a host, such as "/127.0.0.1".
+// callerAt returns the caller for a principal that sends a request with the given API key. host has
+// the form "/127.0.0.1".
 func (n *node) callerAt(principal, host string, key int16) caller {
 	return caller{Node: (*authorizingNode)(n), Authorizer: n.authorizer, Client: acl.Client{Principal: principal, Addr: acl.AddrOf(host)}, Host: host, Key: key}
 }
 
-// authorizingNode is a node as an [authorize.Node].
+// authorizingNode adapts a node to the interface [authorize.Node].
 type authorizingNode node
 
 func (n *authorizingNode) Image() *metadata.Image { return n.image() }
@@ -75,10 +77,12 @@ func (n *authorizingNode) SchemaRegistry() (topic, group string) {
 	return v.String("schema.registry.topic"), v.String("schema.registry.group.id")
 }
 
-// LogDenial writes one line a minute for each client, operation and resource, and likewise one event of the audit log.
+// LogDenial writes a denial to the log and to the audit log, at most once a minute for each client,
+// operation and resource.
 //
-// Each request and operation is a class with a share of its own, and so are the topics that exist. So a client cannot hide a denial
-// behind many others that are easier to cause, or behind names that it has made up.
+// Each combination of API and operation has its own rate limit, and existing topics are counted
+// apart from unknown topics. So a client cannot hide a denial in a flood of denials for another API
+// or for invented topic names.
 func (n *authorizingNode) LogDenial(c caller, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string, reason acl.Reason) {
 	resource := acl.Resource(kind, name)
 	class := "denials of " + acl.OperationName(op) + " in " + kmsg.NameForKey(c.Key)
@@ -102,8 +106,8 @@ func (n *authorizingNode) LogDenial(c caller, op kmsg.ACLOperation, kind kmsg.AC
 	}
 }
 
-// tableOf makes the server's table. It panics if a row has no rule, or does not say what it changes: an API that nobody thought about
-// must not be served.
+// tableOf builds the server's API table from rows. It panics if a row lacks an authorization rule
+// or a kind of change, so that a new API cannot be served unprotected or unaudited by mistake.
 func (n *node) tableOf(rows []api) *server.Table {
 	n.rules = make(map[int16]authorize.Rule, len(rows))
 	n.changes = make(map[int16]*change.Kind, len(rows))
@@ -122,15 +126,19 @@ func (n *node) tableOf(rows []api) *server.Table {
 	return server.NewTable(apis...)
 }
 
-// authorize applies the rule of a request. It reports whether the request goes on to its function.
+// authorize applies the authorization rule of a request, and reports whether the handler should
+// run. If it returns false, it has already ended the request.
 func (n *node) authorize(r *server.Request) bool {
 	if key := kmsg.Key(r.Key); n.isBroker && (key == kmsg.Produce || key == kmsg.Fetch) {
-		return true // their handlers check the permissions, and the caller below would allocate
+		// The broker's Produce and Fetch handlers check permissions themselves, which avoids
+		// allocating a caller. A Fetch on a controller listener reads the metadata log, and must
+		// not take this shortcut.
+		return true
 	}
 	c := n.caller(r)
 	refusal, amend := n.rules[r.Key](&c, r.Body)
 	if refusal != nil {
-		if n.table.Find(r.Key).Private { // its responses have no place for an error
+		if n.table.Find(r.Key).Private { // private APIs have no common error field
 			r.DropConn("requests between nodes need CLUSTER_ACTION")
 		} else {
 			r.Reply(refusal)
@@ -141,7 +149,8 @@ func (n *node) authorize(r *server.Request) bool {
 	return true
 }
 
-// beforeHandler returns what the server does with each request before its function, or nil without an authorizer and an audit log.
+// beforeHandler returns the hook that audits and authorizes each request before its handler runs.
+// It returns nil if there is neither an authorizer nor an audit log.
 func (n *node) beforeHandler() func(*server.Request) bool {
 	switch {
 	case n.audit != nil:

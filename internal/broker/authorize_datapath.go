@@ -8,9 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Produce asks for each topic on its own, as Fetch does, so that a permission costs no memory.
+// Produce, like Fetch, checks the permission for each topic in its handler, because an
+// [authorize.Rule] would allocate for every request.
 
-// mayUseTransaction returns an error if there are records of a transaction whose id the client may not write to.
+// mayUseTransaction returns an error if the request contains a transactional batch and the client
+// lacks Write on the transactional id.
 func (p *produceState) mayUseTransaction() *kerr.Error {
 	if p.b.authorizer == nil || p.TransactionID == nil {
 		return nil
@@ -29,14 +31,19 @@ func (p *produceState) mayUseTransaction() *kerr.Error {
 	return nil
 }
 
-// permission is the last topic that a connection was allowed to write to. It holds until the ACLs change.
+// permission caches the last topic that a connection was allowed to write to. It is valid until the
+// ACLs or the principal change.
 type permission struct {
 	acls      *acl.Index
 	principal string
-	topic     []byte // the name, because a restored topic may have an old id under another name
+	// topic is the topic's name. The id would be an unsafe key, because a restored topic may keep
+	// its id under a name with other ACLs.
+	topic []byte
 }
 
-// mayWrite reports whether the client may write to a topic. It is true for an id that does not exist, which is answered as such.
+// mayWrite reports whether the client may write to a topic. It returns true for an unknown topic
+// id, so that the client gets UNKNOWN_TOPIC_ID. If a replica is found for that id after all, append
+// checks again.
 func (p *produceState) mayWrite(t *kmsg.ProduceRequestTopic) bool {
 	if p.b.authorizer == nil {
 		return true
@@ -49,6 +56,8 @@ func (p *produceState) mayWriteNamed(topic string) bool {
 	if p.b.authorizer == nil {
 		return true
 	}
+	// The ACL index is immutable, and is loaded before the check. If the ACLs change during the
+	// check, the result is cached under the old index, and the next request checks again.
 	last, acls, principal := &p.conn().writable, p.b.authorizer.Index(), p.request.Conn.Principal()
 	if last.acls == acls && last.principal == principal && string(last.topic) == topic {
 		return true

@@ -29,7 +29,9 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 			failed[name] = kerr.InvalidTopicException.Code
 			continue
 		}
-		if name == ident.RemoteLogTopic { // with the defaults of ordinary topics it would have too few replicas
+		// Tiered storage creates this topic itself. With the defaults of ordinary topics it would
+		// have too few replicas.
+		if name == ident.RemoteLogTopic {
 			failed[name] = kerr.UnknownTopicOrPartition.Code
 			continue
 		}
@@ -45,7 +47,7 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 			case 0, kerr.TopicAlreadyExists.Code:
 				// LEADER_NOT_AVAILABLE applies until this broker has the topic's metadata.
 				failed[t.Topic] = kerr.LeaderNotAvailable.Code
-			case kerr.RequestTimedOut.Code, kerr.NotController.Code, kerr.ThrottlingQuotaExceeded.Code: // the client asks again
+			case kerr.RequestTimedOut.Code, kerr.NotController.Code, kerr.ThrottlingQuotaExceeded.Code: // temporary errors: make the client retry
 				failed[t.Topic] = kerr.LeaderNotAvailable.Code
 			case kerr.InvalidReplicationFactor.Code:
 				failed[t.Topic] = t.ErrorCode
@@ -58,7 +60,8 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 	})
 }
 
-// warnOfTooFewBrokers logs the controller's reason, such as a cordon. The answer to the client has only room for an error code.
+// warnOfTooFewBrokers logs why the controller found too few brokers for a topic, for example
+// because of cordoned log directories. The client's response can carry only an error code.
 func (b *Broker) warnOfTooFewBrokers(t kmsg.CreateTopicsResponseTopic) {
 	reason := *cmp.Or(t.ErrorMessage, &kerr.InvalidReplicationFactor.Description)
 	if times, ok := b.server.MayLog(logging.Source{}, "automatic topics", reason); ok {
@@ -81,7 +84,8 @@ func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 		}
 		return t
 	}
-	// The controller uses its own values for what this broker does not configure.
+	// -1 selects the controller's default. It is overridden only by a setting that is explicitly
+	// configured on this broker.
 	t.NumPartitions, t.ReplicationFactor = -1, -1
 	if v.Source("num.partitions") != config.SourceDefault {
 		t.NumPartitions = v.Int32("num.partitions")
@@ -102,7 +106,8 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, configs map[strin
 	return b.createTopics(ctx, caller{ClientID: "broker"}, Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: b.authorizer != nil}, req)
 }
 
-// createTopics blocks, and returns the first error. It is not an error if a topic already exists.
+// createTopics creates the topics of req, waits for the result, and returns the first error. A
+// topic that already exists is not an error.
 func (b *Broker) createTopics(ctx context.Context, client caller, from Caller, req *kmsg.CreateTopicsRequest) error {
 	answered := make(chan kmsg.Response, 1)
 	b.createAutomatically(ctx, client, from, req, func(resp kmsg.Response) { answered <- resp })
@@ -119,7 +124,8 @@ func (b *Broker) createTopics(ctx context.Context, client caller, from Caller, r
 	}
 }
 
-// topicNotCreated is the controller's answer about a topic. Its code tells whether another try can succeed.
+// topicNotCreated is the error for a topic that the controller refused to create. It wraps the
+// Kafka error, so callers can decide whether to retry.
 type topicNotCreated struct {
 	topic, reason string
 	code          *kerr.Error

@@ -43,29 +43,34 @@ type Options struct {
 	Txns       *txn.Service
 	Shares     *share.Manager
 	Private    []PrivateAPI
-	// Validator serves the topics with schema validation.
+	// Validator checks the records that are produced to topics with schema validation.
 	Validator Validator
 	// SchemasTopic returns the request with which the schema registry creates its topic.
 	SchemasTopic func(name string) kmsg.CreateTopicsRequestTopic
-	// KRaftVersion returns the level of the feature kraft.version; nil: 0.
+	// KRaftVersion returns the level of the feature kraft.version. If it is nil, the level is 0.
 	KRaftVersion func() int16
 	// CheckSecurity returns an error if the open listeners cannot work with a changed configuration. nil: no check.
 	CheckSecurity func(*config.Values) error
-	// Logins is shared with the other servers of the node; nil: each listener reads its keys when a login needs them.
+	// Logins is the login state that all servers of the node share. If it is nil, each listener
+	// loads its own keys when a login needs them.
 	Logins *login.Shared
 	// ControlPlane is set if the metadata is in ZooKeeper: then the broker also serves requests to the active
 	// controller.
 	ControlPlane *ControlPlane
-	// Ready is closed when the broker may serve clients. Until then it answers only ApiVersions of other nodes, private
-	// APIs, and requests to the active controller. The others wait. nil: ready at once.
+	// Ready is closed when the broker may serve clients. Until then it answers only ApiVersions
+	// from other nodes, logins, private APIs and requests to the active controller, and all other
+	// requests wait. If Ready is nil, the broker serves at once.
 	Ready <-chan struct{}
-	// Authorizer decides what clients may do; nil: everything. Denials logs what it denies; nil: Logger.
-	Authorizer   *acl.Authorizer
-	Denials      *slog.Logger
-	Audit        *audit.Log // nil: off
-	Problems     *health.Board
-	AskNodes     AskNodes
-	TellSettings func(question, answer *kmsg.Tags) // adds to DescribeLogDirs what balancing compares; may be nil
+	// Authorizer decides what clients may do. If it is nil, everything is allowed.
+	Authorizer *acl.Authorizer
+	// Denials receives the log lines about denied requests. The default is Logger.
+	Denials  *slog.Logger
+	Audit    *audit.Log // nil disables the audit log
+	Problems *health.Board
+	AskNodes AskNodes
+	// TellSettings adds the broker settings that the balancer compares to the tagged fields of a
+	// DescribeLogDirs response. It may be nil.
+	TellSettings func(question, answer *kmsg.Tags)
 	Logger       *slog.Logger
 	Now          func() time.Time
 	// ActiveController returns the id of the active controller, or -1. It may be nil.
@@ -92,17 +97,17 @@ type Broker struct {
 	views       clientview.Cache
 	searches    searchQueue
 	producerIDs producerIDs
-	failures    health.Recent // see ReportProblems
-	shareWork   groupLocks    // see changeShareState
+	failures    health.Recent // recent failures, for ReportProblems
+	shareWork   groupLocks    // serializes changeShareState for each group
 	telemetry   telemetry.Receiver
 	produces    sync.Pool         // finished Produce requests for reuse
-	appendsPool sync.Pool         // of *postponedAppends
+	appendsPool sync.Pool         // *postponedAppends for reuse
 	control     *zooKeeperControl // nil unless the metadata is in ZooKeeper
 
 	fetchMaxBytes atomic.Int32 // fetch.max.bytes, cached because every Fetch reads it
 	unsubscribe   func()
 
-	tellSettings func(question, answer *kmsg.Tags) // may be nil
+	tellSettings func(question, answer *kmsg.Tags) // Options.TellSettings; may be nil
 }
 
 // New returns a broker without listeners.
@@ -158,7 +163,7 @@ func New(o Options) *Broker {
 
 func (b *Broker) configure(_, v *config.Values) { b.fetchMaxBytes.Store(v.Int32("fetch.max.bytes")) }
 
-// startWorker is server.Start for the parts that are made before the server.
+// startWorker calls b.server.Start. It can be handed to components before b.server is set.
 func (b *Broker) startWorker(f func()) bool { return b.server.Start(f) }
 
 // ProbeBrokers checks which unfenced brokers are still alive. A controller that has just become active calls it,

@@ -21,14 +21,14 @@ var probeDelays = []time.Duration{0, 20 * time.Millisecond, 50 * time.Millisecon
 
 const (
 	probeTimeout = time.Second
-	maxProbes    = 64 // at the same time
+	maxProbes    = 64 // the limit of concurrent probes
 )
 
 // brokerWatch detects that the process of a broker has ended, without waiting until its session expires: the connection
 // with the broker's heartbeats was lost, and its address refuses connections. Only a refused connection is proof. A
 // host that does not answer, or a process that is paused, is fenced when its session expires.
 type brokerWatch struct {
-	self        int32 // not probed: the process of this controller cannot have ended
+	self        int32 // this node's id, which is never probed
 	server      *server.Server
 	image       func() *metadata.Image
 	active      func() bool
@@ -52,11 +52,12 @@ func (w *brokerWatch) noteConnection(c *server.Conn, broker int32) {
 	context.AfterFunc(c.Context(), func() { w.connectionLost(c, broker) })
 }
 
-// hasOtherProcess reports whether the registered process of a broker is alive, and is not the one on this connection. The
-// connection of a process that was killed is closed before the next one can start.
+// hasOtherProcess reports whether another live process is registered with the broker id, that is,
+// on an open connection other than c. A restarted broker is not mistaken for a duplicate, because a
+// process's connections close before its successor can start.
 func (w *brokerWatch) hasOtherProcess(c *server.Conn, broker int32) bool {
 	if broker == w.self {
-		return true // it reaches its own controller without a connection
+		return true // this node's own broker registers without a connection, so c is another process
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

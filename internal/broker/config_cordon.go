@@ -11,15 +11,18 @@ import (
 
 const (
 	cordonKey = "cordoned.log.dirs"
-	// cordonMarkPrefix begins the settings by which gregor decommission tells its cordon from the operator's.
+	// cordonMarkPrefix is the prefix of the marker settings that `gregor decommission` stores to
+	// distinguish its own value of cordoned.log.dirs from a value that the operator has set.
 	cordonMarkPrefix = "decommission.cordon."
 )
 
-// asCordonRemoval returns the changes for the controller if res only deletes the cordon of a broker that does not serve, and
-// gregor decommission has set all of that cordon. They also delete its marks, whose names a client cannot learn by then.
+// asCordonRemoval reports whether res only deletes cordoned.log.dirs of a fenced or unregistered
+// broker, and the operator has set no part of that value. If so, it returns res extended to delete
+// the marker settings of `gregor decommission`, which a client cannot list once the broker is down.
 //
-// Kafka's brokers refuse every change for another broker. This exception lets the command clean up without access to the
-// controllers' listener. It must not grow: a fenced broker may be alive, and then needs its other settings, such as key stores.
+// Kafka's brokers refuse every change for another broker. This exception lets the command clean up
+// without access to a controller listener. Do not extend it: a fenced broker may still be alive and
+// need its other settings, such as key stores.
 func asCordonRemoval(image *metadata.Image, res kmsg.IncrementalAlterConfigsRequestResource) (kmsg.IncrementalAlterConfigsRequestResource, bool) {
 	if res.ResourceType != kmsg.ConfigResourceTypeBroker || len(res.Configs) != 1 {
 		return res, false
@@ -43,7 +46,7 @@ func asCordonRemoval(image *metadata.Image, res kmsg.IncrementalAlterConfigsRequ
 			res.Configs = append(res.Configs, deletion)
 		}
 	}
-	// The command writes * only if the operator has cordoned nothing.
+	// `gregor decommission` writes "*" only if the operator had not cordoned any directory.
 	cordon, isCordoned := stored[cordonKey]
 	hasMarks := len(res.Configs) > 1
 	return res, !isCordoned || cordon == "*" && hasMarks

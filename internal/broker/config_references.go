@@ -7,13 +7,15 @@ import (
 	"gregor/internal/metadata"
 )
 
-// usesConfigOf reports whether the settings of a broker resource are those of a broker in this process, whose providers are known here.
+// usesConfigOf reports whether the named broker resource configures a broker in this process. Only
+// then can this node resolve ${...} references with that broker's config providers.
 func (n *node) usesConfigOf(name string) bool {
 	return n.isBroker || n.config.Load().Roles().Broker && (name == "" || name == strconv.Itoa(int(n.nodeID)))
 }
 
-// checkForOtherNode checks what a controller can know of a broker's settings. A reference that the broker cannot resolve blocks the
-// listeners there that use it.
+// checkForOtherNode validates the settings of a broker in another process, without resolving their
+// ${...} references. If that broker later fails to resolve a reference, it blocks its listeners
+// that use the setting.
 func (n *node) checkForOtherNode(name string, props map[string]string, named map[string]bool) error {
 	values := n.config.Load()
 	if err := config.ValidateBrokerUpdate(values, config.WithoutProviders(props), name != ""); err != nil {
@@ -27,8 +29,9 @@ func (n *node) checkForOtherNode(name string, props map[string]string, named map
 	return nil
 }
 
-// resolveChange returns the values that this broker would have after a change. Only the references that the request names must be
-// resolved: one that is stored and broken must not keep the operator from changing or deleting others.
+// resolveChange returns the configuration that this broker would have after a change. A ${...}
+// reference must resolve only if the request sets its key. A broken reference that is already
+// stored must not keep the operator from changing other keys.
 func (n *node) resolveChange(name string, props map[string]string, named map[string]bool) (*config.Values, error) {
 	source, defaults, own := config.SourceBroker, n.image().Config(metadata.BrokerConfig, ""), props
 	if name == "" {
@@ -46,7 +49,8 @@ func (n *node) resolveChange(name string, props map[string]string, named map[str
 			return nil, invalidBrokerConfig(err)
 		}
 		n.log.Warn("refused a setting that cannot be resolved", "key", u.Key, "error", u.Cause.Error())
-		// The cause would tell which files and variables this broker has.
+		// The cause is only logged, because it would reveal to the client which files and
+		// environment variables exist.
 		return nil, invalidRequest("%s has a ${...} that broker %d cannot resolve with the config.providers of its properties file; its log has the cause", u.Key, n.nodeID)
 	}
 	return next, nil

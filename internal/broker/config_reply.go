@@ -9,11 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// replyToAlter answers a change of settings. It does not block. A change of a group is answered when the other brokers have it too:
-// a program starts its consumers next, and a leader with the old share.auto.offset.reset would skip records for good.
+// replyToAlter sends the response to a configuration change. It does not block. If a group's
+// configuration has changed, the response is delayed until the other brokers have applied the
+// change. The client may start its consumers next, and a partition leader with the old
+// share.auto.offset.reset would skip records permanently.
 //
-// The leader cannot wait instead, because a failover would lose a start that is not stored yet. Nor can the controller, whose later
-// answers to this broker would wait as well.
+// The partition leader cannot do the waiting instead, because a failover would lose the start
+// offset that it has not stored yet. Nor can the controller, because its later responses to this
+// broker would be delayed too.
 func (n *node) replyToAlter(r *server.Request, resp kmsg.Response, answers []alterAnswer, validateOnly bool) {
 	changesGroup := !validateOnly && slices.ContainsFunc(answers, func(a alterAnswer) bool {
 		return a.kind == kmsg.ConfigResourceTypeGroupConfig && a.code == 0
@@ -31,7 +34,8 @@ func (n *node) replyToAlter(r *server.Request, resp kmsg.Response, answers []alt
 	}
 }
 
-// awaitOtherBrokers waits until the brokers in service have the metadata that this one has.
+// awaitOtherBrokers waits until all unfenced brokers have applied the metadata up to this broker's
+// offset.
 func (n *node) awaitOtherBrokers() {
 	image := n.image()
 	var others []kmsg.Requestor

@@ -9,9 +9,10 @@ import (
 // controlPlane answers requests of brokers to the active controller. In a cluster with a quorum of controllers,
 // [ControllerListener] serves them. If the metadata is in ZooKeeper, a Broker does: see [ControlPlane].
 type controlPlane struct {
-	node  // its controller is the one of this node
+	node  // node.controller is the local controller, not a forwarder
 	watch *brokerWatch
-	// local answers at the commit. The broker that sends an Envelope waits for the change by itself.
+	// local is this node's controller. It replies as soon as a change is committed, which suffices
+	// for an Envelope: the forwarding broker itself waits until it has applied the change.
 	local Controller
 	// enveloped is the table of APIs whose requests may come in an Envelope.
 	enveloped *server.Table

@@ -16,11 +16,12 @@ import (
 // Envelope and similar requests use the inter-broker listener, or the one of control.plane.listener.name. All fields
 // but Dial and Committed are required.
 type ControlPlane struct {
-	Listener   string // name of that listener
+	Listener   string // the name of the listener that serves requests to the controller
 	Controller LocalController
 	Leader     func() int32 // returns the active controller, -1 if there is none
 	Dial       peer.Dialer  // connects to brokers to check whether they are alive; nil: TCP
-	// Committed returns the controller's image, which may be ahead of the broker's; nil: that of the broker.
+	// Committed returns the controller's image, which may be ahead of the broker's image. If it is
+	// nil, the broker's image is used.
 	Committed func() *metadata.Image
 }
 

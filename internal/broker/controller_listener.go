@@ -38,17 +38,19 @@ type ControllerOptions struct {
 	AskNodes AskNodes
 	Loggers  Loggers
 	Dial     peer.Dialer // connects to brokers to check whether they are alive; nil: TCP
-	// Logins is shared with the other servers of the node; nil: each listener reads its keys when a login needs them.
+	// Logins is the login state that all servers of the node share. If it is nil, each listener
+	// loads its own keys when a login needs them.
 	Logins *login.Shared
-	// Authorizer decides what clients may do; nil: everything. Denials logs what it denies; nil: Logger.
+	// Authorizer decides what clients may do. If it is nil, everything is allowed.
 	Authorizer *acl.Authorizer
-	Denials    *slog.Logger
-	Audit      *audit.Log // nil: off
-	Logger     *slog.Logger
-	Now        func() time.Time
+	// Denials receives the log lines about denied requests. The default is Logger.
+	Denials *slog.Logger
+	Audit   *audit.Log // nil disables the audit log
+	Logger  *slog.Logger
+	Now     func() time.Time
 }
 
-// Quorum is the metadata log for other nodes.
+// Quorum is the part of the metadata log that a controller listener needs to serve other nodes.
 type Quorum interface {
 	ApacheVoters
 	journal.Quorum
@@ -59,7 +61,7 @@ type Quorum interface {
 type ControllerListener struct {
 	controlPlane
 	quorum   Quorum
-	failures health.Recent // see ReportProblems
+	failures health.Recent // recent failures, for ReportProblems
 }
 
 // NewController returns a ControllerListener without listeners.

@@ -1,28 +1,25 @@
-// Package broker answers Kafka's requests. Each API has a function in a file NN_name.go, where NN is its key, and a row in handlers.go.
-// [gregor/internal/network/server] accepts the connections and calls the functions; they must not block for long.
+// Package broker answers Kafka's requests. Each API has a handler in a file NN_name.go, where NN is
+// the API key, and a row in a table in handlers.go. The row lists the supported versions, the
+// permission that a client needs, and the change that the audit log records.
 //
-// There are three kinds of listeners, each with its own table of APIs:
+// A [Broker] serves clients and other brokers. A [ControllerListener] serves the listeners of a
+// controller. The requests that brokers send to the active controller are called the control plane.
+// A ControllerListener serves the control plane, unless the metadata is in ZooKeeper, in which case
+// every Broker does.
 //
-//	broker.go              Broker: clients and other brokers
-//	controller_listener.go ControllerListener: controllers of a quorum
-//	control_plane.go       requests of brokers to the active controller; control_zookeeper.go serves them on a Broker if the
-//	                       metadata is in ZooKeeper
+// # Rules for handlers
 //
-// The data path begins in 00_produce.go, and in 01_fetch.go, which calls package fetch:
+// [gregor/internal/network/server] calls the handlers of a connection one at a time, in the order
+// of the requests. A handler must not block, because it would delay the later requests of its
+// connection. To wait, it registers a callback or moves to a worker, which is a goroutine that the
+// server manages. Every request must end exactly once, by a reply or by being dropped. The server
+// sends the replies in the order of the requests.
 //
-//	produce_together.go                          one write for small requests that arrive at once
-//	produce_state.go, sequence_gaps.go           a Produce request, and the batches after a refused one
-//	produce_schemas.go                           topics whose records must name a registered schema
-//	remote_searches.go                           the searches of ListOffsets in tiered storage
-//	quotas.go                                    what clients may use
+// The authorization rule of a row runs before the handler, and removes the denied parts from the
+// request. Only the handlers whose rule is [authorize.CheckedByHandler] have to check permissions
+// themselves.
 //
-// Metadata and DescribeTopicPartitions get their partitions from package clientview.
-//
-// What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce.
-// audit.go records logins and changes in the audit log.
-//
-// Changes of a broker's settings also use listener_check.go, config_references.go and config_cordon.go.
-//
-// Groups also use groups.go, group_work.go, group_locks.go and group_changelogs.go (what they need from other nodes),
-// large_answers.go and share_session.go. problems.go reports what keeps failing for them.
+// Produce and Fetch requests are decoded without copying: their strings and records point into a
+// buffer that is reused. Clone any string that must outlive the request. To follow the path of a
+// record, start at 00_produce.go and 01_fetch.go.
 package broker

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// refused is an error of Kafka with its own message.
+// refused is a Kafka error with a custom message for the client.
 type refused struct {
 	kafka *kerr.Error
 	text  string
@@ -22,7 +22,7 @@ func errorCode(err error) int16 {
 	return code
 }
 
-// errorOf also returns the message for the client, nil if there is none.
+// errorOf is like errorCode, but also returns the message for the client, or nil if there is none.
 func errorOf(err error) (code int16, message *string) {
 	if err == nil {
 		return 0, nil

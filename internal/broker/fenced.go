@@ -7,7 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// fencing is the state of a broker that knows that it is fenced, while its metadata stands still and says that it leads.
+// fencing corrects the metadata that clients see while this broker is fenced but receives no
+// metadata updates. Its last image would still name it as a leader.
 type fencing struct {
 	nodeID    int32
 	published func() *metadata.Image
@@ -15,11 +16,12 @@ type fencing struct {
 	last      atomic.Pointer[fencedImage]
 }
 
-// fencedImage is an image, and the same after the fencing.
+// fencedImage caches the result of afterFencing for the image before.
 type fencedImage struct{ before, after *metadata.Image }
 
-// SetFenced says whether this broker is fenced although its metadata may not say so. Such a broker refuses records, and names other
-// leaders. It closes its connections once, because a consumer that gets no error would not ask for the leader again.
+// SetFenced sets whether this broker is fenced, regardless of its metadata. A fenced broker refuses
+// produced records, and directs clients to other leaders. Fencing also closes the current
+// connections, because a consumer that gets no error would not look for the new leader.
 func (b *Broker) SetFenced(fenced bool) {
 	b.fencing.fenced.Store(fenced)
 	if fenced {
@@ -41,15 +43,18 @@ func (f *fencing) image() *metadata.Image {
 	return last.after
 }
 
-// afterFencing returns what the controller has most likely made of an image when it fenced a broker: the first other in-sync replica
-// leads. No replica acts on this guess. A client that is sent to the wrong broker is refused there, and asks again. The fencing has
-// raised each of these leader epochs by at least one, so no client takes the true metadata for older than the guess.
+// afterFencing predicts the image after the controller has fenced broker id: each partition that it
+// led is now led by the first other in-sync replica.
+//
+// A wrong prediction is harmless. Only clients see it, and a client that reaches the wrong broker
+// is refused and refreshes its metadata. The real fencing has raised each of these leader epochs by
+// at least one, as the prediction does, so no client discards the real metadata as stale.
 func afterFencing(image *metadata.Image, id int32) *metadata.Image {
 	self := image.Broker(id)
 	if self == nil || self.Fenced {
 		return image
 	}
-	// The records name only what the image has, so Apply cannot fail.
+	// The records refer only to brokers and partitions of the image, so Apply cannot fail.
 	delta := metadata.NewDelta(image)
 	_ = delta.Apply(&metadata.BrokerRegistrationChangeRecord{BrokerID: id, BrokerEpoch: self.Epoch, Fenced: 1})
 	for t := range image.Topics() {

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// measureChangelogs tells a streams group how large its changelogs are. It blocks.
+// measureChangelogs measures the sizes of a streams group's changelog topics, and reports them to
+// the group coordinator. It blocks.
 func (b *Broker) measureChangelogs(w group.Work) {
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
 	defer cancel()

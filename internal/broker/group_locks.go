@@ -5,7 +5,8 @@ import (
 	"sync"
 )
 
-// groupLocks has a lock for each group that is in use. Those who wait for one get it in the order in which they came.
+// groupLocks provides one lock per group id. A lock exists only while it is in use, and waiters
+// acquire it in order of arrival.
 type groupLocks struct {
 	mu sync.Mutex
 	of map[string]*groupLock
@@ -13,10 +14,11 @@ type groupLocks struct {
 
 type groupLock struct {
 	held  chan struct{} // has an element while the lock is held
-	users int           // hold it or wait for it
+	users int           // goroutines that hold the lock or wait for it
 }
 
-// lock returns nil if ctx ends first.
+// lock acquires the lock of a group, and returns the function that releases it. It returns nil if
+// ctx ends first.
 func (l *groupLocks) lock(ctx context.Context, group string) (unlock func()) {
 	g := l.addUser(group)
 	select {

@@ -25,7 +25,8 @@ const stateTimeout = 10 * time.Second
 
 const lateText = "The share coordinators have not answered in time."
 
-// inParallel calls f for 0 to n-1, some at a time, with a context that ends after stateTimeout.
+// inParallel calls f for each i from 0 to n-1 with bounded concurrency, and waits for all calls.
+// Their context ends after stateTimeout.
 func (b *Broker) inParallel(n int, f func(ctx context.Context, i int)) {
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
 	defer cancel()
@@ -41,12 +42,9 @@ func (b *Broker) inParallel(n int, f func(ctx context.Context, i int)) {
 	wg.Wait()
 }
 
-// changeShareState does the work of a share group at the share coordinators, and tells the group what has succeeded. It blocks, and
-// returns the first failure.
-//
-// The changes of one group take turns. Otherwise a deletion could overtake an initialization or a reset that waits for a share
-// coordinator, and the next group of that name would start at the position which that leaves behind. If the group moves to
-// another broker, the share coordinators refuse the rest of this work, because it has the old epoch.
+// changeShareState initializes, resets, deletes or checks the state of a share group's partitions
+// at the share coordinators, as w specifies, and reports the outcome to the group coordinator. It
+// blocks, and returns the first failure.
 func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	if len(w.Check) > 0 {
 		b.checkShareState(w)
@@ -61,6 +59,11 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	}
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
 	defer cancel()
+	// The changes of one group run one at a time. Otherwise a deletion could overtake an
+	// initialization or a reset that still waits for a share coordinator. The late write would
+	// leave a start offset behind, which the next group of that name would inherit. If the group
+	// moves to another broker, this lock does not help, but the share coordinators refuse the
+	// remaining writes because they carry the old epoch.
 	unlock := b.shareWork.lock(ctx, w.Group)
 	if unlock == nil {
 		b.finish(group.Work{Group: w.Group, Error: lateText})
@@ -105,7 +108,9 @@ func (b *Broker) carryOutShareWork(w group.Work, epoch int32) (failed sharestate
 	if w.Reset {
 		initialize = b.resetShareState
 	}
-	replaced := w.Delete // also those that fail: the coordinator may have done it
+	// replaced includes the partitions whose request fails, because the share coordinator may have
+	// applied it anyway.
+	replaced := w.Delete
 	if w.Reset {
 		replaced = slices.Concat(replaced, w.Initialize)
 	}
@@ -141,14 +146,16 @@ func (b *Broker) askShareCoordinators(w *group.Work, epoch int32, op sharestate.
 	return results
 }
 
-// createShareState initializes a partition unless it has a position. The result has the state epoch that it found.
+// createShareState initializes the share state of a partition, unless it already has a start
+// offset. The result contains the state epoch that was found.
 //
-// That a group does not list a partition as initialized does not prove that it has no position: the last step of an initialization or of
-// a reset may have been lost, and Apache Kafka forgets all partitions of a request if one of them fails. A share coordinator of Kafka
-// overwrites whatever it has, so this asks first. KeepPosition covers the time between the two requests, in which another attempt may
-// succeed and consumers begin.
+// A partition may have a start offset although the group does not list it as initialized: the last
+// step of an initialization or reset may have been lost, and Apache Kafka forgets all partitions of
+// a request if one fails. Kafka's share coordinator overwrites existing state, so createShareState
+// reads the state first. KeepPosition protects the time between the read and the write, in which
+// another attempt may succeed and consumers may start.
 func (b *Broker) createShareState(ctx context.Context, e sharestate.Event) sharestate.Result {
-	if ctx.Err() != nil { // nobody would wait for the summary
+	if ctx.Err() != nil { // do not send a request that has already timed out
 		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: lateText}
 	}
 	found := b.shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: e.Key})
@@ -165,7 +172,8 @@ func (b *Broker) createShareState(ctx context.Context, e sharestate.Event) share
 	return r
 }
 
-// resetShareState gives a partition a new position. If that is fenced, the result has the state epoch that a repetition needs.
+// resetShareState sets a new start offset for a partition. After FENCED_STATE_EPOCH, the result
+// contains the current state epoch for the retry.
 func (b *Broker) resetShareState(ctx context.Context, e sharestate.Event) sharestate.Result {
 	r := b.shares.State(ctx, e)
 	if r.Err == kerr.FencedStateEpoch {
@@ -174,7 +182,8 @@ func (b *Broker) resetShareState(ctx context.Context, e sharestate.Event) shares
 	return r
 }
 
-// checkShareState tells a group which of its partitions have no state. Those whose coordinator does not answer wait for the next check.
+// checkShareState reports to the group coordinator which partitions of w.Check have no share state.
+// A partition whose share coordinator does not answer is left to the next check.
 func (b *Broker) checkShareState(w group.Work) {
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
 	defer cancel()
@@ -189,7 +198,8 @@ func (b *Broker) checkShareState(w group.Work) {
 	}
 }
 
-// createInternalTopics creates the topics of a streams group in the name of the member whose heartbeat missed them. It blocks.
+// createInternalTopics creates the missing internal topics of a streams group, with the permissions
+// of the member that sent the heartbeat. It blocks.
 func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(stateTimeout.Milliseconds())}
 	for _, t := range w.Create {
@@ -214,7 +224,7 @@ func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 	b.finish(w)
 }
 
-// finish tells a group the outcome of its work.
+// finish reports the outcome of w to the group coordinator, and waits until the outcome is stored.
 func (b *Broker) finish(w group.Work) *kerr.Error {
 	if w.Error == "" {
 		b.failures.Clear(health.GroupBlocked, w.Group)

@@ -11,13 +11,14 @@ import (
 	"gregor/internal/network/server"
 )
 
-// groupCaller returns the client that the group coordinator answers.
+// groupCaller describes the sender of a request for the group coordinator.
 func groupCaller(r *server.Request) group.Caller {
 	return group.Caller{ClientID: r.ClientID, ClientHost: r.Conn.ClientHost(), Version: r.Version}
 }
 
-// askGroup passes a request about one consumer, share or streams group to its coordinator. The answer does not wait for the work that
-// follows from it: the member sees the outcome in a later heartbeat.
+// askGroup passes a request about one consumer, share or streams group to the group coordinator.
+// Follow-up work, such as creating topics, starts after the reply. The member sees its outcome in a
+// later heartbeat.
 func (b *Broker) askGroup(r *server.Request, kind group.Kind) {
 	from, c, who := groupCaller(r), b.caller(r), callerOf(r)
 	if c.Authorizer != nil {
@@ -44,7 +45,7 @@ func (b *Broker) answerOnWorker(r *server.Request, answer func() kmsg.Response) 
 	}
 }
 
-// awaitCallback starts something and blocks until its callback.
+// awaitCallback calls start, blocks until done is called, and returns the arguments of done.
 func awaitCallback[A, B any](start func(done func(A, B))) (a A, b B) {
 	called := make(chan struct{})
 	start(func(gotA A, gotB B) {
@@ -65,7 +66,8 @@ func describeGroup[R kmsg.Response](b *Broker, c caller, kind group.Kind, id str
 	return resp, err
 }
 
-// distinct removes repeated names: the description of a group can be a million times as long as its name.
+// distinct removes duplicates from names in place, and keeps the order. Handlers use it so that a
+// small request cannot ask for the same large description many times.
 func distinct(names []string) []string {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(names, func(name string) bool {

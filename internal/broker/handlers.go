@@ -10,14 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The tables of APIs define which requests each kind of listener serves, in which versions, and with which function.
-// ApiVersions and docs/compatibility.md are generated from them, so add a row only when its function works. The
-// versions are those of Apache Kafka 4.4.0. A function is in the file NN_name.go, where NN is the API's key. Rows with
-// forward have no file, because the active controller answers.
+// The API tables define which requests each kind of listener serves, in which versions, and with
+// which handler. ApiVersions and docs/compatibility.md are generated from them, so add a row only
+// when its handler works. The versions match Apache Kafka 4.4.0. A handler is in the file
+// NN_name.go, where NN is the API key. Rows whose handler is forward have no file, because the
+// active controller answers.
 //
-// Each row also says what a client needs for the API: a rule of package authorize, such as OnTopics(toRead): ACLs that allow reading
-// each topic of the request. Without an authorizer every client may do everything. Last, it says what the request changes, for the
-// audit log: a Kind of package change, or None.
+// The second column is the authorization rule. For example, OnTopics(toRead) requires Read on each
+// topic of the request. Without an authorizer every client may do everything. The third column is
+// the kind of change that the audit log records, or change.None.
 
 // apis returns the APIs for clients of brokers.
 func (b *Broker) apis() []api {

@@ -6,11 +6,13 @@ import (
 	"gregor/internal/network/server"
 )
 
-// maxEntriesInLoop is the size of the largest answer that is finished in the event loop of a coordinator.
+// maxEntriesInLoop is the largest number of entries for which a response is encoded on a
+// coordinator's event loop.
 const maxEntriesInLoop = 500
 
-// outsideLoopIfLarge wraps the callback of a coordinator. Callbacks run in its event loop, and a reply checks the permission for each
-// entry and encodes it. For an answer with many entries that moves to a worker, so that other groups do not wait.
+// outsideLoopIfLarge wraps reply so that a large response is sent from a worker. A coordinator runs
+// callbacks on its event loop, and replying authorizes and encodes every entry, which would delay
+// all other groups.
 func outsideLoopIfLarge[R kmsg.Response](b *Broker, r *server.Request, reply func(R)) func(R) {
 	return func(resp R) {
 		if entriesOf(resp) <= maxEntriesInLoop {

@@ -6,8 +6,9 @@ import (
 	"gregor/internal/config"
 )
 
-// checkListeners reports whether this broker can open and close listeners as the new properties require, while it runs.
-// Apache Kafka also accepts a new address for an open listener, but ignores it; here this is an error.
+// checkListeners returns an error if the running broker cannot change its listeners as next
+// requires. Apache Kafka accepts a new address for an open listener but ignores it; gregor refuses
+// it.
 func (n *node) checkListeners(next *config.Values) error {
 	old, err := n.config.Load().Listeners()
 	if err != nil {

@@ -11,17 +11,18 @@ import (
 	"gregor/internal/network/server"
 )
 
-// logins knows how the clients of each listener log in with SASL. It reads the settings when they have changed.
+// logins provides the SASL login rules of each listener, and rebuilds them when the configuration
+// changes.
 type logins struct {
 	n      *node
 	shared *login.Shared
 
 	mu         sync.Mutex
-	values     *config.Values // those that byListener was read from
+	values     *config.Values // the configuration from which byListener was built
 	byListener map[string]server.Login
 }
 
-// of returns how the clients of a listener log in, or nil if they need not.
+// of returns the login rules of a listener, or nil if the listener does not use SASL.
 func (l *logins) of(listener string) server.Login {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -41,7 +42,9 @@ func (l *logins) read(v *config.Values) {
 	}
 	var wrong error
 	next := map[string]server.Login{}
-	maps.Copy(next, l.byListener) // a listener that is being closed asks for a login until its end
+	// Keep the rules of removed listeners. Such a listener accepts connections until it is closed,
+	// and without rules it would admit them without a login.
+	maps.Copy(next, l.byListener)
 	for _, listener := range append(ls.Broker, ls.Controller...) {
 		if !strings.HasPrefix(listener.Protocol, "SASL_") {
 			delete(next, listener.Name)

@@ -30,20 +30,22 @@ type node struct {
 	// isBroker is false on controller listeners, which answer for all brokers.
 	isBroker     bool
 	kraftVersion func() int16
-	// checkSecurity tells whether the listeners could go on with an altered configuration; nil: they can.
+	// checkSecurity returns an error if the open listeners cannot work with a changed
+	// configuration. It may be nil.
 	checkSecurity func(*config.Values) error
 	authorizer    *acl.Authorizer          // nil: clients may do everything
 	denials       *slog.Logger             // logs denied requests
-	audit         *audit.Log               // nil: off
-	changes       map[int16]*change.Kind   // by API key
-	rules         map[int16]authorize.Rule // by API key
+	audit         *audit.Log               // nil if the audit log is disabled
+	changes       map[int16]*change.Kind   // the kind of audited change for each API key
+	rules         map[int16]authorize.Rule // the authorization rule for each API key
 	quotas        quotas
 	log           *slog.Logger
 	now           func() time.Time
 
 	table   *server.Table
-	apiKeys []kmsg.ApiVersionsResponseApiKey // of table; all responses share them
-	// keysFor chooses among apiKeys for one client. nil: every client is offered all.
+	apiKeys []kmsg.ApiVersionsResponseApiKey // the public APIs of table, shared by all ApiVersions responses
+	// keysFor returns the subset of apiKeys that is offered to a client. If it is nil, all APIs are
+	// offered.
 	keysFor func(software, clientID string) []kmsg.ApiVersionsResponseApiKey
 	server  *server.Server
 
@@ -95,7 +97,8 @@ func callerOf(r *server.Request) Caller {
 	return Caller{Principal: r.Conn.Principal(), ClientID: r.ClientID, ClientHost: r.Conn.ClientHost(), Listener: r.Conn.Listener()}
 }
 
-// brokerCaller returns the caller for what the broker does by itself because of a request, whatever the client may do.
+// brokerCaller is like callerOf, but for an action that the broker takes with its own permissions
+// instead of the client's.
 func (n *node) brokerCaller(r *server.Request) Caller {
 	c := callerOf(r)
 	c.Broker = n.authorizer != nil

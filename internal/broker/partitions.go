@@ -12,7 +12,8 @@ type partitionKey struct {
 	partition int32
 }
 
-// partition returns the replica of this broker for a producer. The request names the topic by name or by id.
+// partition returns the local replica to which a producer writes, by topic id or name. It returns
+// ErrNotLeader while this broker is fenced.
 func (b *Broker) partition(byID bool, topic string, id [16]byte, partition int32) (*replica.Partition, error) {
 	if b.fencing.fenced.Load() {
 		return nil, replica.ErrNotLeader
@@ -69,7 +70,8 @@ func (l *leaders) add(b *metadata.Broker) {
 	}
 }
 
-// topicName is the name of a topic that a request names, by id or by name; "" for an id that does not exist.
+// topicName returns name, or if byID is set, the name of the topic with the given id. It returns ""
+// for an unknown id.
 func (n *node) topicName(byID bool, name string, id [16]byte) string {
 	if !byID {
 		return name

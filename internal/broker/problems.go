@@ -2,8 +2,8 @@ package broker
 
 import "gregor/internal/base/health"
 
-// ReportProblems reports the coordinators' topics that cannot be created, the groups whose topics or state cannot be prepared, and
-// that the controller gives out no producer ids.
+// ReportProblems reports recent failures to create a coordinator's internal topic, to prepare the
+// topics or share state of a group, and to obtain producer ids.
 func (b *Broker) ReportProblems(report health.Report) {
 	image := b.image()
 	b.failures.Report(func(p health.Problem) {

@@ -10,20 +10,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Validator checks that records name a registered schema. Package registry/validate has it.
+// Validator checks that records refer to a registered schema. Package registry/validate implements
+// it.
 type Validator interface {
-	// Check asks no other broker. Unless final is true, the error may only mean that this broker has not yet read of a schema.
+	// Check validates a batch against the schemas that this broker already knows. If final is
+	// false, the error may only mean that a new schema has not reached this broker yet.
 	Check(rules *metadata.Validation, batch record.Batch) (final bool, err error)
 	// CatchUp waits, for a few seconds at most, until Check knows every schema that was registered before the call.
 	CatchUp(ctx context.Context) error
 }
 
-// validate returns why a batch must not be written to a topic with schema validation, or nil.
+// validate returns an error if a batch violates the schema validation rules of its topic.
 //
-// A producer registers its schema, at any broker, before it sends a record. So an unknown id is refused only after a catch-up that began
-// when the request had arrived, and one is enough for all partitions. The handler waits for it, and with it the connection. That keeps
-// the order of all batches without a queue, and serves producers that cannot retry. It happens once for a new schema, and otherwise
-// slows down only the client that sends wrong ids.
+// A producer registers its schema, at any broker, before it sends a record. So an unknown schema id
+// is refused only after this broker has caught up with the registry, once per request. The handler
+// blocks its connection during the catch-up. That keeps all batches in order without a queue, and
+// also works for producers that cannot retry. A valid schema causes this wait once, and invalid ids
+// slow down only the client that sends them.
 func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) error {
 	validator := p.b.validator
 	final, err := validator.Check(rules, batch)
@@ -40,7 +43,9 @@ func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) 
 	return err
 }
 
-// refuse takes the place of the append, so that sequenceGaps sees the batches of a producer in order.
+// refuse fails a batch that violates schema validation, unless it is a retry of a batch that is
+// already in the log. It runs at the point where the batch would be appended, so that sequenceGaps
+// sees a producer's batches in order.
 func (w producedBatch) refuse() {
 	info, err := w.part.RefuseUnlessDuplicate(w.batch, w.request.Acks, w.refusal)
 	if errors.Is(err, w.refusal) && errors.Is(err, record.ErrInvalidRecord) {

@@ -27,11 +27,11 @@ type produceState struct {
 	unwritten   atomic.Int32      // partitions that are postponed or being verified, plus one until the handler has gone through all partitions
 	openings    []replica.Opening // batches whose transaction must be verified
 	uncommitted atomic.Int32      // partitions that are not committed, plus one until all are written
-	counted     time.Time         // when the quota saw it
+	counted     time.Time         // when the request was charged to the produce quota
 	room        float64           // bytes that the quota allows after this request
-	postponing  bool              // its batches are written together with those of the next requests
-	caughtUp    bool              // with the schema registry, since the request arrived
-	shared      bool              // a callback may still use it after the response, so it must not be reused
+	postponing  bool              // the batches are appended together with the batches of the following requests
+	caughtUp    bool              // validate has already caught up with the schema registry for this request
+	shared      bool              // a callback may use this struct after the response, so it must not be reused
 
 	mu    sync.Mutex // guards waits, timer, and resp.Brokers until all is written
 	waits []commitWait

@@ -16,14 +16,15 @@ import (
 type postponedAppends struct {
 	b       *Broker
 	conn    *connState
-	waiting []producedBatch // in the order of the requests
-	same    []producedBatch // those of one partition
-	joined  []byte          // their batches
+	waiting []producedBatch // all postponed batches, in request order
+	same    []producedBatch // the batches of the partition that Run is writing
+	joined  []byte          // buffer in which writeJoined concatenates batches
 
-	uncounted float64 // bytes that the quota has not seen yet
+	uncounted float64 // bytes not yet charged to the produce quota
 }
 
-// producedBatch is a batch, and its place in a request.
+// producedBatch is a batch of a Produce request, with its entries in the request and in the
+// response.
 type producedBatch struct {
 	request *produceState
 	part    *replica.Partition
@@ -31,10 +32,10 @@ type producedBatch struct {
 	topic   *kmsg.ProduceRequestTopic
 	in      *kmsg.ProduceRequestTopicPartition
 	out     *kmsg.ProduceResponseTopicPartition
-	refusal error // of schema validation
+	refusal error // the schema validation error, or nil
 }
 
-// postpone leaves the batch to postponedAppends.Run.
+// postpone queues a batch on its connection, to be written later by postponedAppends.Run.
 func (p *produceState) postpone(w producedBatch) {
 	conn := p.conn()
 	if conn.postponed == nil {
@@ -54,6 +55,8 @@ func (t *postponedAppends) Run() {
 	t.count()
 	t.conn.postponed = nil
 	for left := t.waiting; len(left) > 0; {
+		// Take out all batches of one partition. Both lists keep the request order, so batches are
+		// reordered only across partitions, where Kafka promises no order.
 		part, rest := left[0].part, left[:0]
 		for _, w := range left {
 			if w.part == part {
@@ -77,11 +80,14 @@ func (t *postponedAppends) Run() {
 	t.b.appendsPool.Put(t)
 }
 
-// maxJoinedBatch is the size above which the copy of a batch costs more than a write of its own.
+// maxJoinedBatch is the size above which copying a batch into a joined write costs more than
+// writing it separately.
 const maxJoinedBatch = 64 << 10
 
-// writeJoined appends the batches of one partition at once. It returns false if nothing was written because they may need different
-// answers: one of them is invalid or repeated, for example. The same holds if one is larger than maxJoinedBatch.
+// writeJoined appends the batches in t.same with one write. It returns false, having written
+// nothing, if the caller must append them one by one. That is the case if a batch exceeds
+// maxJoinedBatch, or if the batches may need different results, for example because one is invalid
+// or a duplicate.
 func (t *postponedAppends) writeJoined() bool {
 	first := t.same[0]
 	t.joined = t.joined[:0]
@@ -92,7 +98,9 @@ func (t *postponedAppends) writeJoined() bool {
 		t.joined = append(t.joined, w.batch...)
 	}
 	info, err := first.part.AppendGuarded(t.joined, first.request.Acks, replica.NoEpoch, log.Client, 0)
-	// After an error of the disk the batches may be in the log, so they must not be written again.
+	// Fall back to single appends only if the log has refused the batches without writing. After a
+	// disk error they may be in the log, and a second append would duplicate them, so all of them
+	// get that error.
 	if info.Duplicate || err != nil && !logio.Retriable(err) && !errors.Is(err, log.ErrDirOffline) {
 		return false
 	}

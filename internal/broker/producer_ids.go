@@ -22,7 +22,7 @@ type producerIDs struct {
 	spare      idBlock
 	requesting bool
 	size       int64
-	lowest     int64 // no id below it is assigned
+	lowest     int64 // ids below lowest are skipped
 	waiting    []func(int64, error)
 }
 
@@ -61,7 +61,8 @@ func (p *producerIDs) fill(ctx context.Context) {
 // the controller is unreachable. It does not wait for the block.
 func (b *Broker) PrepareProducerIDs(ctx context.Context) { b.producerIDs.fill(ctx) }
 
-// SkipProducerIDsBelow gives up the ids below lowest that this broker still has, because restored records may have them.
+// SkipProducerIDsBelow makes this broker stop assigning producer ids below lowest, because restored
+// records may already use these ids.
 func (b *Broker) SkipProducerIDsBelow(lowest int64) {
 	b.producerIDs.mu.Lock()
 	defer b.producerIDs.mu.Unlock()

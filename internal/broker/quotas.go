@@ -14,11 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// quotas measure what the clients of this node use. The quota on new and deleted partitions is the controller's.
+// quotas measures what the clients of this node use. The quota on creating and deleting partitions
+// is enforced by the controller.
 type quotas struct {
 	produced *quota.Meter // bytes of Produce requests
 	fetched  *quota.Meter // bytes of records that consumers fetch
-	worked   *quota.Meter // time of requests; 100 is one second each second
+	worked   *quota.Meter // request handling time, in percent of one second
 }
 
 func newQuotas(v *config.Values) quotas {
@@ -41,7 +42,8 @@ func (n *node) SetQuotas(before, image *metadata.Image) {
 
 func isOfAddress(q *metadata.Quota) bool { return len(q.Entity) == 1 && q.Entity[0].EntityType == "ip" }
 
-// connectionRates returns the quotas connection_creation_rate by address or host name; "" is for all others.
+// connectionRates returns the connection_creation_rate quotas by address or host name. The key ""
+// is the default.
 func connectionRates(image *metadata.Image) map[string]int {
 	rates := map[string]int{}
 	for q := range image.Quotas() {
@@ -56,14 +58,14 @@ func connectionRates(image *metadata.Image) map[string]int {
 	return rates
 }
 
-// quotaClient returns the client as quotas know it.
+// quotaClient returns the user and client id by which the quotas of a request are looked up.
 func quotaClient(r *server.Request) quota.Client {
 	_, user, _ := strings.Cut(r.Conn.Principal(), ":")
 	return quota.Client{User: user, ID: r.ClientID}
 }
 
-// countProduced counts a Produce request, and mutes a client that sends too much. It returns the throttle time for the response. Without a
-// response, the client is only muted.
+// countProduced charges a Produce request to the client's quota, and mutes the connection if the
+// quota is exceeded. It returns the throttle time for the response.
 func (p *produceState) countProduced() (throttleMs int32) {
 	p.room = 0
 	if !p.b.quotas.produced.IsOn() {
@@ -71,7 +73,8 @@ func (p *produceState) countProduced() (throttleMs int32) {
 	}
 	size := float64(p.request.Size())
 	if t := p.conn().postponed; t != nil {
-		// The first of the requests that arrived at once knows how much may follow. It counts that in postponedAppends.Run.
+		// The first postponed request has recorded how many more bytes the quota allows. Requests
+		// that fit are only added up here, and postponedAppends.Run charges the sum at once.
 		if first := t.waiting[0].request; first.request.ClientID == p.request.ClientID && t.uncounted+size <= first.room {
 			t.uncounted += size
 			return 0
@@ -82,7 +85,7 @@ func (p *produceState) countProduced() (throttleMs int32) {
 	return p.count(size)
 }
 
-// count counts the bytes that countProduced has left to the first request.
+// count charges the bytes in t.uncounted to the quota, on behalf of the first postponed request.
 func (t *postponedAppends) count() {
 	first := t.waiting[0].request
 	if t.uncounted > 0 {
@@ -101,7 +104,9 @@ func (p *produceState) count(bytes float64) (throttleMs int32) {
 	return int32(wait.Milliseconds())
 }
 
-// countShared counts the records for a share consumer. They are acquired, so it gets them, and waits afterwards.
+// countShared charges the records of a ShareFetch to the consumer's quota, and returns the throttle
+// time. The records are already acquired, so they are sent even if the quota is exceeded, and the
+// connection is muted afterwards.
 func (b *Broker) countShared(r *server.Request, fetched []share.Fetched) (throttleMs int32) {
 	if !b.quotas.fetched.IsOn() {
 		return 0
@@ -117,13 +122,14 @@ func (b *Broker) countShared(r *server.Request, fetched []share.Fetched) (thrott
 	return int32(wait.Milliseconds())
 }
 
-// workQuota is the quota on the time of requests, as the server asks for it.
+// workQuota adapts the meter of the request_percentage quota to [server.TimeQuota].
 type workQuota struct {
 	*quota.Meter
 	now func() time.Time
 }
 
-// Count implements [server.TimeQuota]. Requests between nodes are free: a quota for all users must not stop the cluster.
+// Count implements [server.TimeQuota]. Requests between nodes are exempt, so that a default quota
+// for all users cannot stall the cluster.
 func (q workQuota) Count(r *server.Request, took time.Duration) time.Duration {
 	if isInternode(kmsg.Key(r.Key)) {
 		return 0

@@ -10,21 +10,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// remoteSearch is the search for a time in the remote part of one log.
+// remoteSearch is a search by timestamp in the remote segments of one partition.
 type remoteSearch struct {
 	find   func(context.Context) offsetAnswer
-	answer *offsetAnswer // its place in the response
+	answer *offsetAnswer // the response entry that receives the result
 }
 
-// searchQueue runs the remote searches of all ListOffsets requests on a limited number of workers. The requests take turns, so one that
-// names thousands of partitions does not hold up one that names a few.
+// searchQueue runs the remote searches of all ListOffsets requests on a limited number of workers.
+// It serves the requests round-robin, so a request for thousands of partitions does not delay a
+// small request.
 type searchQueue struct {
 	start  func(func()) bool              // runs a worker, unless the server is closed
 	limits func() (workers, requests int) // remote.log.reader.threads and remote.log.reader.max.pending.tasks
 
 	mu       sync.Mutex
 	turns    []*searchingRequest // requests with searches that have not begun
-	requests int                 // that are not answered
+	requests int                 // the number of unanswered requests
 	workers  int
 
 	expired atomic.Int64 // searches that were not done in time
@@ -35,11 +36,11 @@ type searchingRequest struct {
 	ctx      context.Context
 	notBegun []remoteSearch
 	notDone  int
-	finish   func() // sends the response; nil once somebody has taken that on
+	finish   func() // sends the response; end sets it to nil
 }
 
-// run does the searches of a request, and calls finish once: when all are done, or when ctx ends. No answer changes after that. run
-// never waits.
+// run queues the searches of a request and returns at once. It calls finish exactly once, when all
+// searches are done or ctx ends. The searches do not modify the response after that.
 func (q *searchQueue) run(ctx context.Context, searches []remoteSearch, finish func()) {
 	r := &searchingRequest{ctx: ctx, notBegun: searches, notDone: len(searches), finish: finish}
 	newWorkers, admitted := q.admit(r)
@@ -52,7 +53,7 @@ func (q *searchQueue) run(ctx context.Context, searches []remoteSearch, finish f
 	}
 	context.AfterFunc(ctx, func() { q.end(r) })
 	for range newWorkers {
-		q.start(q.work) // if the server is closed, ctx has ended too
+		q.start(q.work) // fails only if the server is closed, and then ctx ends the request
 	}
 }
 
@@ -85,7 +86,8 @@ func (q *searchQueue) work() {
 	}
 }
 
-// next takes a search of the request whose turn it is. If it returns nil, the worker must end.
+// next dequeues a search of the next request in round-robin order. If it returns nil, the worker
+// must exit.
 func (q *searchQueue) next() (*searchingRequest, remoteSearch) {
 	maxWorkers, _ := q.limits()
 	q.mu.Lock()

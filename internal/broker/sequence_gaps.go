@@ -43,8 +43,10 @@ type sequenceGap struct {
 	epoch int16
 	next  int32 // first missing sequence number: its batch must be written before the others
 	last  int32 // last refused sequence number
-	seen  int32 // last sequence number that was refused since the batch with next, or the one before it, was sent
-	err   error
+	// seen is the last sequence number that has arrived in the producer's current round of retries.
+	// A batch at or below seen starts another round.
+	seen int32
+	err  error
 }
 
 // maxSequenceGaps limits the memory per connection. A producer has at most one gap in each partition.
@@ -79,7 +81,10 @@ func (s *sequenceGaps) check(k partitionKey, b record.Batch) error {
 	if !ok || !g.precedes(b) {
 		return nil
 	}
-	if !sequenceAfter(b.LastSequence(), g.seen) { // the producer retries this batch but not the one before it: it has given up that one
+	// The producer resends this batch without having resent the first missing batch, so it has
+	// given up on the missing batch. The gap will never be filled, so let the log check the
+	// sequence.
+	if !sequenceAfter(b.LastSequence(), g.seen) {
 		s.close(key)
 		return nil
 	}

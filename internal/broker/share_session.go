@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// shareCall is what ShareFetch and ShareAcknowledge have in common: a step of a session, with acknowledgements.
+// shareCall is the state of one ShareFetch or ShareAcknowledge request: its share session and its
+// acknowledgements.
 type shareCall struct {
 	b        *Broker
 	c        caller
@@ -31,7 +32,8 @@ type shareReceipt struct {
 	acks []flight.Ack
 }
 
-// beginShareCall takes the step. It runs on the connection's goroutine, so that requests reach the session in their order.
+// beginShareCall validates a request and advances its share session to the given epoch. It must run
+// on the connection's goroutine, so that requests reach the session in order.
 func (b *Broker) beginShareCall(r *server.Request, member *string, epoch int32, renews bool) (*shareCall, *kerr.Error) {
 	switch {
 	case !b.groups.Enabled(group.Share):
@@ -54,8 +56,9 @@ func (s *shareCall) check(tp ident.TopicIDPartition) error {
 	return nil
 }
 
-// collect notes acknowledgements. Those of a partition that the request names several times are joined, because each call of the
-// session takes time in proportion to the partition's records in flight.
+// collect saves the acknowledgements for a partition. If a request names a partition several times,
+// they are merged, because each call of Session.Acknowledge takes time in proportion to the
+// partition's records in flight.
 func (s *shareCall) collect(tp ident.TopicIDPartition, acks []flight.Ack) {
 	if i, ok := s.named[tp]; ok {
 		s.receipts[i].acks = append(s.receipts[i].acks, acks...)
@@ -68,7 +71,7 @@ func (s *shareCall) collect(tp ident.TopicIDPartition, acks []flight.Ack) {
 	s.receipts = append(s.receipts, shareReceipt{TopicIDPartition: tp, acks: acks})
 }
 
-// acknowledge applies what was collected.
+// acknowledge passes the collected acknowledgements to the session.
 func (s *shareCall) acknowledge() {
 	highest := flight.Reject
 	if s.renews {
@@ -84,7 +87,7 @@ func (s *shareCall) acknowledge() {
 		default:
 			r.Receipt = s.session.Acknowledge(r.TopicIDPartition, r.acks)
 		}
-		r.acks = nil // a long poll does not keep them
+		r.acks = nil // free the memory before a long poll
 	}
 }
 
@@ -97,7 +100,8 @@ func (s *shareCall) confirm(ctx context.Context) {
 	}
 }
 
-// leaderAfter returns the current leader if an error sends the client there.
+// leaderAfter returns the current leader of a partition if the error code means that the leader has
+// changed. Otherwise it returns zeros.
 func (s *shareCall) leaderAfter(code int16, tp ident.TopicIDPartition) (id, epoch int32) {
 	if code != kerr.NotLeaderForPartition.Code && code != kerr.FencedLeaderEpoch.Code {
 		return 0, 0
@@ -105,7 +109,8 @@ func (s *shareCall) leaderAfter(code int16, tp ident.TopicIDPartition) (id, epoc
 	return s.leaders.of("", tp.TopicID, tp.Partition)
 }
 
-// access returns all that the permissions of the consumer depend on.
+// access returns a comparable value that changes whenever the consumer's permissions may have
+// changed.
 func (s *shareCall) access() any {
 	if s.c.Authorizer == nil {
 		return nil

@@ -23,5 +23,5 @@ func (p *produceState) countRefused(t *kmsg.ProduceRequestTopic, in *kmsg.Produc
 	}
 }
 
-// Server returns the connections of this listener, for its metrics.
+// Server returns the network server, so that the caller can read its metrics.
 func (n *node) Server() *server.Server { return n.server }

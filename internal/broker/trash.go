@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// listTrash adds the trash to a response. It needs the same permission as DescribeLogDirs, which also names all topics.
+// listTrash adds the deleted topics that can still be restored to a response. It requires Describe
+// on the cluster, like DescribeLogDirs, which also reveals all topic names.
 func (b *Broker) listTrash(r *server.Request, resp *kmsg.DescribeClusterResponse) {
 	if !b.caller(r).MayCluster(toDescribe) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
@@ -19,7 +20,8 @@ func (b *Broker) listTrash(r *server.Request, resp *kmsg.DescribeClusterResponse
 	trash.PutList(resp, b.image())
 }
 
-// whyNoTrash returns the refusal of a deletion that should go into the trash, but that the active controller would make final; or "".
+// whyNoTrash returns an error message if deleted topics should be kept in the trash, but the active
+// controller lacks that feature and would delete them permanently. Otherwise it returns "".
 func (n *node) whyNoTrash() string {
 	if n.activeController == nil || n.config.Load().Int64(metadata.TrashRetentionKey) == 0 {
 		return ""

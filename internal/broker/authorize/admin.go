@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OnNewTopics needs Create on the cluster or on each topic. The response has the configurations of a new topic only if the client may
-// describe them.
+// OnNewTopics requires Create on the cluster or on each topic, and Alter on the cluster to restore
+// a topic. The response includes the configuration of a new topic only if the client has
+// DescribeConfigs on it.
 func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.CreateTopicsRequest)
 	var denied []kmsg.CreateTopicsRequestTopic
@@ -19,6 +20,9 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 		req.Topics, denied = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return isFromTrash(t) || c.May(toCreate, topics, t.Topic) })
 	}
 	var deniedRestores []kmsg.CreateTopicsRequestTopic
+	// A restore makes the records of an old topic readable under a name that the client chooses. If
+	// Create were enough, a client could restore another user's topic under a name that it may
+	// read.
 	req.Topics, deniedRestores = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return !IsRestore(t) || c.MayCluster(toAlter) })
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.CreateTopicsResponse)
@@ -42,7 +46,8 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	}
 }
 
-// IsRestore reports whether a new topic chooses its own id. With the id of an old topic it would get that topic's records.
+// IsRestore reports whether t restores an earlier topic, from the trash or from remote storage. The
+// new topic gets the id, and with it the records, of the earlier topic.
 func IsRestore(t *kmsg.CreateTopicsRequestTopic) bool {
 	return isFromTrash(t) || slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == metadata.RestoreKey })
 }
@@ -92,7 +97,8 @@ func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Res
 	}
 }
 
-// mayConfigure reports whether the client may do something with the configurations of a resource, or the error of the answer.
+// mayConfigure returns nil if the client may perform op on the configuration of a resource, and
+// otherwise the error for the response.
 func (c *Caller) mayConfigure(op kmsg.ACLOperation, kind kmsg.ConfigResourceType, name string) *kerr.Error {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
@@ -111,8 +117,8 @@ func (c *Caller) mayConfigure(op kmsg.ACLOperation, kind kmsg.ConfigResourceType
 	return nil
 }
 
-// OnConfigs needs an operation on each resource whose configurations the request names: for those of brokers, loggers and client metrics
-// on the cluster.
+// OnConfigs requires op on each topic or group whose configuration the request names. The
+// configurations of brokers, loggers and client metrics require op on the cluster.
 func OnConfigs(op kmsg.ACLOperation) Rule {
 	return func(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 		var errs []*kerr.Error

@@ -17,7 +17,8 @@ type Rule func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(k
 // Node is what the rules need of the node that serves a request.
 type Node interface {
 	Image() *metadata.Image
-	// TopicName returns the name of a topic that a request names, by id or by name; "" for an id that does not exist.
+	// TopicName returns name, or if byID is set, the name of the topic with the given id. It
+	// returns "" for an unknown id.
 	TopicName(byID bool, name string, id [16]byte) string
 	// SchemaRegistry returns schema.registry.topic and schema.registry.group.id.
 	SchemaRegistry() (topic, group string)
@@ -30,11 +31,12 @@ type Caller struct {
 	Node       Node
 	Authorizer *acl.Authorizer // nil: everybody may do everything
 	Client     acl.Client
-	Host       string // "/127.0.0.1"
-	Key        int16  // of the request
+	Host       string // the client's address, in the form "/127.0.0.1"
+	Key        int16  // the API key of the request
 
-	// For the audit log. Conn is nil for what a node does by itself. With Forwarded it is the connection of the broker that has sent
-	// the request in an Envelope.
+	// The remaining fields are used only for the audit log. Conn is nil if the node acts on its own
+	// behalf. If Forwarded is set, Conn is the connection of the broker that sent the request in an
+	// Envelope.
 	Conn      *server.Conn
 	ClientID  string
 	Forwarded bool
@@ -49,6 +51,8 @@ func (c Caller) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string
 	if reason.Allowed {
 		return true
 	}
+	// Brokers need no extra ACLs for the few resources that they use as ordinary clients. This
+	// exception applies only if no ACL matches: an explicit Deny still wins.
 	if !reason.Denies() && c.isBroker() && c.isWorkOfBrokers(kind, name) {
 		return true
 	}
@@ -64,7 +68,7 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 		return kind == kmsg.ACLResourceTypeTopic && name == ident.RemoteLogTopic
 	case kmsg.Fetch, kmsg.ListOffsets:
 		return kind == kmsg.ACLResourceTypeTopic && (name == ident.RemoteLogTopic || name == schemasTopic)
-	case kmsg.CreateTopics: // at a controller, which lacks the settings of the brokers
+	case kmsg.CreateTopics: // a controller does not know the brokers' schema.registry.topic, so consult the image
 		return kind == kmsg.ACLResourceTypeTopic && schemausage.Of(c.Node.Image(), name) != nil
 	case kmsg.DescribeGroups:
 		return kind == kmsg.ACLResourceTypeGroup && name == registryGroup
@@ -72,29 +76,32 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 	return false
 }
 
-// isBroker reports whether the client has ClusterAction, the only permission that brokers need for their other requests to each other.
-// An ACL must allow it explicitly: where everybody may use a cluster without ACLs, the ACLs of a topic would otherwise protect
-// nothing.
+// isBroker reports whether the client is explicitly allowed ClusterAction, the permission that
+// identifies brokers. Access through allow.everyone.if.no.acl.found does not count. Otherwise, if
+// the cluster resource had no ACLs, every client would pass as a broker and bypass the ACLs of a
+// topic.
 func (c Caller) isBroker() bool {
 	return c.Authorizer.Authorize(c.Client, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName).Allows()
 }
 
-// Sees is May for what a client did not ask for by name: a list leaves out what is denied, and the log does not mention it.
+// Sees is like May, but does not log a denial and makes no exception for brokers. Use it to filter
+// a listing, or to test a permission that has an alternative.
 func (c Caller) Sees(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	return c.Authorizer == nil || c.Authorizer.Authorize(c.Client, op, kind, name).Allowed
 }
 
-// MayCluster is May for the cluster.
+// MayCluster calls May with the cluster as the resource.
 func (c Caller) MayCluster(op kmsg.ACLOperation) bool {
 	return c.May(op, kmsg.ACLResourceTypeCluster, acl.ClusterName)
 }
 
-// SeesCluster is Sees for the cluster.
+// SeesCluster calls Sees with the cluster as the resource.
 func (c Caller) SeesCluster(op kmsg.ACLOperation) bool {
 	return c.Sees(op, kmsg.ACLResourceTypeCluster, acl.ClusterName)
 }
 
-// Operations returns those of the possible operations that the client may do, as the bit field of KIP-430.
+// Operations returns the subset of the operations in possible that the client may perform on a
+// resource. Both sets are bit fields as in KIP-430.
 func (c Caller) Operations(possible int32, kind kmsg.ACLResourceType, name string) int32 {
 	if c.Authorizer == nil {
 		return possible
@@ -108,7 +115,8 @@ func (c Caller) Operations(possible int32, kind kmsg.ACLResourceType, name strin
 	return allowed
 }
 
-// ClusterOperations is Operations on the cluster. A client that may not describe the cluster gets no operations.
+// ClusterOperations returns the operations that the client may perform on the cluster, or 0 if it
+// may not describe the cluster.
 func (c Caller) ClusterOperations() int32 {
 	if !c.MayCluster(kmsg.ACLOperationDescribe) {
 		return 0

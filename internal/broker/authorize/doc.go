@@ -1,13 +1,14 @@
-// Package authorize has the rules of what a client needs for each request. Each row of the broker's tables of APIs names one. A rule
-// refuses a request, or takes out of it what the client may not use. [gregor/internal/auth/acl] decides about one resource.
+// Package authorize defines the permissions that each request requires. Every row of the broker's
+// API tables names a [Rule]. A rule extracts the resources from a request, and
+// [gregor/internal/auth/acl] decides about each resource.
 //
-//	caller.go        Rule, and the client that is asked about
-//	rules.go         rules for the cluster, one group or one transactional id, and combining rules
-//	topics.go        requests that name topics
-//	groups.go        classic groups, coordinators and offsets
-//	epoch_groups.go  consumer, share and streams groups
-//	transactions.go  partitions of a transaction, and lists of transactions
-//	admin.go         creating and deleting topics, and configurations
-//	refusal.go       the answer to a request that is refused as a whole
-//	operations.go    the operations that each kind of resource has
+// A rule either refuses the whole request, or removes the denied resources from it, so that the
+// handler cannot act on them. In the second case the rule returns an amend function, which adds
+// their errors to the response, or filters a listing. The caller must run the rule before the
+// handler, and amend before it sends the response. A rule panics on a type of request that it does
+// not know, and never lets it pass.
+//
+// A client that may not describe a topic gets the same error whether or not a topic of that name
+// exists. [Caller.May] checks a resource that the client has named, and logs a denial.
+// [Caller.Sees] checks silently.
 package authorize

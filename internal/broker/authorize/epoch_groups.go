@@ -35,7 +35,7 @@ func SubscribedTopics(request kmsg.Request) []string {
 	return nil
 }
 
-// MayDescribeAll reports whether the client may describe each of some topics.
+// MayDescribeAll reports whether the client may describe all of the named topics.
 func (c Caller) MayDescribeAll(names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return !c.May(toDescribe, topics, name) })
 }
@@ -66,7 +66,8 @@ func OnSharedTopics(c *Caller, request kmsg.Request) (kmsg.Response, func(kmsg.R
 	}
 }
 
-// OnShareState needs ClusterAction. These responses have their errors in the partitions.
+// OnShareState requires ClusterAction. It reports a denial for each partition, because the share
+// state responses have no top-level error code.
 func OnShareState(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	if c.MayCluster(toAct) {
 		return nil, nil

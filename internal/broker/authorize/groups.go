@@ -50,15 +50,16 @@ func OnListedGroups(c *Caller, _ kmsg.Request) (kmsg.Response, func(kmsg.Respons
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.ListGroupsResponse)
 		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool {
-			// The schema registry of a broker looks for other registries.
+			// Brokers may always list schema registry groups, because the built-in registry uses
+			// them to detect other registries.
 			isForBroker := g.ProtocolType == schemausage.GroupProtocol && c.isBroker()
 			return !isForBroker && !c.Sees(toDescribe, groups, g.Group)
 		})
 	}
 }
 
-// OnCoordinators needs Describe on each group or transactional id whose coordinator is looked for, and ClusterAction for those of share
-// groups.
+// OnCoordinators requires Describe on each group or transactional id in a FindCoordinator request.
+// Finding a share coordinator requires ClusterAction.
 func OnCoordinators(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.FindCoordinatorRequest)
 	var err *kerr.Error
@@ -94,8 +95,8 @@ func OnCoordinators(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Respons
 	}
 }
 
-// OnOffsets needs Describe on each group, and on each topic that it names. Without names the answer leaves out the topics that the client
-// may not describe.
+// OnOffsets requires Describe on each group and each topic in an OffsetFetch request. If the
+// request asks for all topics, the response omits the topics that the client may not describe.
 func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.OffsetFetchRequest)
 	if req.Version < 8 {
@@ -134,7 +135,7 @@ func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	}
 }
 
-// onOffsetsOfOne is OnOffsets for the one group of the older versions.
+// onOffsetsOfOne implements OnOffsets for the versions before 8, which name a single group.
 func (c *Caller) onOffsetsOfOne(req *kmsg.OffsetFetchRequest) (kmsg.Response, func(kmsg.Response)) {
 	if !c.May(toDescribe, groups, req.Group) {
 		return refusal(req, kerr.GroupAuthorizationFailed), nil

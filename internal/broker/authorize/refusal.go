@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// refusal answers all of a request with an error, where the API has its place for it.
+// refusal returns a response that fails the whole request with err, in whichever error fields the
+// API has.
 func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.OffsetCommitRequest:
@@ -68,7 +69,8 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	return protocol.WithCode(controller.RefusalText(req, err, Denial(err)), err)
 }
 
-// clusterRefusal says which permission on the cluster a request needs, where Kafka says it.
+// clusterRefusal returns a CLUSTER_AUTHORIZATION_FAILED response. The message names the missing
+// permission for the same APIs as in Kafka.
 func clusterRefusal(req kmsg.Request, op kmsg.ACLOperation) kmsg.Response {
 	err := kerr.ClusterAuthorizationFailed
 	text := fmt.Sprintf("Request %s needs %s permission.", kmsg.NameForKey(req.Key()), acl.OperationName(op))
@@ -92,7 +94,8 @@ func clusterRefusal(req kmsg.Request, op kmsg.ACLOperation) kmsg.Response {
 	return refusal(req, err)
 }
 
-// Denial is Kafka's text for an error. The text of package kerr does not fit here.
+// Denial returns Kafka's message for an authorization error, which differs from the description in
+// package kerr.
 func Denial(err *kerr.Error) string {
 	switch err {
 	case kerr.TopicAuthorizationFailed:

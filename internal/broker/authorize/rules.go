@@ -26,8 +26,8 @@ const (
 // Everybody is the rule of requests that need no permission.
 func Everybody(*Caller, kmsg.Request) (kmsg.Response, func(kmsg.Response)) { return nil, nil }
 
-// CheckedByHandler checks nothing: it is the rule of requests whose handlers ask the Caller themselves. Its parameters tell the
-// reader of a table what they ask for.
+// CheckedByHandler returns a rule that checks nothing, for APIs whose handlers check permissions
+// themselves. The parameters only document, in the API table, which permission the handler checks.
 func CheckedByHandler(kmsg.ACLOperation, kmsg.ACLResourceType) Rule { return Everybody }
 
 // OnCluster needs an operation on the cluster.
@@ -43,8 +43,9 @@ func OnCluster(op kmsg.ACLOperation) Rule {
 	}
 }
 
-// mustAskAgain reports whether a broker's request has come to a controller that cannot tell yet whether to allow it. The first
-// controller of a cluster is known before it has applied any metadata. A denial would be final for the broker.
+// mustAskAgain reports whether a broker's request has reached a controller that has not loaded its
+// ACLs yet. That happens because the first controller of a cluster is announced before it has
+// applied any metadata. The broker must get a retriable error, since it treats a denial as final.
 func (c Caller) mustAskAgain(req kmsg.Request) bool {
 	switch kmsg.Key(req.Key()) {
 	case kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Envelope:
@@ -121,7 +122,8 @@ func OnTransactional(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Resp
 	return refusal(req, kerr.TransactionalIDAuthorizationFailed), nil
 }
 
-// Both needs what each of several rules needs, in their order.
+// Both returns a rule that applies several rules in order, and stops at the first refusal. Only the
+// last rule may return an amend function.
 func Both(rules ...Rule) Rule {
 	return func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response)) {
 		for _, r := range rules {
@@ -130,7 +132,7 @@ func Both(rules ...Rule) Rule {
 				return refusal, nil
 			}
 		}
-		return nil, amend // only the last one is about a part of the request
+		return nil, amend
 	}
 }
 
@@ -143,7 +145,7 @@ func OnProducer(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)
 			return refusal(req, kerr.TransactionalIDAuthorizationFailed), nil
 		}
 	case !c.SeesCluster(kmsg.ACLOperationIdempotentWrite) && !c.Authorizer.AuthorizeAny(c.Client, toWrite, topics):
-		c.MayCluster(kmsg.ACLOperationIdempotentWrite) // for the log
+		c.MayCluster(kmsg.ACLOperationIdempotentWrite) // called only to log the denial
 		return refusal(req, kerr.ClusterAuthorizationFailed), nil
 	}
 	return nil, nil

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OnTopics needs an operation on each topic that the request names. The other topics are answered with TOPIC_AUTHORIZATION_FAILED,
-// whether they exist or not.
+// OnTopics requires op on each topic that the request names. Denied topics get
+// TOPIC_AUTHORIZATION_FAILED, whether they exist or not.
 func OnTopics(op kmsg.ACLOperation) Rule {
 	return func(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 		may := func(topic string) bool { return c.May(op, topics, topic) }
@@ -26,7 +26,7 @@ func OnTopics(op kmsg.ACLOperation) Rule {
 		case *kmsg.DescribeProducersRequest:
 			return nil, describeProducersOf(req, may)
 		case *kmsg.OffsetForLeaderEpochRequest:
-			if c.SeesCluster(toAct) { // a follower
+			if c.SeesCluster(toAct) { // followers need no topic ACLs
 				return nil, nil
 			}
 			return nil, offsetForLeaderEpochOf(req, may)
@@ -120,7 +120,7 @@ func offsetDeleteOf(req *kmsg.OffsetDeleteRequest, may func(string) bool) func(k
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetDeleteResponse)
-		if r.ErrorCode != 0 { // about the group
+		if r.ErrorCode != 0 { // an error for the whole group lists no topics
 			return
 		}
 		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.OffsetDeleteRequestTopic) kmsg.OffsetDeleteResponseTopic {

@@ -13,8 +13,9 @@ func isFromTrash(t *kmsg.CreateTopicsRequestTopic) bool {
 	return found
 }
 
-// OnOldTopics needs Delete on the cluster or on each topic. Removing a topic from the trash needs Alter on the cluster instead: whoever
-// may delete a topic must not be able to make that final.
+// OnOldTopics requires Delete on the cluster or on each topic of a DeleteTopics request. Purging a
+// topic from the trash requires Alter on the cluster instead, so that Delete alone cannot destroy
+// data beyond recovery.
 func OnOldTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.DeleteTopicsRequest)
 	var purges []kmsg.DeleteTopicsRequestTopic

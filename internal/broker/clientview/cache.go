@@ -11,17 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Cache keeps the topics that clients have asked for. The zero value is ready to use. It is safe for concurrent use, and no request
-// waits while another one encodes.
+// Cache stores the encoded partitions of the topics that clients have asked for. The zero value is
+// ready to use. It is safe for concurrent use, and no request waits while another request encodes.
 type Cache struct {
 	byAudience sync.Map // from audience to *encodedTopics
 }
 
-// encodedTopics is the topics of one audience while the brokers stay the same.
+// encodedTopics is the cache for one listener and protocol version. It is valid only while the
+// brokers do not change.
 type encodedTopics struct {
 	brokers    []*metadata.Broker
 	byTopic    sync.Map     // from *metadata.Topic to *wire.MetadataPartitions
-	partitions atomic.Int64 // in byTopic
+	partitions atomic.Int64 // the total number of partitions in byTopic
 }
 
 // View is one image as the clients of one listener and version see it.
@@ -44,8 +45,9 @@ func (c *Cache) View(image *metadata.Image, listener string, version int16) View
 	return View{image, a, topics}
 }
 
-// mostlyOutdated reports whether most of what is kept belongs to topics that have changed or were deleted. Then refilling the cache
-// costs less than encoding the outdated entries did.
+// mostlyOutdated reports whether more than half of the cached partitions belong to topics that have
+// since changed or were deleted. Refilling the cache at that point costs less than encoding the
+// stale entries did, so the cost is amortized.
 func (e *encodedTopics) mostlyOutdated(image *metadata.Image) bool {
 	return e.partitions.Load() > 2*int64(image.NumPartitions())
 }

@@ -11,8 +11,8 @@ import (
 
 // State is the state of a partition as clients of one listener see it.
 type State struct {
-	Leader    int32 // -1 if there is no leader, or if it has no such listener
-	ErrorCode int16 // which of the two
+	Leader    int32 // -1 if there is no leader, or if the leader lacks the client's listener
+	ErrorCode int16 // LEADER_NOT_AVAILABLE or LISTENER_NOT_FOUND if Leader is -1
 	Offline   []int32
 }
 
@@ -43,7 +43,8 @@ func reachable(broker *metadata.Broker, listener string) bool {
 	return listens
 }
 
-// audience is the clients that get the same bytes for a partition.
+// audience is a listener and a protocol version. All clients of an audience receive the same
+// encoding of a partition.
 type audience struct {
 	listener string
 	version  int16

@@ -36,23 +36,24 @@ type Call struct {
 	idleWait  time.Duration // how long a follower may wait while nothing changes: see [fetcher.SetIdleWait]
 	committed bool
 	follower  *replica.ReplicaRead // the follower that fetches; nil: a client fetches
-	client    *replica.ClientRead  // the client, if it may be sent to the nearest replica; else nil
+	client    *replica.ClientRead  // the consumer's rack and listener; nil unless it can fetch from followers
 
 	session        *session // nil: the request has no session, or creates one
 	createsSession bool
-	superseded     bool // see [replica.ErrOldConnection]
+	superseded     bool // the follower has since fetched on a newer connection
 	requestNo      int  // the number of the request in its session
 	parts          []part
-	skipped        int          // partitions of the session that are not in parts
-	pooled         *partsMemory // of parts; may be nil
+	skipped        int          // the number of session partitions that are not in parts
+	pooled         *partsMemory // the pooled memory behind parts, or nil
 
-	began  *time.Time    // nil unless the request has waited for the remote tier
-	waited time.Duration // at least the timeouts of its long polls that have timed out
+	began  *time.Time    // when waiting began; nil unless the request has waited for the remote tier
+	waited time.Duration // time waited so far, at least the sum of the expired poll timeouts
 
 	memory callMemory
 }
 
-// callMemory spares a fetch of one partition further allocations. Most long polls have only one.
+// callMemory is inline storage that lets a fetch of a single partition, the most common long poll,
+// avoid further allocations.
 type callMemory struct {
 	part     [1]part
 	answer   [1]wire.FetchPartition
@@ -70,6 +71,9 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 		return
 	}
 	c.init(s, r, body)
+	// Any client can put a replica id into its request. A follower skips the topic ACLs, reads
+	// uncommitted records and moves the high watermark, so this check must precede every use of a
+	// session or partition.
 	if c.follower != nil && !r.MayReplicate() {
 		r.ReplyFetch(failAll(body, kerr.TopicAuthorizationFailed))
 		return
@@ -95,7 +99,7 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 	}
 }
 
-// readFirst reads when the request arrives.
+// readFirst authorizes and reads the partitions of a request that has just arrived.
 func (c *Call) readFirst(body *kmsg.FetchRequest) readResult {
 	if c.session != nil {
 		return c.readSession()
@@ -106,7 +110,7 @@ func (c *Call) readFirst(body *kmsg.FetchRequest) readResult {
 	return c.read()
 }
 
-// init takes from the body what holds for all partitions.
+// init copies the request-wide parameters from body into c.
 func (c *Call) init(s *Service, r Request, body *kmsg.FetchRequest) {
 	c.service = s
 	c.request = r
@@ -129,7 +133,7 @@ func (c *Call) init(s *Service, r Request, body *kmsg.FetchRequest) {
 // byID reports whether the request names topics by their ids.
 func (c *Call) byID() bool { return c.version >= versionTopicIDs }
 
-// noFollower is the follower id of a client.
+// noFollower is the follower id of requests and sessions that belong to a consumer.
 const noFollower = -1
 
 func (c *Call) followerID() int32 {

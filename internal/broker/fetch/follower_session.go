@@ -6,17 +6,23 @@ import "gregor/internal/protocol/wire"
 type followerPartition struct {
 	newPosition bool // the leader does not know the follower's latest position yet
 	recordsSent bool // the follower got records or a diverging epoch, and has not sent a new position since
-	throttled   bool // if it has records, a throttle has held them back; they end no long poll until the partition changes again
+	// throttled is set if the last read returned no records, so that any readable records were held
+	// back by the replication throttle. They do not end a long poll until the partition changes
+	// again.
+	throttled bool
 }
 
 func (s *session) isFollower() bool { return s.followerID != noFollower }
 
-// reportAgainElsewhere has the other sessions of the follower report their positions in some partitions again.
+// reportAgainElsewhere makes the follower's other sessions report their positions in the given
+// partitions to the leader again. It is called when a request has lowered these positions.
 //
-// A request on a connection that the follower has given up may arrive after those of its next connection, and replace a newer position
-// with an old one. The follower sends no position for a partition in which it gets no records, so the leader would keep the old one: the
-// follower would leave the ISR, and with too few replicas in sync no record would ever come. Kafka reports all positions of a session
-// with each request. Here it is enough to do so when one was lowered. A late request raises none: see replica.ErrOldConnection.
+// A request on an abandoned connection may arrive after requests on the follower's next connection,
+// and overwrite a newer position. The follower sends no position for a partition in which it gets
+// no records, so the leader would keep the stale position. The follower would leave the ISR, and
+// with too few replicas in sync no new record would ever correct that. Kafka reports all positions
+// of a session with each request. Here it suffices to do so after a position was lowered, because a
+// late request never raises a position: see [replica.ErrOldConnection].
 func (c *Call) reportAgainElsewhere(keys []partitionKey) {
 	for _, s := range c.service.sessions.ofFollower(c.follower.ID) {
 		if s == c.session {

@@ -29,7 +29,8 @@ func (k *partitionKey) sameTopic(other *partitionKey) bool {
 	return k.topic == other.topic && k.id == other.id
 }
 
-// position is what a request asks for in one partition.
+// position contains the fetch offset and the other parameters that a request sends for one
+// partition.
 type position struct {
 	offset           int64
 	logStart         int64    // the log start offset of a follower
@@ -39,7 +40,8 @@ type position struct {
 	lastFetchedEpoch int32
 }
 
-// eachPosition calls f for each partition that a request names. The topic of the key lies in the request's buffer.
+// eachPosition calls f for each partition that a request names. The topic name in the key points
+// into the request's buffer, so f must clone it to keep it.
 func eachPosition(body *kmsg.FetchRequest, f func(partitionKey, position)) {
 	for i := range body.Topics {
 		topic := &body.Topics[i]
@@ -57,16 +59,17 @@ func eachPosition(body *kmsg.FetchRequest, f func(partitionKey, position)) {
 	}
 }
 
-// part is one partition of a request. A request without a session may have thousands, so its size counts.
+// part is one partition of a request. Keep the struct small: a request without a session may have
+// thousands of parts.
 type part struct {
 	key        partitionKey
 	replica    *replica.Partition // nil if the partition is unknown
-	err        error              // why the partition is not read: it is unknown, or the remote tier has failed
+	err        error              // why the partition is not read: it is unknown or denied, or the remote tier has failed
 	options    replica.ReadOptions
 	inSession  *sessionPartition // the session's entry; nil without a session
 	positions  int32             // the value of inSession.positions when the request was read
-	awaitsTier bool              // the last read found the records to be remote, and not at hand
-	role       role              // of the replica, before the read
+	awaitsTier bool              // the records are in the remote tier, and the last read could not return them
+	role       role              // the replica's role before the read
 }
 
 // refuse keeps the partition from being read, because of a denial or a failure of the remote tier.
@@ -117,7 +120,7 @@ func (c *Call) gather(body *kmsg.FetchRequest) {
 		c.parts = c.parts[:last]
 	})
 	clear(places)
-	if len(c.parts) < count { // a waiting request holds no memory for the repetitions
+	if len(c.parts) < count { // shrink parts, so that a long poll holds no memory for duplicates
 		parts := slices.Clone(c.parts)
 		c.releaseParts()
 		c.parts = parts
@@ -149,7 +152,8 @@ func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) *
 	if p.replica != nil {
 		p.role = roleOf(p.replica)
 	}
-	// The name of the topic must not stay in the request's buffer.
+	// Replace a topic name that points into the request's buffer, which is released before a long
+	// poll.
 	switch {
 	case p.replica != nil && !c.byID():
 		p.key.topic = p.replica.Topic()
@@ -159,7 +163,8 @@ func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) *
 	return p
 }
 
-// authorize refuses the partitions that a client may not read. The session is not locked, because a denial is logged.
+// authorize marks the partitions that a consumer may not read as denied. The caller must not hold
+// the session's mutex, because denials are logged.
 func (c *Call) authorize() {
 	if c.follower != nil {
 		return
@@ -174,12 +179,15 @@ func (c *Call) authorize() {
 	}
 }
 
-// mayRead reports whether the client may read a partition. It asks once for each run of partitions of a topic.
+// mayRead reports whether the client may read a partition. It reuses the result of the previous
+// partition if both belong to the same topic.
 func (c *Call) mayRead(p, previous *part) bool {
 	switch {
 	case previous != nil && previous.key.sameTopic(&p.key) && (previous.err == nil || previous.denied()):
 		return !previous.denied()
 	case p.replica != nil:
+		// Authorize by the name of the replica that will be read. MayRead lets an unknown topic id
+		// pass, and a new replica may exist before the broker's image contains its id.
 		return c.request.MayRead(false, p.replica.Topic(), p.key.id)
 	}
 	return c.request.MayRead(c.byID(), p.key.topic, p.key.id)

@@ -7,16 +7,17 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// partsMemory is the memory that a request needs for each of its partitions. Requests pass it on, because a client without a session
-// names all its partitions every time.
+// partsMemory holds the per-partition buffers of a request. They are pooled, because a client
+// without a session names all its partitions in every request.
 type partsMemory struct {
 	parts   []part
 	answers []wire.FetchPartition
 	topics  []wire.FetchTopic
-	places  map[partitionKey]int // of the partitions in parts; nil until a request without a session needs it
+	places  map[partitionKey]int // each partition's index in parts; allocated on first use by gather
 }
 
-// partsPools has memory for 1<<i partitions at index i, so that a small request does not hold that of a large one while it waits.
+// partsPools pools partsMemory by size class: index i is for up to 1<<i partitions. The classes
+// keep a small request from holding large buffers during a long poll.
 type partsPools [16]sync.Pool
 
 func sizeClass(parts int) int { return min(bits.Len(uint(parts-1)), len(partsPools{})-1) }
@@ -48,7 +49,7 @@ func (c *Call) newAnswers() []wire.FetchPartition {
 	return make([]wire.FetchPartition, count)
 }
 
-// releaseParts gives up c.parts and their answers.
+// releaseParts returns the memory of c.parts and of their answers to the pool.
 func (c *Call) releaseParts() {
 	if m := c.pooled; m != nil {
 		used := min(len(c.parts), len(m.parts))

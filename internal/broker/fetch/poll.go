@@ -13,26 +13,30 @@ type endReason uint8
 
 const (
 	notEnded   endReason = iota
-	woken                // there is something to tell, or the session has ended or has a newer request
-	downloaded           // remote records are worth another read
+	woken                // a partition has changed, or the session was closed or has a newer request
+	downloaded           // a download of remote records has ended
 	timedOut
 	draining // the server shuts down
 	closed   // the connection has ended, and needs no response
 )
 
-// poll is a long poll. Many events race to end it, and exactly one answers it: enough bytes, a change of leader, the arrival of remote
-// records, the deadline, or the end of the connection. A request that waits for the remote tier may go on with another poll.
+// poll is a long poll. Several events race to end it, and only the first takes effect: enough
+// bytes, a change of leader, the arrival of remote records, the deadline, or the end of the
+// connection. A request that waits for the remote tier may continue with another poll.
 //
-// An event may come while the request's goroutine still registers the poll. The poll then goes on only when that goroutine has called
-// start, so whoever answers finds all registrations, and is the only one who changes the Call.
+// An event may fire while the request's goroutine is still registering the poll. The request then
+// resumes only after that goroutine has called start. So the worker that resumes it sees all
+// registrations, and has exclusive access to the Call.
 type poll struct {
-	call       *Call
-	minBytes   int64
-	available  atomic.Int64 // the readable bytes of all partitions
-	timeout    time.Duration
-	idle       bool          // it waits beyond the maximum wait, so every change of its session ends it
+	call      *Call
+	minBytes  int64
+	available atomic.Int64 // the readable bytes of all partitions
+	timeout   time.Duration
+	// idle is set if a follower's poll was extended beyond max.wait.ms because nothing had changed.
+	// Any change in the session ends such a poll.
+	idle       bool
 	waiters    []partWaiter  // one for each of call.parts; none in a session, which watches the partitions itself
-	stopNotify []func() bool // one for each download that it waits for
+	stopNotify []func() bool // cancels the notification of each awaited download
 
 	mu     sync.Mutex
 	ending endReason
@@ -66,7 +70,8 @@ func (p *poll) connectionClosed() {
 	}
 }
 
-// start completes the registration.
+// start marks the poll as fully registered, and resumes the request if an event has already ended
+// the poll.
 func (p *poll) start(timer Timer) {
 	p.mu.Lock()
 	p.timer = timer
@@ -77,7 +82,7 @@ func (p *poll) start(timer Timer) {
 	}
 }
 
-// end ends the poll unless it has ended, or is nil.
+// end ends the poll for the given reason. It does nothing if p is nil or has already ended.
 func (p *poll) end(why endReason) {
 	if p == nil {
 		return
@@ -86,6 +91,8 @@ func (p *poll) end(why endReason) {
 	p.mu.Lock()
 	if p.ending == notEnded {
 		p.ending = why
+		// end and start each set their own field and read the other's under p.mu. Only the later of
+		// the two sees both fields set, so resume is called exactly once.
 		goOn = p.timer != nil
 	}
 	p.mu.Unlock()
@@ -94,7 +101,8 @@ func (p *poll) end(why endReason) {
 	}
 }
 
-// resume has a worker go on with the request. The caller may be a producer, which must not be delayed.
+// resume continues the request on a worker, because the calling goroutine may be serving a
+// producer, which must not be delayed.
 func (p *poll) resume() {
 	p.timer.Stop()
 	if !p.call.request.Resume(p) {
@@ -135,7 +143,7 @@ func (p *poll) unregister() {
 	}
 }
 
-// readAgain reads at the end of a long poll.
+// readAgain reads the partitions of a request again after its long poll has ended.
 func (c *Call) readAgain() readResult {
 	if c.session != nil {
 		return c.readSession()

@@ -17,12 +17,13 @@ type tally struct {
 	partition *replica.Partition
 	options   replica.ReadOptions
 	gauge     log.Gauge
-	counted   atomic.Int64 // its share of poll.available
-	searches  atomic.Int64 // updates that wait for the goroutine of search
+	counted   atomic.Int64 // the bytes that this partition has added to poll.available
+	searches  atomic.Int64 // updates that the search goroutine has yet to handle
 }
 
-// update counts again, and reports whether the poll must end. The caller may be a producer, and may hold the mutex of a session with
-// partitions on other disks. So a goroutine takes over if the file must be read.
+// update measures the readable bytes again, and reports whether the poll must end. If measuring
+// requires a file read, update leaves it to a goroutine. The caller must not wait for a disk: it
+// may be serving a producer, or hold the mutex of a session with partitions on other disks.
 func (t *tally) update() (ends bool) {
 	bytes, ok := t.partition.Measure(&t.gauge, &t.options, false)
 	if ok {
@@ -43,7 +44,8 @@ func (t *tally) search() {
 	}
 }
 
-// raise takes a measurement, and reports whether the poll must end. Of two that race, the larger one counts.
+// raise records that the partition has the given number of readable bytes, and reports whether the
+// poll must end. If two calls race, the larger number wins.
 func (t *tally) raise(bytes int64) (ends bool) {
 	if bytes == log.Plenty {
 		return true

@@ -21,14 +21,14 @@ func roleOf(partition *replica.Partition) role {
 type watch struct {
 	replica.Watch
 	tally      atomic.Pointer[tally] // nil until a poll for more than one byte finds records
-	role       role                  // before the last read
-	awaitsTier bool                  // the log has the records, but they cannot be read yet
+	role       role                  // the replica's role before the last read
+	awaitsTier bool                  // the requested records are in the remote tier, and cannot be read yet
 }
 
-// start has a partition report its changes, unless it does so already.
+// start registers waiter for the changes of a partition, unless it is already registered.
 func (w *watch) start(partition *replica.Partition, waiter replica.Waiter, follower bool) {
 	switch {
-	case partition == nil: // it is unknown
+	case partition == nil: // the partition is unknown or denied
 		w.Stop()
 	case follower:
 		partition.AddFollower(&w.Watch, waiter)
@@ -60,8 +60,9 @@ func (p *poll) count(w *watch, partition *replica.Partition, offset int64, maxBy
 	return w.tally.Load().update()
 }
 
-// partWaiter waits on one partition of a request without a session. A Wake may still come when the request has ended, so it has its own
-// copy of what it needs from the part.
+// partWaiter waits on one partition of a request without a session. It copies offset and maxBytes
+// from the part, because Wake may still be called after the request has ended and its parts were
+// reused.
 type partWaiter struct {
 	watch
 	poll     *poll
@@ -69,8 +70,7 @@ type partWaiter struct {
 	maxBytes int32
 }
 
-// watchParts has each partition report its changes. Then it looks at the partition, so that it does not miss records that have arrived
-// since the read.
+// watchParts registers the poll with each partition of a request that has no session.
 func (p *poll) watchParts() {
 	c := p.call
 	p.waiters = make([]partWaiter, len(c.parts))
@@ -86,6 +86,8 @@ func (p *poll) watchParts() {
 		w.role = in.role
 		w.awaitsTier = in.awaitsTier
 		w.start(in.replica, w, c.follower != nil)
+		// Check the partition after registering. Records that arrived between the read and the
+		// registration caused no wakeup, and would otherwise wait until the timeout.
 		w.Wake(in.replica)
 	}
 }

@@ -16,9 +16,9 @@ import (
 type readResult struct {
 	answers []wire.FetchPartition // one for each of Call.parts; the caller sends or closes their records
 	ready   bool                  // the response must be sent at once
-	size    int                   // of the records
+	size    int                   // the total bytes of records in answers
 	unknown int                   // partitions that do not exist for the client
-	pending []log.Pending         // remote records that are on their way
+	pending []log.Pending         // downloads of remote records that are in progress
 	failed  int                   // partitions for which the remote tier has failed
 
 	movedBack []partitionKey // partitions in which a follower has reported a lower position than before
@@ -82,13 +82,13 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult)
 			found.ready = true
 		}
 	case errors.Is(err, replica.ErrTierUnavailable):
-		p.refuse(err) // the request does not ask again, so that its client learns of the failure
+		p.refuse(err) // do not retry within this request, so that the client sees the failure
 		c.fail(p, answer, err)
 		found.failed++
 	case errors.Is(err, replica.ErrMovedToTier):
 		c.fail(p, answer, err)
 		answer.HighWatermark = result.HighWatermark
-		answer.LogStartOffset = result.LogStartOffset // a follower of Apache Kafka takes its own log start from it
+		answer.LogStartOffset = result.LogStartOffset // an Apache Kafka follower adopts this as its log start offset
 		found.ready = true
 	default:
 		c.superseded = c.superseded || errors.Is(err, replica.ErrOldConnection)
@@ -97,7 +97,8 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult)
 	}
 }
 
-// fill copies the result of a read into the answer. first says that no answer before it has records.
+// fill copies the result of a read into answer. first is true if no earlier partition of the
+// response has records.
 func (c *Call) fill(answer *wire.FetchPartition, result *replica.ReadResult, first bool) {
 	answer.HighWatermark = result.HighWatermark
 	answer.LastStableOffset = result.LastStableOffset

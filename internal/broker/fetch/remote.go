@@ -2,33 +2,40 @@ package fetch
 
 import "time"
 
-// A partition whose records only the remote tier has is read like any other, and the read never waits. It has one of three results:
+// A partition whose records exist only in the remote tier is read like any other, and the read
+// never blocks. It has one of three results:
 //
-//   - The records are at hand. They are sent at once, whatever min.bytes asks for: waiting brings no more of them.
-//   - They are on their way. The long poll also ends when they have arrived. Their download goes on if the request is answered before.
-//   - The tier has failed. The error is sent with the next records of another partition, or when the wait is over. Clients ask again
-//     without a pause, so an error that is sent at once would have them spin for as long as the store is down.
+//   - The records are already downloaded. They are sent at once, regardless of min.bytes, because
+//     waiting would not add to them.
+//   - A download is in progress. Its completion ends the long poll. The download continues if the
+//     request is answered earlier.
+//   - The remote tier has failed. The error is sent with the next records of another partition, or
+//     when the wait is over. Clients retry without a pause, so an immediate error would make them
+//     spin for as long as the store is down.
 //
-// Local records never wait for any of this: they are sent exactly when they would be without the remote partitions, or earlier.
+// Remote partitions never delay the local records of the same request.
 
 // defaultRemoteWait is the default of remote.fetch.max.wait.ms.
 const defaultRemoteWait = 500 * time.Millisecond
 
-// maxWaitingPerConnection is how many requests of a connection may wait for the remote tier. Each gets at least one batch in memory,
-// whether or not the client reads its responses. A request behind these is answered with what it has; its client cannot spin, because
-// that response is sent after theirs.
+// maxWaitingPerConnection is how many requests of a connection may wait for the remote tier. It
+// bounds memory: each waiting request gets at least one batch in memory, even if the client reads
+// no responses. Further requests are answered without waiting. That does not make the client spin,
+// because their responses queue behind the waiting requests.
 const maxWaitingPerConnection = 8
 
-// waitForTier lets a request wait whose last read has left partitions to the remote tier. It answers if the request has waited enough.
+// waitForTier starts a long poll for a request whose remote reads are pending or have failed, or
+// replies if the request has waited long enough.
 //
-// The request waits no longer than RemoteWait. It waits beyond its own max.wait.ms only for records that are on their way, and only
-// while it has nothing else to send: Kafka answers a fetch of remote records with them, however short its wait.
+// The request waits no longer than RemoteWait. It waits beyond its own max.wait.ms only for a
+// download in progress, and only while it has no other records to send. This matches Kafka, which
+// returns remote records however short max.wait.ms is.
 func (c *Call) waitForTier(found *readResult) {
 	now := c.service.Now()
 	if c.began == nil {
 		c.began = new(now.Add(-c.waited))
 	}
-	c.waited = max(c.waited, now.Sub(*c.began)) // the timers count too, so a clock that is set back cannot prolong the request
+	c.waited = max(c.waited, now.Sub(*c.began)) // never decreases, so setting the clock back cannot prolong the request
 	remoteLeft := c.service.RemoteWait() - c.waited
 	ownLeft := c.maxWait - c.waited
 	switch {

@@ -71,7 +71,8 @@ func (c *Call) countTraffic(answers []wire.FetchPartition) {
 	}
 }
 
-// changedTopics returns the answers that have changed since the session's last response, and stores them there.
+// changedTopics returns the answers that differ from the session's last response, grouped by topic,
+// and records them in the session as sent.
 func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
 	s := c.session
 	s.mu.Lock()
@@ -80,7 +81,9 @@ func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
 	return c.groupByTopic(answers, func(i int) bool {
 		p := c.parts[i].inSession
 		answer := &answers[i]
-		// Requests may overlap. Another one may have sent a newer position, or have given the follower its records.
+		// Requests of a session may overlap. Omit this answer if another request has since sent a
+		// newer position, or has already given the follower these records. The receiver would take
+		// the records for those at its current position.
 		if c.parts[i].positions != p.positions || p.recordsSent {
 			closeRecords(answers[i : i+1])
 			return false
@@ -119,10 +122,11 @@ func (c *Call) buildSession(answers []wire.FetchPartition) *session {
 
 func everyPart(int) bool { return true }
 
-// groupByTopic groups the answers for which include is true, and keeps their order.
+// groupByTopic groups the answers for which include returns true by topic, and keeps their order.
 //
-// The groups reuse the memory of answers. An answer only moves towards the front, over answers that were left out, so include sees each
-// one before it can be overwritten. Only those calls that leave none out may use answers afterwards.
+// It compacts answers in place. An answer only moves towards the front, so include sees each answer
+// before it can be overwritten. The caller may use answers afterwards only if include accepted all
+// of them.
 func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) bool) []wire.FetchTopic {
 	topics := c.memory.topic[:0]
 	if c.pooled != nil {
@@ -130,7 +134,7 @@ func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) b
 	}
 	var last *partitionKey
 	kept := 0
-	start := 0 // of the last topic in answers
+	start := 0 // the index in answers at which the current topic begins
 	for i := range answers {
 		if !include(i) {
 			continue

@@ -20,15 +20,17 @@ type Request interface {
 	Connection() uint64
 	// MayReplicate reports whether the sender may fetch as a follower.
 	MayReplicate() bool
-	// MayRead reports whether a client may read a topic, which the request names by id or by name. It is true for an id that does
-	// not exist, which is answered as such. It is also called at the end of a long poll.
+	// MayRead reports whether the client may read a topic, given by id or by name. It returns true
+	// for an unknown id, so that the client gets UNKNOWN_TOPIC_ID. It may also be called at the end
+	// of a long poll.
 	MayRead(byID bool, topic string, id [16]byte) bool
-	// Access returns what the results of MayRead depend on at this moment.
+	// Access returns the current inputs of MayRead: the client's identity and the ACLs.
 	Access() Access
 	// MaxBytes returns the most bytes of records that a response may have, whatever the request asks for.
 	MaxBytes(follower bool) int
-	// Throttle counts a response with size bytes of records, and returns how long the sender must wait. If send is false, it gets a
-	// response without partitions, as in Kafka, and asks for the same again.
+	// Throttle charges a response with size bytes of records to the client's quota, and returns the
+	// throttle time. If send is false, the client gets a response without partitions, as in Kafka,
+	// and repeats its request.
 	Throttle(follower bool, size int) (throttleMs int32, send bool)
 	// AddLeaders adds the current leaders for errors that send the client to another broker (KIP-951).
 	AddLeaders(*wire.FetchResponse)
@@ -43,40 +45,44 @@ type Request interface {
 	// Resume runs a task on a worker, which may block until the client has read the response. It returns false if the server is
 	// closed, and with it the connection.
 	Resume(Task) bool
-	// AllowBlocking tells the request that it ends on such a worker.
+	// AllowBlocking permits ReplyFetch to block. It is called only from a task that Resume has
+	// started.
 	AllowBlocking()
-	// ReplyFetch sends the response, and closes its records. It keeps nothing else of the response.
+	// ReplyFetch sends the response and closes its records. It retains no other part of the
+	// response.
 	ReplyFetch(*wire.FetchResponse)
 	// Drop ends the request without a response.
 	Drop()
-	// DropConn is Drop, and closes the connection.
+	// DropConn is like Drop, but also closes the connection.
 	DropConn(reason string)
 }
 
-// Access stands for the permissions of a client: requests with equal values may read the same topics. Every partition that is read is
-// authorized. Access only tells a session when it must read its idle partitions, to report that they are denied.
+// Access identifies the permissions of a client: requests with equal values may read the same
+// topics. It grants nothing, since every partition that is read is authorized. When the value
+// changes, a session reads its idle partitions again, in order to report new denials.
 type Access struct {
 	Principal, Host string
-	ACLs            any // comparable
+	ACLs            any // a comparable value that changes whenever the ACLs change
 }
 
-// Task is the rest of a request whose long poll has ended.
+// Task continues a request after its long poll has ended.
 type Task interface{ Run() }
 
-// Timer is a call in the future. *time.Timer is one.
+// Timer is a scheduled call that can be canceled. *time.Timer implements it.
 type Timer interface{ Stop() bool }
 
 // Options configures a Service. Replicas is required.
 type Options struct {
 	Replicas *replica.Manager
-	// SessionSlots limits the number of sessions. Followers get one beyond it.
+	// SessionSlots limits the number of sessions. A follower gets a session even if the limit is
+	// reached.
 	SessionSlots int
 	// RemoteWait returns how long a request may wait for the remote tier; nil: half a second.
 	RemoteWait func() time.Duration
 
 	Now       func() time.Time                  // nil: time.Now
 	AfterFunc func(time.Duration, func()) Timer // nil: time.AfterFunc
-	SessionID func() int32                      // draws an id that is not negative; nil: at random
+	SessionID func() int32                      // returns a non-negative candidate id; nil: random ids
 	Logger    *slog.Logger                      // nil: nothing is logged
 }
 
@@ -108,7 +114,7 @@ func New(o Options) *Service {
 	return &Service{Options: o, sessions: newSessionCache(o.SessionSlots, o.Now, o.SessionID)}
 }
 
-// partition returns the replica of this broker.
+// partition looks up the local replica of a partition, by topic id or by name.
 func (s *Service) partition(byID bool, key partitionKey) (*replica.Partition, error) {
 	if byID {
 		return s.Replicas.PartitionByID(metadata.UUID(key.id), key.partition)

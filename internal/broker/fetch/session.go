@@ -14,40 +14,41 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// session is what the broker remembers of one client or follower (KIP-227). The client sends only changes, and the broker answers only
-// partitions with changes.
+// session is the state that the broker keeps between the fetches of one consumer or follower
+// (KIP-227). The client sends only changed positions, and the broker answers only for changed
+// partitions.
 //
-// Partitions are served in the order of their turns. One that returned records gets the last turn, so that full responses do not starve
-// the others.
+// Partitions are read in ascending order of their turn numbers. A partition that returned records
+// gets the highest number, so that it cannot starve the other partitions when responses are full.
 type session struct {
 	id         int32
 	byID       bool
-	followerID int32        // or noFollower
-	size       atomic.Int64 // len(partitions), for the cache
+	followerID int32        // the follower's broker id, or noFollower for a consumer
+	size       atomic.Int64 // len(partitions), readable without mu
 	created    time.Time
 	lastUsed   time.Time // guarded by the cache's mutex
 
-	mu         sync.Mutex // also guards the partitions
-	epoch      int32      // of the next request
+	mu         sync.Mutex // guards the fields below, and every sessionPartition
+	epoch      int32      // the session epoch that the next request must carry
 	requestNo  int        // the number of the last request
-	view       view       // of the last request
+	view       view       // the request-wide parameters of the last request
 	closed     bool
 	partitions map[partitionKey]*sessionPartition
 	lastTurn   int64
 	served     int // how many partitions had records in the last response
 
-	changed []*sessionPartition // see session_changes.go
+	changed []*sessionPartition // the partitions that the next read must visit
 	backlog backlog
 	parked  *poll // the waiting long poll; nil if there is none
 }
 
-// view is what an answer depends on, besides the replica and the position.
+// view contains the request-wide parameters that affect the result of reading a partition.
 type view struct {
 	access      Access
 	committed   bool
 	client      replica.ClientRead
 	version     int16
-	brokerEpoch int64 // of a follower
+	brokerEpoch int64 // the follower's broker epoch; 0 for a consumer
 }
 
 // sessionPartition is a partition of a session: what the client asked for, and what the last response said.
@@ -57,19 +58,19 @@ type sessionPartition struct {
 	turn    int64
 
 	position
-	positions int32 // the number of positions that were sent: an answer to an older one is of no use
+	positions int32 // counts the client's position updates, to detect stale answers
 
-	offsetsSent    bool // in an answer without an error or a diverging epoch
+	offsetsSent    bool // the last answer delivered the two offsets below, without an error or a diverging epoch
 	highWatermark  int64
 	logStartOffset int64
 
-	replica   *replica.Partition // at the last read; nil if it is unknown or denied
+	replica   *replica.Partition // the replica at the last read; nil if the partition is unknown or denied
 	watch     watch
-	refusal   error // a denial or a failure of the remote tier, which holds for the rest of a request
-	refusedIn int   // the number of that request
-	inBacklog int   // its index in the backlog plus one; 0: it is not there
-	isChanged bool  // it is in the session's list of changed partitions
-	removed   bool  // from the session
+	refusal   error // a denial or remote tier failure, reused for the rest of one request
+	refusedIn int   // the number of the request to which refusal applies
+	inBacklog int   // the index in session.backlog plus one, or 0 if not in the backlog
+	isChanged bool  // the partition is in session.changed
+	removed   bool  // the partition was removed from the session
 
 	followerPartition
 }
@@ -114,6 +115,10 @@ func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
+	// A session id is not a credential. If a consumer could join a follower's session, it could
+	// store positions that the follower's next request reports to the leader, and so move the high
+	// watermark past unreplicated records. Serve has checked the permission of every request with a
+	// follower id.
 	case s.closed || s.followerID != c.followerID():
 		return nil, kerr.FetchSessionIDNotFound
 	case s.epoch != body.SessionEpoch:
@@ -137,13 +142,15 @@ func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err 
 	return previous, nil
 }
 
-// isCurrent reports whether a request is the last one of a session that goes on. The caller holds s.mu.
+// isCurrent reports whether the session is open and c is its newest request. The caller holds s.mu.
 func (s *session) isCurrent(c *Call) bool { return !s.closed && c.requestNo == s.requestNo }
 
-// setView has all partitions read again if the view has changed. The caller holds s.mu.
+// setView stores the view of a new request. If the view differs, it marks all partitions as
+// changed. The caller holds s.mu.
 //
-// A follower's view changes if its broker has registered again while its session stayed open. Positions with the old broker epoch cannot
-// add it to an ISR (KIP-903), and it sends no new positions for idle partitions. So the leader must get all positions again.
+// A follower's view changes if its broker has registered again while the session stayed open.
+// Positions with the old broker epoch cannot add the follower to an ISR (KIP-903), and it sends no
+// new positions for idle partitions. So all positions must be reported to the leader again.
 func (s *session) setView(v view) {
 	if s.view == v {
 		return
@@ -185,9 +192,9 @@ func (s *session) add(key partitionKey) *sessionPartition {
 	return p
 }
 
-// moveLast gives a partition the last turn.
+// moveLast moves a partition to the end of the order in which partitions are read.
 func (s *session) moveLast(p *sessionPartition) {
-	s.markChanged(p) // so it is not in the backlog, whose order depends on the turns
+	s.markChanged(p) // takes p out of the backlog heap before its sort key changes
 	s.lastTurn++
 	p.turn = s.lastTurn
 }
@@ -204,7 +211,8 @@ func (s *session) remove(key partitionKey) {
 	p.watchReplica(nil)
 }
 
-// close stops the watches of the session, and ends its long poll, which nothing could wake without them.
+// close unregisters the session from its partitions. It also ends a waiting long poll, which no
+// partition would wake any more.
 func (s *session) close() {
 	s.mu.Lock()
 	s.closed = true
@@ -222,7 +230,8 @@ func (s *session) state() SessionState {
 	return SessionState{ID: s.id, Waiting: s.parked != nil, Changed: len(s.changed) + len(s.backlog)}
 }
 
-// hasChanges reports whether an incremental response must contain an answer. The last stable offset moves only with one of the other two.
+// hasChanges reports whether an incremental response must include answer. The last stable offset is
+// not compared, because it moves only together with the high watermark or the log start offset.
 func (p *sessionPartition) hasChanges(answer *wire.FetchPartition) bool {
 	return !p.offsetsSent ||
 		p.highWatermark != answer.HighWatermark ||
@@ -233,11 +242,12 @@ func (p *sessionPartition) hasChanges(answer *wire.FetchPartition) bool {
 		answer.PreferredReadReplica >= 0
 }
 
-// noteAnswer stores what an answer says, and reports whether it has changes.
+// noteAnswer records an answer as sent, and reports whether it differs from the previous answer.
 func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool) {
 	isNews = p.hasChanges(answer)
-	// The first answer after an error counts as changed whatever its offsets are: OFFSET_MOVED_TO_TIERED_STORAGE comes with the real ones.
-	// Nor does a follower take over the offsets that come with a diverging epoch.
+	// The receiver ignores the offsets that accompany an error or a diverging epoch, even if they
+	// are real, as with OFFSET_MOVED_TO_TIERED_STORAGE. So the next answer must be sent even if its
+	// offsets are the same.
 	p.offsetsSent = answer.ErrorCode == 0 && answer.Diverging == nil
 	p.highWatermark = answer.HighWatermark
 	p.logStartOffset = answer.LogStartOffset

@@ -17,7 +17,7 @@ const (
 const (
 	// evictAfter is how long a client's session is protected from eviction.
 	evictAfter = 2 * time.Minute
-	// maxFollowerIdle is how long a follower's session is kept at least without requests. The follower can create another one.
+	// maxFollowerIdle is how long a follower's session must be unused before it may be dropped.
 	maxFollowerIdle = time.Minute
 	// searchAgainAfter is how long the cache remembers that it has found nothing to evict. A client that gets no session asks for one
 	// with each request, and the search visits all sessions.
@@ -32,10 +32,10 @@ type sessionCache struct {
 
 	mu        sync.Mutex
 	sessions  map[int32]*session
-	followers []*session // those of sessions that belong to followers
+	followers []*session // the subset of sessions that belong to followers
 	reserved  int        // slots for sessions that are being built
 	searched  time.Time  // when a search last found nothing to evict
-	tooSmall  int64      // it found no room for a session of up to this many partitions
+	tooSmall  int64      // the last failed search found no room for a session of up to this many partitions
 }
 
 func newSessionCache(slots int, now func() time.Time, newID func() int32) *sessionCache {
@@ -116,9 +116,10 @@ func (c *sessionCache) makeRoom(now time.Time, size int64) (evicted *session, ha
 	return evicted, true
 }
 
-// evictable returns the client's session that must give way to one with size partitions, or nil. That is the session that was unused for
-// longest, if that is longer than evictAfter, or else the smallest one, if it is smaller than the new one and older than evictAfter. The
-// caller holds c.mu.
+// evictable returns the consumer session to evict for a new session with size partitions, or nil.
+// The first choice is the least recently used session, if it has been idle for longer than
+// evictAfter. The second choice is the smallest session older than evictAfter, if it is smaller
+// than the new session. The caller holds c.mu.
 func (c *sessionCache) evictable(now time.Time, size int64) *session {
 	if size <= c.tooSmall && now.Sub(c.searched).Abs() < searchAgainAfter {
 		return nil
@@ -148,7 +149,8 @@ func (c *sessionCache) evictable(now time.Time, size int64) *session {
 	return nil
 }
 
-// dropIdleFollowers ends the sessions that followers have left behind: the cache is not told when a connection ends between two long polls.
+// dropIdleFollowers closes the sessions that followers have abandoned. They remain in the cache if
+// a connection ends while no long poll is waiting.
 func (c *sessionCache) dropIdleFollowers(now time.Time) {
 	for _, s := range c.followersWith(func(s *session) bool { return now.Sub(s.lastUsed) > maxFollowerIdle }) {
 		if !s.state().Waiting {

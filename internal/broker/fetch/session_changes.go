@@ -6,22 +6,28 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// Most partitions of a session are idle. So the partitions report changes to the session, and the cost of a request depends on the
-// number of changes, not on the size of the session. Between two reads a partition is in one of three states:
+// Most partitions of a session are idle. So the partitions notify the session of changes, and the
+// cost of a request depends on the number of changes, not on the size of the session. Between two
+// reads a partition is in one of three states:
 //
 //   - Changed: the next read visits it.
-//   - Unread: it has records for which a response had no room, and no other changes. It waits for its turn in the backlog.
-//   - Idle: a read would tell the sender nothing.
+//   - Unread: it has records that did not fit into a response, and no other changes. It waits in
+//     the backlog.
+//   - Idle: a read would return nothing new.
 //
-// A partition leaves the first state only by a read, and is watched from before that read. The result of a read depends on the replica,
-// the position and the sender's view. The replica wakes the session, and the other two arrive with a request, so each of them marks the
-// partition as changed. A read that finds changes marks it again, and only a later one finds that they were sent. So nothing is lost if a
-// request goes on waiting, exceeds its quota or loses its connection.
+// No change is missed. The result of a read depends on the replica, the fetch position and the
+// view. A new position or view arrives with a request, which marks the partition as changed. A
+// change of the replica calls Wake, which does the same. Only a read clears the mark, and the
+// replica is watched from before that read.
 //
-// A changed partition needs its watch only while a long poll waits. At other times it gives the watch up when it is woken, so a session
-// that its client has abandoned costs each partition at most two wakes.
+// A read that finds something new marks the partition again. The mark stays cleared only when a
+// later read finds that everything was sent. So nothing is lost if a request continues to wait,
+// exceeds its quota or loses its connection.
+//
+// A changed partition needs its watch only while a long poll waits. At other times Wake stops the
+// watch, so an abandoned session costs each partition at most two wakeups.
 
-// markChanged has the next read visit a partition. The caller holds s.mu.
+// markChanged schedules a partition for the next read. The caller holds s.mu.
 func (s *session) markChanged(p *sessionPartition) {
 	if p.isChanged || p.removed {
 		return
@@ -48,7 +54,8 @@ func (p *sessionPartition) Wake(*replica.Partition) {
 	}
 }
 
-// ends counts a changed partition for a long poll, and reports whether that must end. The caller holds the session's mutex.
+// ends reports whether a change of this partition must end the long poll, and counts its bytes
+// towards min.bytes. The caller holds the session's mutex.
 func (p *sessionPartition) ends(parked *poll) bool {
 	if p.replica == nil || p.recordsSent || p.throttled {
 		return false
@@ -56,19 +63,23 @@ func (p *sessionPartition) ends(parked *poll) bool {
 	return parked.count(&p.watch, p.replica, p.offset, p.maxBytes)
 }
 
-// watchReplica replaces the replica that is watched; nil: none. The caller holds the session's mutex.
+// watchReplica starts to watch the replica current in place of the previous replica. If current is
+// nil, it stops watching. The caller holds the session's mutex.
 func (p *sessionPartition) watchReplica(current *replica.Partition) {
 	p.replica = current
 	p.watch.start(current, p, p.session.isFollower())
 }
 
-// park lets a long poll wait. It returns false if the poll must end at once.
+// park registers a long poll with the session. It returns false if the poll must end at once.
 func (s *session) park(waiting *poll) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.isCurrent(waiting.call) {
 		return false
 	}
+	// A partition that changed since the read had no poll to end, and may have stopped its watch.
+	// Watch it again, and then check it. s.mu is held until s.parked is set, so every later Wake
+	// finds the poll.
 	for _, p := range s.changed {
 		p.watchReplica(p.replica)
 		if p.ends(waiting) {
@@ -91,7 +102,8 @@ func (s *session) unpark(p *poll) {
 	}
 }
 
-// backlog holds the unread partitions of a session by their turns. It implements [heap.Interface].
+// backlog is a heap of the session partitions whose records did not fit into a response, ordered by
+// turn. It implements [heap.Interface].
 type backlog []*sessionPartition
 
 func (b backlog) Len() int           { return len(b) }
@@ -118,7 +130,7 @@ func (b *backlog) Pop() any {
 	return p
 }
 
-// add adds a partition, unless it is there or has changed.
+// add inserts a partition, unless it is already in the backlog or is marked as changed.
 func (b *backlog) add(p *sessionPartition) {
 	if p.inBacklog == 0 && !p.isChanged {
 		heap.Push(b, p)

@@ -7,14 +7,19 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// minFromBacklog is how many unread partitions a read visits, beyond twice as many as the last response had room for.
+// minFromBacklog is the minimum number of partitions that a read takes from the backlog. A read
+// takes two more for each partition that had records in the last response.
 const minFromBacklog = 16
 
-// readSession reads the changed partitions of the session, and the unread ones whose turn it is. A request waits only after it has read
-// all of them.
+// readSession reads the changed partitions of the session, and the first partitions of the backlog.
+// If these do not satisfy the request, it reads the whole backlog, so that a request never waits
+// while unread records exist.
 func (c *Call) readSession() readResult {
 	for wholeBacklog := false; ; wholeBacklog = true {
 		unread := c.gatherChanged(wholeBacklog)
+		// Authorize on every read, with the identity of the current request. So a session grants no
+		// access by itself, neither after an ACL was revoked nor to another client that guesses its
+		// id.
 		c.authorize()
 		c.moveUnknownLast()
 		found := c.read()
@@ -26,9 +31,11 @@ func (c *Call) readSession() readResult {
 	}
 }
 
-// gatherChanged selects the partitions of the session that are to be read, and returns how many it has left in the backlog.
+// gatherChanged fills c.parts with the session partitions to read, and returns how many partitions
+// remain in the backlog.
 //
-// It selects none if a newer request has arrived. That one gets the changes: it may have sent other positions, or have another view.
+// It selects no partitions if a newer request has arrived. The changes are left to the newer
+// request, which may have other positions or another view.
 func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 	s := c.session
 	s.mu.Lock()
@@ -73,6 +80,8 @@ func (c *Call) addFromSession(p *sessionPartition) {
 		added.refuse(p.refusal)
 	}
 	p.watch.role = added.role
+	// Watch the replica before it is read. A change is then either visible to the read or marks the
+	// partition again.
 	p.watchReplica(added.replica)
 }
 
@@ -89,8 +98,10 @@ func (c *Call) keepChanged(found *readResult) {
 	}
 }
 
-// keep is keepChanged for one partition. mayBeFull says that records of other partitions are sent before it. Without those, a lack of
-// room is not the reason for an empty answer, and the partition would hold up the backlog.
+// keep decides whether a partition that was just read is changed, goes to the backlog, or becomes
+// idle. mayBeFull is true if records of earlier partitions are being sent. Only then can an empty
+// answer be due to a full response. A partition that is empty for another reason would block the
+// front of the backlog.
 func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	s := c.session
 	p := in.inSession
@@ -101,7 +112,8 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	switch {
 	case p.removed:
 	case s.isFollower() && answer.ErrorCode != 0:
-		// The leader may not have taken the position, and a follower of Apache Kafka need not send it again.
+		// After an error the leader may not have recorded the position, and an Apache Kafka
+		// follower need not resend it. So report the stored position again.
 		p.newPosition = true
 		s.markChanged(p)
 	case p.hasChanges(answer) || in.awaitsTier:
@@ -114,7 +126,8 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	}
 }
 
-// noteRead stores what a read means for the rest of its request. The caller holds the session's mutex.
+// noteRead remembers a denial, or a pending or failed remote read, for the later reads of the same
+// request. The caller holds the session's mutex.
 func (p *sessionPartition) noteRead(in *part, requestNo int) {
 	p.watch.awaitsTier = in.awaitsTier
 	p.refusal = nil

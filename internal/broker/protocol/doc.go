@@ -1,5 +1,5 @@
-// Package protocol has the facts of Kafka's protocol that the handlers of a broker, package fetch and the rules of authorization share.
-//
-//	protocol.go  constants, and parts of answers
-//	errors.go    Kafka's error for each error of the other packages
+// Package response provides the building blocks of Kafka responses that the broker's handlers,
+// package fetch and the authorization rules share: protocol constants, helpers that build one entry
+// per requested item, and [KafkaError], which maps the errors of the storage packages to Kafka's
+// error codes.
 package protocol

@@ -17,7 +17,8 @@ const (
 // LastProducerVersion is the last version of AddPartitionsToTxn that producers send themselves, for one transaction.
 const LastProducerVersion = 3
 
-// NotRequested is the field of authorized operations (KIP-430) if the request does not ask for it.
+// NotRequested is the value of an authorized operations field (KIP-430) that the request did not
+// ask for.
 const NotRequested = -1 << 31
 
 // AnswerAll returns one answer for each element. The handlers use it for the topics of a request, and for the
@@ -43,7 +44,8 @@ func Split[T any](items []T, keep func(*T) bool) (kept, others []T) {
 	return kept, others
 }
 
-// WithCode sets the error of an answer that has one place for it, as most have.
+// WithCode sets the top-level error code of a response, if it has such a field, and returns the
+// response.
 func WithCode(resp kmsg.Response, err *kerr.Error) kmsg.Response {
 	if code := reflect.ValueOf(resp).Elem().FieldByName("ErrorCode"); code.IsValid() {
 		code.SetInt(int64(err.Code))

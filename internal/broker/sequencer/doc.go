@@ -1,12 +1,12 @@
-// Package sequencer runs at the leader of the topic _schemas, and lets one broker at a time write to it. It knows nothing of schemas,
-// so the leader need not have a registry.
+// Package sequencer serializes the writes of all brokers to the schema registry's topic, _schemas.
+// It runs on the topic's leader and serves the private request AppendSchemas. It does not interpret
+// the records, so the leader need not run a registry.
 //
-// A broker decides on the records up to some offset, which it has read in some leader epoch. The leader appends the decision only in
-// that epoch and at that offset. So each decision in the log was made with all records before it, whoever wrote them, and a broker
-// that was paused or cut off cannot append a stale one. Turns only keep the brokers from spoiling each other's attempts: safety does
-// not rest on them.
+// An append is a compare-and-swap. A broker computes a change from the records up to some offset,
+// which it has read in some leader epoch. The leader appends the change only in that epoch and at
+// that offset. So each change in the log was computed from all records before it, and a broker that
+// was paused or partitioned cannot append a stale change.
 //
-//	request.go    the private request AppendSchemas
-//	sequencer.go  serves it
-//	turns.go      whose turn it is
+// To avoid conflicts, a broker first waits for its turn, a short exclusive lease. Safety does not
+// depend on turns.
 package sequencer

@@ -10,31 +10,31 @@ import (
 // Key is the API key of AppendSchemas.
 const Key = 26493
 
-// Step is what a request asks for.
+// Step is the operation of an AppendSchemas request.
 type Step int8
 
 const (
-	// AwaitTurn is answered when it is the broker's turn.
+	// AwaitTurn waits until it is the sending broker's turn to write.
 	AwaitTurn Step = 0
-	// Append is answered when the batch is committed. It ends the broker's turn.
+	// Append writes a batch, waits for its commit, and ends the broker's turn.
 	Append Step = 1
-	// Pass ends the broker's turn.
+	// Pass ends the broker's turn without writing.
 	Pass Step = 2
 )
 
-// Request is AppendSchemas.
+// Request is an AppendSchemas request.
 type Request struct {
 	Head
-	Batch []byte // of Append
+	Batch []byte // the record batch to write; only for Append
 }
 
-// Head is the fixed part of a request, in the order of the wire.
+// Head is the fixed-size part of a request. Its fields are in wire order.
 type Head struct {
 	Step        Step
 	BrokerID    int32
 	TopicID     [16]byte
 	LeaderEpoch int32
-	Offset      int64 // of Append: where the log must end
+	Offset      int64 // the expected log end offset; only for Append
 }
 
 // Response is the answer to AppendSchemas.
@@ -43,14 +43,15 @@ type Response struct {
 	ErrorMessage string
 }
 
-// Outcome is the fixed part of a response, in the order of the wire.
+// Outcome is the fixed-size part of a response. Its fields are in wire order.
 type Outcome struct {
 	ErrorCode int16
 	// MayBeStored says that the batch may be committed in spite of the error.
 	MayBeStored bool
 }
 
-// NeedsOffer keeps the request from brokers that do not know it.
+// NeedsOffer marks the request as one that may be sent only to brokers that offer it in
+// ApiVersions.
 func (*Request) NeedsOffer() {}
 
 func (*Request) Key() int16                  { return Key }
@@ -66,26 +67,26 @@ func (*Response) GetVersion() int16          { return 0 }
 func (*Response) IsFlexible() bool           { return false }
 func (*Response) RequestKind() kmsg.Request  { return new(Request) }
 
-// AppendTo writes the head. The batch is the rest of the request.
+// AppendTo encodes the request: the head, followed by the batch without a length prefix.
 func (r *Request) AppendTo(dst []byte) []byte {
 	dst, _ = binary.Append(dst, binary.BigEndian, r.Head) // it fails only for types without a fixed size
 	return append(dst, r.Batch...)
 }
 
-// ReadFrom keeps no reference to src.
+// ReadFrom decodes the request. It keeps no reference to src.
 func (r *Request) ReadFrom(src []byte) error {
 	n, err := binary.Decode(src, binary.BigEndian, &r.Head)
 	r.Batch = bytes.Clone(src[n:])
 	return err
 }
 
-// AppendTo writes the outcome. The message is the rest of the response.
+// AppendTo encodes the response: the outcome, followed by the message without a length prefix.
 func (r *Response) AppendTo(dst []byte) []byte {
 	dst, _ = binary.Append(dst, binary.BigEndian, r.Outcome)
 	return append(dst, r.ErrorMessage...)
 }
 
-// ReadFrom keeps no reference to src.
+// ReadFrom decodes the response. It keeps no reference to src.
 func (r *Response) ReadFrom(src []byte) error {
 	n, err := binary.Decode(src, binary.BigEndian, &r.Outcome)
 	r.ErrorMessage = string(src[n:])

@@ -58,7 +58,8 @@ func (s *Sequencer) append(ctx context.Context, req *Request) *Response {
 	}
 	appended, err := partition.AppendAt(req.Batch, req.LeaderEpoch, req.Offset)
 	if err != nil {
-		// The error may be that of the flush. After a disk has failed, nobody knows how far the append got.
+		// The batch may be in the log despite the error: only the flush may have failed, or the
+		// disk failed at an unknown point of the append.
 		return answer(err, appended.Batches > 0 || errors.Is(err, log.ErrDirOffline) || errors.Is(err, replica.ErrLeftBehind))
 	}
 	committed := make(chan error, 1)
@@ -74,7 +75,7 @@ func (s *Sequencer) append(ctx context.Context, req *Request) *Response {
 	}
 }
 
-// check returns the partition of a valid Append.
+// check validates an Append request, and returns the partition to write to.
 func (s *Sequencer) check(req *Request) (Partition, error) {
 	batch, rest, err := record.Next(req.Batch)
 	if req.Step != Append || req.LeaderEpoch < 0 || err != nil || len(rest) > 0 || batch.HasProducerID() {
@@ -100,7 +101,7 @@ func answer(err error, mayBeStored bool) *Response {
 	return &Response{Outcome: Outcome{ErrorCode: codeOf(err).Code, MayBeStored: mayBeStored}, ErrorMessage: err.Error()}
 }
 
-// codeOf gives a retriable code to all that may pass.
+// codeOf returns the Kafka error for err. Every temporary failure gets a retriable code.
 func codeOf(err error) *kerr.Error {
 	switch {
 	case errors.Is(err, log.ErrUnexpectedOffset):

@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// longestTurn is how long the others wait for a broker that has died in its turn.
+// longestTurn is the time after which a turn expires, so that a broker that dies during its turn
+// does not block the other brokers.
 const longestTurn = time.Second
 
 // turns gives brokers their turns in the order in which they ask. Without it the leader's own broker would win every race.
 type turns struct {
-	taken chan struct{} // has a value during a turn; a channel serves its senders in order
+	taken chan struct{} // full during a turn; blocked senders are served in order
 
 	mu      sync.Mutex
 	current *turn
@@ -26,7 +27,7 @@ func newTurns() *turns { return &turns{taken: make(chan struct{}, 1)} }
 
 // await returns when it is a broker's turn.
 func (t *turns) await(ctx context.Context, broker int32) error {
-	t.end(t.of(broker)) // it has not got the answer to its last request
+	t.end(t.of(broker)) // if the broker still holds a turn, the response that granted it was lost
 	select {
 	case t.taken <- struct{}{}:
 	case <-ctx.Done():
@@ -40,7 +41,7 @@ func (t *turns) await(ctx context.Context, broker int32) error {
 	return nil
 }
 
-// of returns the current turn if it is a broker's, and otherwise nil.
+// of returns the current turn if the given broker holds it, and otherwise nil.
 func (t *turns) of(broker int32) *turn {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -13,19 +13,21 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// maxKeptBytes limits the memory of all clients together. Beyond it those that have been silent longest are forgotten.
+// maxKeptBytes limits the memory for all clients together. Above the limit, the least recently seen
+// clients are evicted.
 const maxKeptBytes = 64 << 20
 
-// Receiver has the clients of one broker. Its zero value has no subscriptions. All methods can be called from any goroutine.
+// Receiver tracks the clients that push metrics to one broker. Its zero value has no subscriptions.
+// It is safe for concurrent use.
 type Receiver struct {
-	// Clock is where all callers take the times that they pass: its monotonic clock.
+	// Clock is the source of every nowMs argument: callers must pass Clock.MonotonicMs().
 	Clock clock.Clock
 
 	mu            sync.Mutex
 	subscriptions []Subscription
-	version       int // of subscriptions
+	version       int // incremented whenever subscriptions changes
 	instances     map[metadata.UUID]*list.Element
-	byAge         list.List // of *instance, the longest silent first
+	byAge         list.List // *instance values, least recently seen first
 	bytes         int
 }
 
@@ -39,11 +41,11 @@ type Push struct {
 type instance struct {
 	Push
 	order
-	orderFrom   int   // the version of the subscriptions, plus one; 0: it has no order yet
-	askedMs     int64 // its last accepted GetTelemetrySubscriptions
+	orderFrom   int   // the Receiver.version that demand was computed from, plus one; 0 if not computed yet
+	askedMs     int64 // the time of the last accepted GetTelemetrySubscriptions
 	heardMs     int64
-	mayPush     bool // the first push after asking comes at a random time
-	mustAsk     bool // it was told to ask again
+	mayPush     bool // the next push may come early, because clients randomize the time of their first push
+	mustAsk     bool // the client must fetch its subscription again, and is not throttled for that
 	terminating bool
 }
 
@@ -55,7 +57,7 @@ func (in *instance) isGone(nowMs int64) bool {
 	return nowMs-in.heardMs > max(60_000, 3*int64(in.intervalMs))
 }
 
-// Subscribe replaces the subscriptions. A client learns of it with its next request.
+// Subscribe replaces the subscriptions. A client learns of the change with its next request.
 func (r *Receiver) Subscribe(all []Subscription) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -70,8 +72,9 @@ func (r *Receiver) HasSubscriptions() bool {
 	return len(r.subscriptions) > 0
 }
 
-// lockInstance takes the lock, and returns a client with its current order. Patterns are matched without the lock, and only once for
-// each client and change of the subscriptions.
+// lockInstance locks r.mu and returns the state of a client, updated for the current subscriptions.
+// The caller must unlock r.mu. Patterns are matched without the lock, and only once per client
+// after each change of the subscriptions.
 func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
 	r.mu.Lock()
 	in := r.instance(c, nowMs)
@@ -80,7 +83,7 @@ func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
 		r.mu.Unlock()
 		o := orderFor(&client, subscriptions)
 		r.mu.Lock()
-		in = r.instance(c, nowMs) // it may have been forgotten meanwhile
+		in = r.instance(c, nowMs) // the client may have been evicted while r.mu was unlocked
 		in.orderFrom = version + 1
 		if o.id != in.id {
 			in.order = o
@@ -91,7 +94,9 @@ func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
 	return in
 }
 
-// instance returns a client. One that this broker does not know may have asked another.
+// instance evicts expired clients, and returns the state of client c. It creates the state for an
+// unknown client, which may have obtained its subscription from another broker. The caller holds
+// r.mu.
 func (r *Receiver) instance(c Client, nowMs int64) *instance {
 	for e := r.byAge.Front(); e != nil && (r.bytes > maxKeptBytes || e.Value.(*instance).isGone(nowMs)); e = r.byAge.Front() {
 		old := r.byAge.Remove(e).(*instance)
@@ -173,7 +178,8 @@ func decompress(req *kmsg.PushTelemetryRequest, maxBytes int) ([]byte, *kerr.Err
 	}
 }
 
-// Latest returns the latest push of each client that is still there. The caller must not change the metrics.
+// Latest returns the latest push of each client that has not expired. The caller must not modify
+// the metrics.
 func (r *Receiver) Latest(nowMs int64) (all []Push) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -1,7 +1,9 @@
-// Package telemetry receives the metrics that clients push (KIP-714), and keeps the latest of each client.
+// Package telemetry receives the metrics that clients push (KIP-714), and keeps the latest push of
+// each client in bounded memory.
 //
-// subscription.go decides what a client is asked for. receiver.go answers its requests, and values.go reads what it has pushed.
-// The caller passes the time.
+// A [Subscription] selects clients and metrics. A [Receiver] merges the subscriptions that match a
+// client, and answers the client's requests. Pushes are stored encoded, and [Push.Values] decodes
+// them on demand. Callers pass in the current time.
 package telemetry
 
 import (
@@ -18,13 +20,15 @@ import (
 
 // Subscription says which clients push which metrics, and how often.
 type Subscription struct {
-	metrics    []string // prefixes of names; "*": all
+	metrics    []string // prefixes of metric names; "*" selects all metrics
 	intervalMs int32
-	match      map[string]func() *pattern.Program // by label
+	match      map[string]func() *pattern.Program // for each client label, the pattern that its value must match
 }
 
-// ParseSubscription reads the configuration of a resource of type client-metrics. Its patterns are compiled when a client first needs
-// them, so that they do not delay the metadata. The controller has checked them against the limits, or they are older than those.
+// ParseSubscription parses the configuration of a client-metrics resource. Its patterns are
+// compiled on first use, so that compiling does not delay metadata updates. The limits on patterns
+// are not checked here: either the controller has checked them, or the pattern was stored before
+// they existed.
 func ParseSubscription(props map[string]string) (Subscription, error) {
 	v, err := config.ClientMetrics(props)
 	if err != nil {
@@ -42,7 +46,7 @@ func ParseSubscription(props map[string]string) (Subscription, error) {
 	return s, nil
 }
 
-// Client says who a client is.
+// Client contains the identity of a client, against which subscriptions are matched.
 type Client struct {
 	Instance                             metadata.UUID
 	ID, Software, Version, Address, Port string
@@ -70,7 +74,8 @@ func (s *Subscription) matches(c *Client) bool {
 // defaultIntervalMs is how often a client without a subscription asks for one.
 const defaultIntervalMs = 300_000
 
-// order is what all subscriptions together want of one client. Its id is the same at every broker.
+// demand is the union of all subscriptions that match one client. Every broker computes the same id
+// for it.
 type order struct {
 	id         int32
 	metrics    []string

@@ -17,7 +17,8 @@ type Value struct {
 	Number     float64
 }
 
-// The numbers of the fields of OpenTelemetry's messages that lead to a value.
+// The protobuf field numbers on the path from OpenTelemetry's MetricsData to a data point and its
+// attributes.
 const (
 	resourceMetrics, scopeMetrics, metricsOfScope = 1, 2, 2
 	metricName, metricGauge, metricSum            = 1, 5, 7
