@@ -7,11 +7,11 @@ import (
 	"gregor/internal/zookeeper/tree"
 )
 
-// answered says which request an answer belongs to.
+// replyInfo describes an outgoing message: the request that it answers, and how to send it.
 type answered struct {
-	op    string // name of the operation for the four-letter word cons
+	op    string // the operation's name, for the output of the cons command
 	cxid  int32
-	watch bool // a watch event, not an answer
+	watch bool // the message is a watch event, not a reply
 	end   bool // close the connection after the answer
 }
 
@@ -20,19 +20,19 @@ type outgoing struct {
 	answered
 	c    *conn
 	b    []byte
-	zxid int64 // must be on disk before the answer is sent
+	zxid int64 // the transaction that must be on disk before the answer is sent
 	size int   // size of the request
 	at   time.Time
 }
 
-// notify sends an event to a watcher, unless it may not read the node.
+// notify sends a watch event to a connection, unless its client may not read the node.
 func (l *loop) notify(w tree.Watcher, e tree.Event) {
 	c := l.conns[w]
 	if c == nil || c.gone || e.ACL != nil && !l.opts.Allowed(e.ACL, proto.PermRead, c.auth) {
 		return
 	}
 	if e.Type != l.eventOf.Type || e.Path != l.eventOf.Path || e.Path == "" {
-		b := make([]byte, 4, 64+len(e.Path)) // shared by all watchers
+		b := make([]byte, 4, 64+len(e.Path)) // encoded once for all watchers of this event
 		b = proto.ReplyHeader{Xid: proto.XidNotification, Zxid: -1}.Append(b)
 		l.event = setLength(proto.WatcherEvent{Type: e.Type, State: proto.StateSyncConnected, Path: e.Path}.Append(b))
 		l.eventOf = e
@@ -60,7 +60,7 @@ func (l *loop) replyAt(c *conn, r request, a answered, h proto.ReplyHeader, body
 	l.answer(c, r, a)
 }
 
-// answer sends the content of scratch.
+// answer sends the reply that is encoded in l.scratch.
 func (l *loop) answer(c *conn, r request, a answered) {
 	l.emit(outgoing{answered: a, c: c, b: setLength(l.scratch), size: len(r.frame), at: r.at})
 	if a.end {
@@ -77,16 +77,22 @@ func setLength(b []byte) []byte {
 	return b
 }
 
-// emit sends an answer at once if everything that the client may have seen is on disk. Otherwise the answer waits.
-// All answers are sent in the order in which they were created.
+// emit sends an answer if all applied transactions are on disk, and otherwise holds it back until
+// they are.
 func (l *loop) emit(a outgoing) {
+	// Every answer waits for the newest applied transaction, even the reply to a read. The tree is
+	// ahead of the disk: if client A creates a node and client B reads it before the sync, a crash
+	// would take away a node that B has already acted on.
 	a.zxid = l.tree.Zxid()
+	// This shortcut cannot overtake a held answer. Zxids only grow, and l.durable changes only in
+	// release, which first sends all held answers up to the new value. That is why this test must
+	// not use l.s.durable.
 	if a.zxid <= l.durable {
 		l.sendAnswer(a, time.Now())
 		return
 	}
 	if !a.watch {
-		a.b = append(make([]byte, 0, len(a.b)), a.b...)
+		a.b = append(make([]byte, 0, len(a.b)), a.b...) // l.scratch is reused for the next reply
 	}
 	a.c.heldBytes += len(a.b)
 	l.held = append(l.held, a)

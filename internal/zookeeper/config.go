@@ -27,31 +27,33 @@ type Config struct {
 	ClientPortAddress string // an address or name of this machine; "": all addresses
 	MaxClientCnxns    int    // maximum number of connections from one address; 0: no limit
 	MaxCnxns          int    // maximum number of all connections; 0: no limit
-	MetricsAddress    string // where the caller serves Metrics over HTTP; "": nowhere
+	MetricsAddress    string // where the caller should serve Server.Metrics over HTTP; "" disables that
 	Secure            Secure // TLS and logins
 
-	TickTime          time.Duration // 3 s; sessions expire at multiples of it
-	MinSessionTimeout time.Duration // 2 ticks
-	MaxSessionTimeout time.Duration // 20 ticks
+	TickTime          time.Duration // sessions expire at multiples of this time; default 3 s
+	MinSessionTimeout time.Duration // default 2 * TickTime
+	MaxSessionTimeout time.Duration // default 20 * TickTime
 
-	SnapCount         int           // 100,000: transactions between two snapshots
-	SnapBytes         int64         // 4 GiB: size of the transactions between two snapshots (snapSizeLimitInKb)
-	PreAllocBytes     int64         // 64 MiB: the log file grows in steps of this size; negative: no preallocation
-	SnapRetainCount   int           // 3, which is also the minimum: snapshots that a purge keeps
-	PurgeInterval     time.Duration // 0: no purging
-	SnapshotGzip      bool          // snapshot.compression.method=gz
-	MaxBufferBytes    int           // 1,048,575: maximum size of a request (jute.maxbuffer)
-	OutstandingLimit  int           // 1,000: waiting requests of all clients; above that, a connection with a waiting request is not read
-	Whitelist         []string      // enabled four-letter words besides srvr; "*": all
-	ExtendedTypes     bool          // allows nodes with a time to live
+	SnapCount       int           // transactions between two snapshots; default 100,000
+	SnapBytes       int64         // log bytes between two snapshots (snapSizeLimitInKb); default 4 GiB
+	PreAllocBytes   int64         // step by which a log file grows; default 64 MiB; negative disables it
+	SnapRetainCount int           // snapshots that a purge keeps; default and minimum 3
+	PurgeInterval   time.Duration // 0: no purging
+	SnapshotGzip    bool          // snapshot.compression.method=gz
+	MaxBufferBytes  int           // maximum size of a request (jute.maxbuffer); default 1,048,575
+	// OutstandingLimit limits the unanswered requests of all clients. At the limit, only
+	// connections without an unanswered request may send another. The default is 1,000.
+	OutstandingLimit  int
+	Whitelist         []string // enabled four-letter words besides srvr; "*": all
+	ExtendedTypes     bool     // allows nodes with a time to live
 	SkipACL           bool
-	ReconfigEnabled   bool          // only affects the error of a reconfig
+	ReconfigEnabled   bool          // selects the error for reconfig requests, which always fail
 	SuperDigest       string        // user:hash of the superuser
-	ContainerInterval time.Duration // 1 min: how often to look for empty containers and expired nodes
+	ContainerInterval time.Duration // how often empty containers and expired nodes are deleted; default 1 min
 	ContainerUnused   time.Duration // delete containers that never had a child after this time; 0: never
 
 	Warnings []string // settings without effect, found by ParseConfig
-	Hooks    Hooks    // not a setting
+	Hooks    Hooks    // replaces the network and disk in simulations
 }
 
 // withDefaults replaces zero values by defaults.
@@ -87,9 +89,10 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// ParseConfig parses zookeeper.properties or zoo.cfg. The options of Java may have further settings as
-// system properties, -Dzookeeper.KEY=VALUE. Those of the file come first. Keys without effect are listed in Warnings.
-// Errors name the file and the key and say what to do. They wrap ErrConfig, unless the file cannot be read.
+// ParseConfig parses zookeeper.properties or zoo.cfg. The JVM options may add settings in the form
+// -Dzookeeper.KEY=VALUE, but the file takes precedence. Keys without effect are listed in Warnings.
+// Errors name the file and the key and say what to do. They wrap ErrConfig, unless the file cannot
+// be read.
 func ParseConfig(path string, options jvm.Options) (*Config, error) {
 	props, err := config.ReadProperties(path)
 	if err != nil {
@@ -248,7 +251,8 @@ func (r *reader) millis(key string, def, least int) time.Duration {
 	return time.Duration(r.number(key, def, least, math.MaxInt32)) * time.Millisecond
 }
 
-// flag returns true only for the value on. Like ZooKeeper it treats all other values as off.
+// flag reports whether the value of key equals the argument on, ignoring case. As in ZooKeeper, all
+// other values mean off.
 func (r *reader) flag(key, on string) bool { return strings.EqualFold(r.text(key), on) }
 
 func (r *reader) compression(c *Config) {
@@ -261,7 +265,8 @@ func (r *reader) compression(c *Config) {
 	}
 }
 
-// metricsAddress returns the address of ZooKeeper's Prometheus provider, if that is the configured one.
+// metricsAddress returns the address at which to serve metrics, or "" unless ZooKeeper's Prometheus
+// provider is configured.
 func (r *reader) metricsAddress() string {
 	host, port := r.text("metricsProvider.httpHost"), r.number("metricsProvider.httpPort", 7000, 0, math.MaxUint16)
 	if r.text("metricsProvider.className") != "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider" {

@@ -10,10 +10,11 @@ import (
 	"gregor/internal/config/jvm"
 )
 
-// propertyPrefix makes the system property of a setting.
+// propertyPrefix precedes the name of a setting when it is given as a Java system property.
 const propertyPrefix = "zookeeper."
 
-// settingOfProperty returns the setting that a system property stands for, or "". A few have no prefix.
+// settingOfProperty returns the name of the setting that a Java system property stands for, or ""
+// if there is none.
 func settingOfProperty(name string) string {
 	if name == "jute.maxbuffer" || strings.HasPrefix(name, "znode.container.") {
 		return name
@@ -24,8 +25,9 @@ func settingOfProperty(name string) string {
 	return ""
 }
 
-// addJavaOptions adds the system properties that set something in this server to the settings of the file, which come first. It
-// returns the properties of Java itself, from the options and from the file.
+// addJavaOptions merges the system properties that configure this server into r.props, where the
+// file's settings take precedence. It returns the properties that configure the JVM itself, from
+// both the options and the file.
 func (r *reader) addJavaOptions(options jvm.Options) (java map[string]string) {
 	java = map[string]string{}
 	for key, value := range r.props {
@@ -57,7 +59,7 @@ func (r *reader) addJavaOptions(options jvm.Options) (java map[string]string) {
 	return java
 }
 
-// checkJava refuses properties of Java that ask for a protection which this server does not give.
+// checkJava refuses JVM properties that request a security feature which this server lacks.
 func (r *reader) checkJava(s *Secure, java map[string]string) {
 	uses := config.UsesServer
 	if s.Listen || s.Unified {
@@ -78,15 +80,17 @@ func (r *reader) checkJava(s *Secure, java map[string]string) {
 	}
 }
 
-// protections are the settings that keep somebody out, with the value that does not. Apache ZooKeeper silently ignores them if their
-// name has the wrong case, or has the prefix of system properties in the file, or lacks it in an option.
+// protections maps each security setting to its permissive value. Apache ZooKeeper silently ignores
+// such a setting if its name has the wrong case, has the prefix "zookeeper." in the file, or lacks
+// that prefix in a JVM option. This server refuses to start instead.
 var protections = map[string]string{
 	"sessionRequireClientSASLAuth": "false", "enforce.auth.enabled": "false", "requireClientAuthScheme": "",
 	"secureClientPort": "", "ssl.clientAuth": "none", "ssl.crl": "false", "ssl.ocsp": "false", "ssl.clientHostnameVerification": "false",
 	"audit.enable": "false", "DigestAuthenticationProvider.enabled": "true",
 }
 
-// protectionMeant returns the one of protections that an unknown name stands for, or "".
+// protectionMeant returns the security setting that name matches if case and prefix are ignored, or
+// "".
 func protectionMeant(name string) string {
 	for _, key := range slices.Sorted(maps.Keys(protections)) {
 		if strings.EqualFold(name, key) || strings.EqualFold(name, propertyPrefix+key) {
@@ -96,7 +100,8 @@ func protectionMeant(name string) string {
 	return ""
 }
 
-// refuseMisnamed refuses a protection under a wrong name, unless it is off or also has its right name.
+// refuseMisnamed records an error for a misspelled security setting, unless its value is permissive
+// or is also set under the correct name.
 func (r *reader) refuseMisnamed(name, key, prefix, value string) {
 	if value == "" || strings.EqualFold(value, protections[key]) || strings.EqualFold(value, r.props[key]) {
 		return

@@ -16,25 +16,25 @@ import (
 // Secure has the settings of TLS and logins.
 type Secure struct {
 	Listen  bool   // open a port for TLS (secureClientPort)
-	Port    int    // of TLS; 0: any free port
-	Address string // of TLS; "": all addresses
-	Only    bool   // there is no clientPort
+	Port    int    // the TLS port; 0: any free port
+	Address string // the address to which the TLS port binds; "": all addresses
+	Only    bool   // open only the TLS port, and no clientPort
 	Unified bool   // clientPort takes clients with TLS too (client.portUnification)
 
-	Java map[string]string // the properties of Java, as config.AddJava adds them
+	Java map[string]string // JVM properties, as collected by config.AddJava
 
 	SSL            map[string]string // ssl.* settings, by ZooKeeper's names
-	FirstByte      time.Duration     // 5 s: how long a client may take to begin with TLS (ssl.handshakeDetectionTimeoutMillis)
+	FirstByte      time.Duration     // timeout for a TLS client's first byte (ssl.handshakeDetectionTimeoutMillis); default 5 s
 	SuperSubject   string            // X509AuthenticationProvider.superUser
 	CertificateACL bool              // ACLs may have the scheme x509
 
 	LoginConfig     string   // the file with the users of SASL (java.security.auth.login.config)
-	Section         string   // of that file; "": Server
-	SASLACL         bool     // ACLs may have the scheme sasl; there must be users
-	SuperUsers      []string // superUser, superUser.*
-	SuperPassword   string   // of the user super, instead of the one in LoginConfig
-	AnySASLUser     string   // letAnySaslUserDoX
-	KeepFailed      bool     // a client whose login fails may stay without one (allowSaslFailedClients)
+	Section         string   // the section of LoginConfig to read; default "Server"
+	SASLACL         bool     // ACLs may use the scheme sasl; requires LoginConfig
+	SuperUsers      []string // SASL users who bypass all ACLs (superUser, superUser.*)
+	SuperPassword   string   // overrides the password of the user "super" in LoginConfig
+	AnySASLUser     string   // a user whose ACLs apply to all SASL users (letAnySaslUserDoX)
+	KeepFailed      bool     // keep a connection open after a failed login (allowSaslFailedClients)
 	RequiredSchemes []string // clients must have an id of one of these schemes; none: anybody may use the server
 }
 
@@ -46,11 +46,11 @@ var sslKeys = []string{
 	"ssl.crl", "ssl.ocsp", "ssl.crl.location", "ssl.ocsp.responder.url", "ssl.revocation.scope", "ssl.revocation.soft.fail", "ssl.allow.sha1.signatures",
 }
 
-// Classes of Java in authProvider.*.
+// The Java class names that the authProvider.* settings accept.
 const (
 	saslProvider = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
 	x509Provider = "org.apache.zookeeper.server.auth.X509AuthenticationProvider"
-	// These two are there anyway.
+	// The digest and IP providers are always enabled.
 	digestProvider = "org.apache.zookeeper.server.auth.DigestAuthenticationProvider"
 	ipProvider     = "org.apache.zookeeper.server.auth.IPAuthenticationProvider"
 )
@@ -107,7 +107,8 @@ func (r *reader) secure(s *Secure) {
 	r.requiredSchemes(s)
 }
 
-// protection reads a setting that turns a protection on.
+// protection reads a boolean security setting. Unlike flag, it refuses values other than true and
+// false.
 func (r *reader) protection(key string) bool {
 	if err := secure.CheckBoolean(key, r.text(key)); err != nil {
 		r.refuse("%w", err)
@@ -115,7 +116,7 @@ func (r *reader) protection(key string) bool {
 	return r.flag(key, "true")
 }
 
-// below returns the keys with a prefix, in order.
+// keysWithPrefix returns the sorted keys that start with prefix.
 func (r *reader) below(prefix string) (keys []string) {
 	for key := range r.props {
 		if strings.HasPrefix(key, prefix) {
@@ -126,8 +127,9 @@ func (r *reader) below(prefix string) (keys []string) {
 	return keys
 }
 
-// requiredSchemes reads how clients must identify themselves. requireClientAuthScheme is in many guides. Apache
-// ZooKeeper ignores it, but whoever sets it wants to keep others out.
+// requiredSchemes reads the schemes with which clients must authenticate. It also honors
+// requireClientAuthScheme, which many guides recommend. Apache ZooKeeper ignores that setting, but
+// an operator who sets it expects anonymous clients to be refused.
 func (r *reader) requiredSchemes(s *Secure) {
 	enforced, schemes := r.protection("enforce.auth.enabled"), r.text("enforce.auth.schemes")
 	if old := r.text("requireClientAuthScheme"); old != "" && (!enforced || schemes == "") {
@@ -153,8 +155,8 @@ func (r *reader) requiredSchemes(s *Secure) {
 	}
 }
 
-// check checks combinations of settings. Start calls it: whoever only reads the file of a running server does not know
-// the Java options that it has.
+// check validates combinations of settings. It is called by Start and not by ParseConfig, because a
+// tool that parses the file of a running server lacks that server's JVM options.
 func (s *Secure) check() error {
 	if !s.Listen && s.Address != "" {
 		return errors.New("secureClientPortAddress is set, but secureClientPort is not")

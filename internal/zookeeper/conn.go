@@ -20,19 +20,20 @@ import (
 )
 
 const (
-	// handshakeTimeout is how long a connection may take until its first request. ZooKeeper closes such connections
-	// too.
+	// handshakeTimeout is how long a new connection may take to send its first request. ZooKeeper
+	// also closes silent connections.
 	handshakeTimeout = 10 * time.Second
 
 	// lingerTimeout is how long a finished connection waits for the client to close it. Otherwise a reset could
 	// destroy the last answers.
 	lingerTimeout = time.Second
 
-	// softBacklogBytes is how many bytes of answers may wait for the client before its next requests wait too.
+	// softBacklogBytes is the amount of unsent answers above which a connection's further requests
+	// are deferred.
 	softBacklogBytes = 1 << 20
 
-	// hardBacklogBytes is how many bytes may wait, including watch events, before the connection is closed: the
-	// client does not read.
+	// hardBacklogBytes is the amount of unsent answers and watch events above which a connection is
+	// closed, because its client is not reading.
 	hardBacklogBytes = 16 << 20
 
 	readStepBytes = 64 << 10
@@ -48,7 +49,7 @@ type conn struct {
 	limit  *connLimit
 	since  time.Time
 
-	subject string // of the client's certificate; the reader sets it before the first request
+	subject string // the subject of the client's certificate; set before the first request is read
 
 	// Only the event loop uses the following fields.
 	session   int64 // 0 before the handshake
@@ -56,7 +57,7 @@ type conn struct {
 	auth      []proto.ID
 	login     sasl.Server // nil before a login
 	old       bool        // an old client that sent no read-only flag and expects none
-	gone      bool        // its requests are ignored
+	gone      bool        // the connection is being closed, and its requests are ignored
 	heldBytes int         // size of the answers that wait for the disk
 	deferred  []request   // requests that wait until the client reads
 	stats     connStats
@@ -69,15 +70,15 @@ type conn struct {
 	writing bool // a goroutine is writing
 	ending  bool // close the connection when out is written
 	dead    bool
-	stalled bool // the event loop wants an event when out is nearly empty
+	stalled bool // post evDrained once the backlog has fallen to half of softBacklogBytes
 	queued  int  // bytes in out and being written
 	done    bool // flushed is closed
 }
 
-// request is a frame of a client.
+// request is a frame received from a client.
 type request struct {
 	frame []byte
-	at    time.Time // when it was received completely
+	at    time.Time // when the last byte of the frame arrived
 }
 
 func newConn(s *Server, nc net.Conn, number uint64) *conn {
@@ -222,7 +223,7 @@ func (c *conn) send(b []byte) {
 	c.startWriter()
 }
 
-// startWriter must be called with mu locked.
+// startWriter starts the writer goroutine unless it is running. The caller holds c.mu.
 func (c *conn) startWriter() {
 	if !c.writing {
 		c.writing = true
@@ -230,14 +231,15 @@ func (c *conn) startWriter() {
 	}
 }
 
-// backlog returns how many bytes the client has not read yet.
+// backlog returns how many queued bytes have not been written to the socket yet.
 func (c *conn) backlog() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.queued
 }
 
-// stall asks for an event when the backlog is small again. It returns false if it is already small.
+// stall requests an evDrained event for when the backlog has fallen to half of softBacklogBytes. It
+// returns false if the backlog is already that small or the connection is closed.
 func (c *conn) stall() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -325,7 +327,7 @@ func (c *conn) halfClose() {
 	c.setFlushed()
 }
 
-// setFlushed must be called with mu locked.
+// setFlushed closes c.flushed once. The caller holds c.mu.
 func (c *conn) setFlushed() {
 	if !c.done {
 		c.done = true

@@ -1,20 +1,18 @@
-// Package zookeeper is a standalone ZooKeeper server. It implements the client protocol of ZooKeeper 3.8. Package
-// tree has its state machine, package storage its files.
+// Package zookeeper is a standalone ZooKeeper server that implements the client protocol of
+// ZooKeeper 3.8. Package tree contains its state machine, and package storage its files. Start
+// reading at loop.request and loop.emit.
 //
-// One goroutine, the event loop, handles all requests in the order of their arrival, so each request sees the results
-// of earlier ones. Answers are sent in the same order, but only when the transactions that they depend on are on
-// disk. One fsync releases all answers that wait for it.
+// One goroutine, the event loop, handles all requests in order of arrival. Each write becomes a
+// transaction with a sequence number, the zxid. The loop applies a transaction to the in-memory
+// tree at once, so the next request sees it, while another goroutine writes it to the log.
 //
-// The caller must call [Server.Close], and should watch [Server.Done]: the server stops if a write to its disk fails.
+// The tree is therefore ahead of the disk. The central invariant is that no reply or watch event,
+// together called answers, leaves the server before all transactions that precede it are synced.
+// One fsync releases all answers that wait for it.
 //
-// Where things are:
+// Four-letter words, such as ruok and mntr, are ZooKeeper's plain-text monitoring commands on the
+// client port.
 //
-//	server.go, config.go, settings.go, listen.go  start, configuration, ports
-//	config_java.go                                settings as system properties of Java
-//	hooks.go                                      other ports and files, for a simulation
-//	config_secure.go, secure_conn.go, login.go    TLS, and who a client is
-//	conn.go, handshake.go, limiter.go             a connection, and limits for waiting requests
-//	loop.go, answer.go, expiry.go                 the event loop: requests, answers, session timeouts
-//	load.go, snapshot.go                          the data directory
-//	words.go, mntr.go, stats.go                   four-letter words
+// The caller must call [Server.Close], and should watch [Server.Done], because the server stops if
+// a write to its transaction log fails.
 package zookeeper

@@ -1,7 +1,8 @@
 package zookeeper
 
-// expiry has the end times of sessions, rounded to multiples of a tick (like ZooKeeper's ExpiryQueue). So several
-// heartbeats within a tick cost nothing. Times are milliseconds of a monotonic clock.
+// expiry tracks the deadlines of sessions, rounded up to multiples of a tick like ZooKeeper's
+// ExpiryQueue. So repeated heartbeats within a tick change nothing. Times are milliseconds of a
+// monotonic clock.
 type expiry struct {
 	tickMs  int64
 	next    int64 // next tick to check

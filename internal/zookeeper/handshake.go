@@ -17,7 +17,8 @@ func (l *loop) connect(c *conn, r request) {
 	}
 	l.s.counters.connects.Add(1)
 	if last := l.tree.Zxid(); req.LastZxidSeen > last {
-		// the client has seen later transactions than this server has, so it would see older data than before
+		// The client has seen transactions that this server lacks, for example after a restore from
+		// a backup. Serving it would make its view of the data go back in time.
 		l.s.log.Info("refusing a session: the client has already seen a later transaction, so it must use another server; if there is none, this data directory is outdated",
 			"client", c.String(), "seen", hexOf(req.LastZxidSeen), "last", hexOf(last))
 		l.drop(c, r)
@@ -109,7 +110,8 @@ func (l *loop) closeSession(id int64, cxid int32) tree.Result {
 // touch extends the connection's session.
 func (l *loop) touch(c *conn) { l.expiry.touch(c.session, l.nowMs(), int64(c.timeoutMs)) }
 
-// part removes a connection from all tables except conns. Its later requests are ignored.
+// detach separates a connection from its session and its watches, and ignores its remaining
+// requests. The connection stays in l.conns until it is closed.
 func (l *loop) part(c *conn) {
 	if c.gone {
 		return

@@ -6,8 +6,8 @@ import "sync"
 // send one, so that no client can block the others (ZooKeeper's globalOutstandingLimit).
 type requestLimiter struct {
 	mu       sync.Mutex
-	limit    int // waiting requests of all connections
-	share    int // waiting requests of one connection
+	limit    int // the maximum of unanswered requests over all connections
+	share    int // the maximum of unanswered requests for one connection
 	maxBytes int64
 	requests int
 	bytes    int64
@@ -17,7 +17,7 @@ type requestLimiter struct {
 // connLimit is the state of one connection in the requestLimiter.
 type connLimit struct {
 	requests int
-	wake     chan struct{} // has room for one signal: check again
+	wake     chan struct{} // signals the blocked reader to check the limits again
 	closed   bool
 }
 
@@ -51,8 +51,9 @@ func (g *requestLimiter) enter(p *connLimit, n int) bool {
 	return true
 }
 
-// leave must be called when a request was answered. A blocked connection is woken when a quarter of the limit is free
-// again, to avoid waking all of them for each free place, or when none of its own requests wait any more.
+// leave releases a request of n bytes that was answered or discarded. A blocked connection is woken
+// when it is down to half of its own limit. All blocked connections are woken when a quarter of the
+// global limit is free again, and not for every free slot.
 func (g *requestLimiter) leave(p *connLimit, n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -103,7 +103,8 @@ func (s *Server) closePorts() (err error) {
 	return err
 }
 
-// addresses are those of all ports. One that is only for TLS says so.
+// addresses returns the addresses of ports for the log. It appends " (TLS)" for a port that
+// requires TLS.
 func addresses(ports []*port) (list []string) {
 	for _, p := range ports {
 		text := p.Addr().String()
@@ -115,7 +116,8 @@ func addresses(ports []*port) (list []string) {
 	return list
 }
 
-// portNumbers returns clientPort and secureClientPort; -1 for one that is not open.
+// portNumbers returns the numbers of clientPort and secureClientPort, or -1 for a port that is not
+// open.
 func (s *Server) portNumbers() (plain, secured int) {
 	plain, secured = -1, -1
 	for _, p := range s.ports {

@@ -15,11 +15,11 @@ type loader struct {
 	opts     tree.Options
 	log      *slog.Logger
 	snapshot *tree.Loader
-	zxid     int64 // of the snapshot
+	zxid     int64 // the zxid at which the snapshot began
 	nodes    int
 	tree     *tree.Tree // set after the snapshot was read
 
-	digest     storage.Digest // digest of the tree after the transaction with its zxid
+	digest     storage.Digest // the snapshot's expected digest of the tree after transaction digest.Zxid
 	mismatches int64
 }
 
@@ -80,6 +80,8 @@ func (l *loader) Txn(b []byte) error {
 		return err
 	}
 	l.tree.Replay(h, txn)
+	// A snapshot may contain effects of transactions up to l.digest.Zxid. Before the replay reaches
+	// that zxid, the tree may be ahead of the transaction, and the digests need not match.
 	if digest != nil && h.Zxid > l.digest.Zxid {
 		l.compare(h.Zxid, *digest)
 	}
@@ -89,7 +91,7 @@ func (l *loader) Txn(b []byte) error {
 	return nil
 }
 
-// settle builds the tree when the snapshot was read completely.
+// finishSnapshot sets l.tree from the snapshot that was read. Later calls do nothing.
 func (l *loader) settle() (err error) {
 	switch {
 	case l.tree != nil:

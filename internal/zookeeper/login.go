@@ -11,7 +11,7 @@ import (
 	"gregor/internal/zookeeper/secure"
 )
 
-// users are those who may log in with SASL (DIGEST-MD5).
+// users contains the accounts that may log in with SASL (DIGEST-MD5).
 type users struct{ passwords map[string]string }
 
 // readUsers reads the login configuration. It returns nil if there is none.
@@ -22,7 +22,7 @@ func readUsers(s Secure) (*users, error) {
 		props[sasl.LoginConfigKey] = s.LoginConfig
 	}
 	passwords, err := secure.Users(props, s.section())
-	if secure.IsAbsent(err) && !s.SASLACL && (s.Section == "" || s.LoginConfig == "") { // a file may be for brokers or clients
+	if secure.IsAbsent(err) && !s.SASLACL && (s.Section == "" || s.LoginConfig == "") { // the JAAS file may be meant only for brokers or clients
 		return nil, nil
 	}
 	if secure.IsAbsent(err) {
@@ -44,16 +44,17 @@ func (u *users) begin() sasl.Server {
 	})
 }
 
-// replyToken answers a message of a login. Unlike other replies it has a body even with an error: Java's client reads it.
+// replyToken sends the reply to a SASL message. Unlike other replies it has a body even after an
+// error, because the Java client always reads a body.
 func (l *loop) replyToken(c *conn, r request, a answered, code proto.Code, token []byte) {
 	b := proto.ReplyHeader{Xid: a.cxid, Err: code}.Append(append(l.scratch[:0], 0, 0, 0, 0))
 	l.scratch = proto.AppendBuffer(b, token)
 	l.answer(c, r, a)
 }
 
-// logIn handles one message of a login.
+// logIn handles one message of a SASL exchange.
 func (l *loop) logIn(c *conn, r request, a answered, message []byte) {
-	if l.s.users == nil { // clients may try anyway, and then go on without a login
+	if l.s.users == nil { // SASL is not configured: the client continues unauthenticated
 		l.replyToken(c, r, a, proto.OK, nil)
 		return
 	}

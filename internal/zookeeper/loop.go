@@ -11,13 +11,13 @@ import (
 	"gregor/internal/zookeeper/tree"
 )
 
-// event is an event for the event loop.
+// event is a message from another goroutine to the event loop.
 type event struct {
 	kind    eventKind
 	c       *conn
 	frame   []byte
 	at      time.Time
-	metrics chan<- string // for evMetrics
+	metrics chan<- string // receives the result of evMetrics
 }
 
 type eventKind uint8
@@ -27,7 +27,7 @@ const (
 	evConnect                   // first frame of a connection
 	evRequest                   // a later frame
 	evWord                      // four-letter word
-	evMetrics                   // a scrape
+	evMetrics                   // a call of Server.Metrics
 	evDrained                   // the client has read its answers
 	evClosed                    // the connection was closed
 	evSnapshot                  // a snapshot was written, or has failed
@@ -48,9 +48,9 @@ type loop struct {
 	nextSession int64
 	durable     int64      // last transaction on disk
 	held        []outgoing // answers that wait for the disk, in order
-	scratch     []byte     // current answer, with room for its length
-	entry       []byte     // current transaction
-	event       []byte     // current watch event
+	scratch     []byte     // buffer for encoding a reply, including its length prefix
+	entry       []byte     // buffer for encoding a transaction
+	event       []byte     // the encoding of eventOf, shared by all its watchers
 	eventOf     tree.Event
 	resumes     []*conn
 	latency     latency
@@ -102,8 +102,8 @@ func (l *loop) run() {
 	}
 }
 
-// handleWaiting handles further waiting events without a select for each. It stops after 64 events so that timeouts
-// are checked.
+// handleWaiting handles the events that are already in the inbox, which avoids the large select in
+// run for each. It stops after 64 events so that timers and syncs are not starved.
 func (l *loop) handleWaiting() {
 	for range 64 {
 		select {
@@ -138,7 +138,9 @@ func (l *loop) handle(e event) {
 		return
 	case evWord:
 		c.send([]byte(l.word(c, string(e.frame))))
-		delete(l.conns, tree.Watcher(c.number)) // first, so that a request for the list of connections does not include it
+		// Remove the connection now, so that a cons command that the client sends next does not
+		// list it.
+		delete(l.conns, tree.Watcher(c.number))
 		c.finish()
 		return
 	}
@@ -163,12 +165,12 @@ func (l *loop) handle(e event) {
 // full reports whether the client has so much unread data that its requests must wait.
 func (l *loop) full(c *conn) bool { return c.heldBytes+c.backlog() > softBacklogBytes }
 
-// resume handles requests that waited for the client to read, as long as it does.
+// resume handles the deferred requests of a connection until its backlog of answers is full again.
 func (l *loop) resume(c *conn) {
 	for len(c.deferred) > 0 && !c.gone {
 		if l.full(c) {
 			if c.heldBytes > softBacklogBytes/2 || c.stall() {
-				return // continues when the disk or the client is ready
+				return // release or evDrained calls resume again
 			}
 			continue
 		}
@@ -187,6 +189,9 @@ func (l *loop) request(c *conn, r request) {
 		l.drop(c, r)
 		return
 	}
+	// If authentication is required, only the two operations that authenticate may precede it.
+	// Identities belong to the connection and not to the session, so resuming a session does not
+	// bypass this check.
 	if h.Op != proto.OpAuth && h.Op != proto.OpSASL && !l.authenticated(c) {
 		l.refuseAnonymous(c, r, h)
 		return
@@ -201,7 +206,7 @@ func (l *loop) request(c *conn, r request) {
 		l.replyAt(c, r, a, proto.ReplyHeader{Xid: a.cxid, Zxid: -1, Err: proto.Unimplemented}, nil)
 	case err != nil:
 		l.s.log.Debug("cannot decode a request", "client", c.String(), "error", err.Error())
-		if h.Op.Writes() && h.Op != proto.OpReconfig { // like ZooKeeper, so that zxids are the same
+		if h.Op.Writes() && h.Op != proto.OpReconfig { // ZooKeeper also uses up a zxid for a malformed write
 			l.commit(l.tree.Refuse(proto.MarshallingError, o))
 		}
 		l.reply(c, r, a, proto.MarshallingError, nil)
@@ -238,11 +243,15 @@ func (l *loop) authenticate(c *conn, r request, a answered, req *proto.AuthReque
 	l.replyAt(c, r, a, proto.ReplyHeader{Xid: a.cxid, Err: code}, nil)
 }
 
-// commit applies a transaction and passes it to the storage.
+// commit applies a transaction, queues it for the log and fires its watches. It does not wait for
+// the sync: emit holds back all answers until then.
 func (l *loop) commit(h proto.TxnHeader, txn proto.Txn) tree.Result {
 	res := l.tree.Apply(h, txn)
 	l.entry = proto.AppendTxn(l.entry[:0], h, txn, l.tree.Digest())
 	if err := l.store.Append(h.Zxid, l.entry); err != nil {
+		// The tree now contains a transaction that will never be durable. No session can observe
+		// it: l.durable stays below its zxid, so every later answer is held until the server has
+		// stopped.
 		l.s.fail(err)
 	}
 	l.watches.Fire(res.Events, l.notify)

@@ -57,7 +57,8 @@ func (l *loop) wordMntr(_ *conn, b *strings.Builder) {
 	}
 }
 
-// Metrics returns the numbers of mntr, under the names that ZooKeeper's Prometheus provider gives them.
+// Metrics returns the numeric values of the mntr command, under the names that ZooKeeper's
+// Prometheus provider uses.
 func (s *Server) Metrics() map[string]float64 {
 	all, text := map[string]float64{}, make(chan string, 1)
 	s.post(event{kind: evMetrics, metrics: text})

@@ -2,7 +2,8 @@ package zookeeper
 
 import "gregor/internal/zookeeper/proto"
 
-// opName returns the name of an operation in cons and the statistics (FinalRequestProcessor).
+// opName returns the abbreviation of an operation in the output of the cons command, as in
+// ZooKeeper's FinalRequestProcessor.
 func opName(op proto.Op) string {
 	switch op {
 	case proto.OpCreate, proto.OpCreate2, proto.OpCreateContainer, proto.OpCreateTTL:

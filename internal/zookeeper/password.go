@@ -10,8 +10,8 @@ const (
 	superSecret = 0xB3415C00
 )
 
-// password returns the password of a session, which proves that a client has created it: the first bytes of
-// java.util.Random.
+// password returns the password that a client must present to resume a session. As in ZooKeeper, it
+// is the first 16 bytes of a java.util.Random seeded with session^superSecret.
 func password(session int64) []byte {
 	const (
 		multiplier = 0x5DEECE66D

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// refusals has the addresses whose clients were refused recently, because such clients retry all the time.
+// refusals rate-limits the log lines about refused clients, which typically retry without end.
 type refusals struct {
 	mu   sync.Mutex
 	last map[refusal]time.Time
@@ -14,7 +14,7 @@ type refusals struct {
 
 type refusal struct {
 	from netip.Addr
-	why  string // what was logged: the same address may have clients with other problems
+	why  string // the reason, since clients at one address may fail for different reasons
 }
 
 const (

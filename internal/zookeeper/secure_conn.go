@@ -12,12 +12,13 @@ import (
 	"gregor/internal/base/neterr"
 )
 
-// secureConn is a connection to a port with TLS. Until begin only the reader may use it, except to close it.
+// secureConn is a connection to a port that accepts TLS. Until begin has returned, other goroutines
+// than the connection's reader may only close it.
 type secureConn struct {
-	net.Conn // TCP
+	net.Conn // the underlying TCP connection
 	port     *port
 	secured  *tls.Conn // nil: without TLS
-	stream   net.Conn  // what the client sends: secured, or TCP from its first byte on
+	stream   net.Conn  // carries the ZooKeeper protocol: secured, or plain TCP with its first byte put back
 }
 
 // secured prepares a new connection for TLS if the port has it.
@@ -28,7 +29,8 @@ func (p *port) secured(nc net.Conn) net.Conn {
 	return &secureConn{Conn: nc, port: p}
 }
 
-// firstTLSByte begins each TLS connection. A frame of ZooKeeper never begins with it, because it would be too long.
+// firstTLSByte is the first byte of a TLS handshake. As the first byte of a ZooKeeper frame it
+// would mean a length above 350 MiB.
 const firstTLSByte = 22
 
 var errNoTLS = errors.New("the client does not use TLS")
@@ -76,7 +78,7 @@ func (c *secureConn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// replay is a connection whose first bytes were read before.
+// replay is a connection that first returns the bytes that were already read from it.
 type replay struct {
 	net.Conn
 	first []byte
@@ -98,7 +100,7 @@ func (c *conn) secure() (err error) {
 		return nil
 	}
 	c.subject, err = s.begin()
-	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) { // a client that only looks whether the port is open
+	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) { // port probes are not logged
 		return err
 	}
 	c.s.counters.authFailed.Add(1)
@@ -106,7 +108,7 @@ func (c *conn) secure() (err error) {
 	cause := why
 	var refused interface{ Explanation() string }
 	if errors.As(err, &refused) && refused.Explanation() != "" {
-		cause = refused.Explanation() // without the names in the certificate, which the client can vary
+		cause = refused.Explanation() // the rate limit's key omits certificate names, which a client can vary
 	}
 	if c.s.refused.shouldLog(c.remote.Addr(), cause, time.Now()) {
 		c.s.log.Warn("closing a connection: no TLS", "client", c.String(), "error", why)

@@ -40,7 +40,7 @@ type Server struct {
 	limiter      *requestLimiter
 	inbox        chan event
 	durable      atomic.Int64  // last transaction on disk
-	synced       chan struct{} // has room for one signal: durable has grown
+	synced       chan struct{} // signals the event loop that durable has advanced
 	quit         chan struct{} // closed to stop the server
 	done         chan struct{} // closed when the server has stopped
 	counters     counters
@@ -123,13 +123,13 @@ func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Ser
 	return s, nil
 }
 
-// Problems returns the board of what is wrong with the server.
+// Problems returns the health board on which the server reports its problems.
 func (s *Server) Problems() *health.Board { return &s.problems }
 
 // Certificates returns the certificates that the server depends on.
 func (s *Server) Certificates() []tls.Used { return s.certificates.Certificates() }
 
-// newLoop reads the data directory.
+// newLoop loads the tree from the data directory, and returns the event loop for it.
 func (s *Server) newLoop(ctx context.Context, store *storage.Store) (*loop, error) {
 	secure := &s.config.Secure
 	opts := tree.Options{
@@ -151,6 +151,8 @@ func (s *Server) newLoop(ctx context.Context, store *storage.Store) (*loop, erro
 		s.problems.Set(health.ZooKeeperStorageFaulty, "digests", "the loaded data differs from the data that was written")
 	}
 	l.expiry = newExpiry(max(s.config.TickTime.Milliseconds(), 1), l.nowMs())
+	// Restored sessions get their full timeout, because their clients could not reach the server
+	// while it was down.
 	for id, timeoutMs := range l.tree.Sessions {
 		l.expiry.touch(id, l.nowMs(), int64(timeoutMs))
 	}
@@ -275,7 +277,8 @@ func (s *Server) post(e event) bool {
 	}
 }
 
-// onDisk is called by the storage's goroutine.
+// onDisk notifies the event loop that all transactions up to zxid are synced. The log's writer
+// goroutine calls it.
 func (s *Server) onDisk(zxid int64) {
 	s.durable.Store(zxid)
 	select {
@@ -325,7 +328,7 @@ func (s *Server) purge(store *storage.Store) {
 	}
 }
 
-// Addr returns the address for clients, which is that for TLS if there is no other.
+// Addr returns the address of clientPort, or of secureClientPort if that is the only port.
 func (s *Server) Addr() net.Addr { return s.ports[0].Addr() }
 
 // SecureAddr returns the address for clients with TLS, or nil if there is none (secureClientPort).
@@ -350,9 +353,9 @@ func (s *Server) Err() error {
 	}
 }
 
-// Close stops the server. All answers that it has sent are on disk. Sessions continue if a server opens the same
-// directory again. Close waits until the server has stopped or ctx has ended. In the latter case the server is still
-// stopping, see Done.
+// Close stops the server. Every acknowledged change is on disk, and sessions continue if a server
+// opens the same directory again. Close waits until the server has stopped or ctx has ended. In the
+// latter case the server is still stopping; see Done.
 func (s *Server) Close(ctx context.Context) error {
 	s.stop(nil)
 	select {

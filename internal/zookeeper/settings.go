@@ -11,7 +11,7 @@ type effect int
 
 const (
 	works   effect = iota
-	refused        // the server does not start: ignoring the setting would make it less secure, lose data, or use another place for it
+	refused        // the server does not start, because ignoring the setting would risk security or data
 	later          // accepted with a warning; not supported yet
 	without        // accepted; it has no meaning in this server
 )
@@ -25,8 +25,10 @@ type setting struct {
 	why    string
 }
 
-// settings has all settings of ZooKeeper 3.8 and 3.9. docs/zookeeper.md lists those with an effect: go test ./internal/zookeeper -run
-// TestSettingsPage -update writes its table. All other settings are unknown and cause a warning.
+// settings lists all settings of ZooKeeper 3.8 and 3.9. Any other setting causes a warning. To
+// regenerate the table in docs/zookeeper.md from this list, run
+//
+//	go test ./internal/zookeeper -run TestSettingsPage -update
 var settings = []setting{
 	{"dataDir dataLogDir clientPort clientPortAddress maxClientCnxns maxCnxns tickTime minSessionTimeout maxSessionTimeout " +
 		"snapCount snapSizeLimitInKb preAllocSize snapshot.compression.method autopurge.snapRetainCount autopurge.purgeInterval " +
@@ -79,7 +81,8 @@ var settings = []setting{
 		"", without, "it configures internals of the Java server"},
 }
 
-// settingOf returns the row of a key: the one with its name, or with the longest matching prefix.
+// settingOf returns the entry of settings that matches key exactly or by the longest prefix, or
+// nil.
 func settingOf(key string) *setting {
 	var found *setting
 	length := -1
@@ -97,7 +100,8 @@ func settingOf(key string) *setting {
 	return found
 }
 
-// others handles the keys that parse has not read.
+// checkUnusedKeys refuses, warns about or ignores each key that parse has not read, according to
+// its entry in settings.
 func (r *reader) others() {
 	var keys []string
 	for k := range r.props {

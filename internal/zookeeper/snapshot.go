@@ -19,7 +19,7 @@ type snapshotter struct {
 	want   chan struct{}
 	chunks chan []byte // closed after the last chunk
 	given  bool        // the event loop has passed the last chunk
-	last   int64       // set before chunks is closed
+	last   int64       // the last zxid whose effects the snapshot may contain; set before chunks is closed
 	digest storage.Digest
 }
 
@@ -30,6 +30,10 @@ func (l *loop) startSnapshot() {
 		l.s.log.Warn("skipping a snapshot because the previous one is still being written")
 		return
 	}
+	// The tree keeps changing while the snapshot is written, so the file may contain effects of
+	// transactions after snap.Zxid. That is safe because a start replays the log from snap.Zxid on,
+	// and SnapshotWriter.Finish publishes the file only when the log contains all of these
+	// transactions.
 	snap := l.tree.Snapshot()
 	w, err := l.store.BeginSnapshot(snap.Zxid)
 	if err != nil {
@@ -84,7 +88,8 @@ func (l *loop) wanted() <-chan struct{} {
 	return l.snapshot.want
 }
 
-// giveNodes encodes the next part of the tree.
+// encodeSnapshotChunk encodes the next nodes of the tree, and passes them to the snapshot
+// goroutine.
 func (l *loop) giveNodes() {
 	sn := l.snapshot
 	b := l.chunk
@@ -100,5 +105,5 @@ func (l *loop) giveNodes() {
 			return
 		}
 	}
-	sn.chunks <- b
+	sn.chunks <- b // never blocks: the goroutine asks for a chunk only after it has received the last
 }

@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// counters are the values for four-letter words since the start of the server, or since srst.
+// counters contains the statistics that the four-letter commands report. The srst command resets
+// received and sent.
 type counters struct {
-	received, receivedBytes, sent  atomic.Int64 // packets, bytes
-	rejected                       atomic.Int64 // connections over maxClientCnxns
+	received, receivedBytes, sent  atomic.Int64 // packets and bytes received, and packets sent
+	rejected                       atomic.Int64 // connections refused because of maxCnxns or maxClientCnxns
 	dropped                        atomic.Int64 // closed connections
-	connects, revalidated, expired atomic.Int64 // handshakes; sessions
+	connects, revalidated, expired atomic.Int64 // handshakes, resumed sessions and expired sessions
 	authFailed, watchBytes         atomic.Int64
 	responseBytes, snapshots       atomic.Int64
 	digestMismatches               atomic.Int64
@@ -55,7 +56,7 @@ func (s *sizes) add(n int64) {
 	s.max = max(s.max, n)
 }
 
-// connStats are the values for cons.
+// connStats contains the statistics of one connection, for the cons command.
 type connStats struct {
 	sent     int64
 	lastOp   string
@@ -71,7 +72,7 @@ func (s *connStats) reset() {
 }
 
 func (s *connStats) answered(op string, cxid int32, zxid, atMs, ms int64) {
-	if cxid >= 0 { // others are not requests of the client
+	if cxid >= 0 { // negative xids mark pings and other special requests
 		s.lastCxid = int64(cxid)
 	}
 	s.lastZxid, s.lastOp, s.lastAtMs, s.lastMs = zxid, op, atMs, ms

@@ -16,7 +16,8 @@ import (
 	"gregor/internal/zookeeper/tree"
 )
 
-// version is the ZooKeeper version that this server is compatible with. Tools look for it at the start of the line.
+// version is the ZooKeeper version that this server is compatible with. It must come first in the
+// reported version string, where tools look for it.
 const version = "3.8.4"
 
 // words are the four-letter words (class FourLetterCommands). The output is the same as Apache ZooKeeper's, because
@@ -27,8 +28,9 @@ var words = map[string]func(*loop, *conn, *strings.Builder){
 	"srvr": (*loop).wordSrvr, "stat": (*loop).wordStat, "wchc": (*loop).wordWchc, "wchp": (*loop).wordWchp, "wchs": (*loop).wordWchs,
 }
 
-// knownWord distinguishes a four-letter word from the length of a frame. It includes words of ZooKeeper that this
-// server never allows: those about the Java process (gtmk, stmk) and about digests of single transactions (hash).
+// knownWord reports whether the first four bytes of a connection are a four-letter command and not
+// the length of a frame. It includes the ZooKeeper commands that this server always refuses: gtmk,
+// stmk and hash.
 func knownWord(s string) bool {
 	switch s {
 	case "gtmk", "stmk", "hash":
@@ -97,7 +99,8 @@ func (l *loop) server(b *strings.Builder) {
 	fmt.Fprintf(b, "Outstanding: %d\nZxid: %s\nMode: standalone\nNode count: %d\n", l.s.limiter.waiting(), hexOf(l.tree.Zxid()), l.nodeCount())
 }
 
-// nodeCount counts the root twice, like ZooKeeper, which has it under two names.
+// nodeCount returns the number of znodes as ZooKeeper reports it. ZooKeeper counts the root twice,
+// as "" and "/".
 func (l *loop) nodeCount() int { return l.tree.Counts().Nodes + 1 }
 
 // byNumber returns the connections, starting with the oldest.
@@ -109,7 +112,9 @@ func (l *loop) byNumber() []*conn {
 	return list
 }
 
-// describe returns a line of cons and stat. The number in brackets says what the server waits for; 1 means requests.
+// describe formats a connection for the cons and stat commands. The number in brackets is Java
+// NIO's interest set: 1 while the server reads requests, and 0 for the connection that sent the
+// command.
 func (l *loop) describe(c *conn, asking, brief bool) string {
 	var b strings.Builder
 	reads, st := 1, &c.stats

@@ -15,7 +15,8 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// State is a session's state, in the words of ZooKeeper's client (ZooKeeper.States and Watcher.Event.KeeperState).
+// State is the state of a session. It combines ZooKeeper.States and Watcher.Event.KeeperState of
+// the Java client.
 type State int
 
 const (
@@ -26,17 +27,17 @@ const (
 	Expired
 )
 
-// String is the name for a prompt.
+// String returns the name of the state as the ZooKeeper shell shows it in its prompt.
 func (s State) String() string {
 	return [...]string{"CONNECTING", "CONNECTED", "CLOSED", "AUTH_FAILED", "CLOSED"}[s]
 }
 
-// event is the name in a watcher's event.
+// event returns the name of the state as it is printed in a watch event.
 func (s State) event() string {
 	return [...]string{"Disconnected", "SyncConnected", "Closed", "AuthFailed", "Expired"}[s]
 }
 
-// Event is what a watcher is told. Type is empty when only the state has changed.
+// Event reports that a watch has fired, or that the state of the session has changed.
 type Event struct {
 	State State
 	Kind  string // "None" for a change of state
@@ -52,11 +53,11 @@ func (e Event) String() string {
 	return fmt.Sprintf("WatchedEvent state:%s type:%s path:%s", e.State.event(), e.Kind, path)
 }
 
-// ErrNotConnected is a request to a session that has ended.
-var ErrNotConnected = errors.New("Not connected") //nolint:staticcheck // ZooKeeper's words
+// ErrNotConnected is returned for a request on a session that has ended.
+var ErrNotConnected = errors.New("Not connected") //nolint:staticcheck // the same text as in ZooKeeper
 
 const (
-	maxFrame       = 64 << 20 // a reply may be larger than jute.maxbuffer: a list of many children
+	maxFrame       = 64 << 20 // a long list of children can make a reply exceed jute.maxbuffer
 	reconnectPause = time.Second
 )
 
@@ -67,7 +68,7 @@ type Client struct {
 	chroot  string // "" or a path
 	timeout time.Duration
 	dial    Dialer
-	event   func(Event) // called by the goroutine that reads, so it sees events in order
+	event   func(Event) // receives watch events and state changes in order
 
 	mu       sync.Mutex
 	state    State
@@ -81,13 +82,13 @@ type Client struct {
 	lastZxid int64
 	auths    []*proto.AuthRequest
 	watches  watches
-	failed   error // why the last connection was not made
+	failed   error // the error of the last connection attempt, or nil
 
 	cancel context.CancelFunc
 	done   chan struct{}
 }
 
-// request is a request on its way.
+// request is an encoded request that waits to be sent or answered.
 type request struct {
 	xid   int32
 	op    proto.Op
@@ -100,7 +101,8 @@ type reply struct {
 	err  error // a proto.Code, or ErrNotConnected
 }
 
-// ParseConnectString cuts host:port,host:port/chroot.
+// ParseConnectString splits a string of the form host:port,host:port/chroot. The default port is
+// 2181.
 func ParseConnectString(s string) (servers []string, chroot string, err error) {
 	hosts := s
 	if i := strings.IndexByte(s, '/'); i >= 0 {
@@ -142,7 +144,8 @@ func Dial(ctx context.Context, connect string, timeout time.Duration, dial Diale
 	return c, nil
 }
 
-// Call sends a request and waits for its answer. The error is a proto.Code, ErrNotConnected, or one of decoding.
+// Call sends a request and waits for its reply. The error is a proto.Code, ErrNotConnected, a
+// decoding error or the error of ctx.
 func (c *Client) Call(ctx context.Context, req proto.Request) (proto.Reply, error) {
 	call := &request{op: req.Op(), body: req.Append(nil), reply: make(chan reply, 1)}
 	if err := c.enqueue(call, req); err != nil {
@@ -192,7 +195,8 @@ func (c *Client) send(call *request) {
 	}
 }
 
-// Close ends the session, and waits until the server knows it.
+// Close ends the session. If the client is connected, Close waits up to two seconds for the server
+// to confirm.
 func (c *Client) Close() {
 	c.mu.Lock()
 	open := c.state <= Connected
@@ -231,21 +235,21 @@ func (c *Client) State() State {
 	return c.state
 }
 
-// Failure is why the client could not connect when it last tried, or nil.
+// Failure returns the error of the last connection attempt, or nil if it succeeded.
 func (c *Client) Failure() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.failed
 }
 
-// goesOn tells whether the client should reconnect.
+// shouldReconnect reports whether the session is still open and Close has not been called.
 func (c *Client) goesOn() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.state <= Connected && !c.closing
 }
 
-// failAll answers every request that waits. The lock is held.
+// failAll fails all pending requests with err. The caller holds c.mu.
 func (c *Client) failAll(err error) {
 	for _, call := range append(c.sent, c.waiting...) {
 		call.reply <- reply{err: err}
@@ -343,7 +347,7 @@ func (c *Client) shakeHands(conn net.Conn) error {
 	waiting := c.waiting
 	c.waiting = nil
 	for _, call := range waiting {
-		if call.xid == proto.XidAuth { // sent above
+		if call.xid == proto.XidAuth { // already sent above, as part of c.auths
 			call.reply <- reply{}
 			continue
 		}
@@ -352,7 +356,7 @@ func (c *Client) shakeHands(conn net.Conn) error {
 	return nil
 }
 
-// read takes replies and events off a connection until it breaks, and keeps it alive meanwhile.
+// read handles replies and events until the connection breaks, and sends pings meanwhile.
 func (c *Client) read(ctx context.Context, conn net.Conn) {
 	ctx, cancel := context.WithCancel(ctx)
 	pinging := make(chan struct{})
@@ -400,7 +404,7 @@ func (c *Client) ping(ctx context.Context) {
 	}
 }
 
-// take handles one message of the server.
+// handleMessage handles one reply or watch event from the server.
 func (c *Client) take(body []byte) error {
 	d := proto.NewDecoder(body)
 	h := d.ReplyHeader()
@@ -435,7 +439,7 @@ func (c *Client) take(body []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.sent) == 0 || c.sent[0].xid != h.Xid {
-		if h.Xid == proto.XidAuth { // an old one, sent again
+		if h.Xid == proto.XidAuth { // the reply to credentials that were resent after a reconnect
 			return nil
 		}
 		return fmt.Errorf("unexpected reply to request %d", h.Xid)
@@ -467,7 +471,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	return body, nil
 }
 
-// WithChroot is a path as the server knows it.
+// WithChroot converts a client's path to the server's path by prepending the chroot.
 func (c *Client) WithChroot(path string) string {
 	if path == "/" {
 		return cmp.Or(c.chroot, "/")

@@ -1,8 +1,7 @@
-// Package client is a client of a ZooKeeper server, ours or Apache's.
+// Package client is a ZooKeeper client that works with gregor's server and with Apache ZooKeeper.
 //
-// A Client is one session. It reconnects when the connection breaks, and sets its watches again.
-//
-//	client.go   the session: requests, answers, events
-//	watches.go  the watches that a server has to be told of again
-//	path.go     which paths are valid
+// A [Client] is one session. When the connection breaks, the client reconnects, authenticates again
+// and restores the watches that the caller has registered with [Client.Watch]. Requests in flight
+// fail with ConnectionLoss and are not retried, since they may have been applied. The caller must
+// call [Client.Close].
 package client

@@ -6,18 +6,18 @@ import (
 	"unicode/utf16"
 )
 
-// CheckPath refuses what is no path of a node, in the words of ZooKeeper's client (PathUtils.validatePath). Positions are
-// Java's: of UTF-16 units.
+// CheckPath returns an error if path is not a valid znode path. The messages match
+// PathUtils.validatePath of the Java client, so their positions count UTF-16 code units.
 func CheckPath(path string) error {
 	switch {
 	case path == "":
-		return errors.New("Path length must be > 0") //nolint:staticcheck // ZooKeeper's words
+		return errors.New("Path length must be > 0") //nolint:staticcheck // the same text as in ZooKeeper
 	case path[0] != '/':
-		return errors.New("Path must start with / character") //nolint:staticcheck // ZooKeeper's words
+		return errors.New("Path must start with / character") //nolint:staticcheck // the same text as in ZooKeeper
 	case path == "/":
 		return nil
 	case path[len(path)-1] == '/':
-		return errors.New("Path must not end with / character") //nolint:staticcheck // ZooKeeper's words
+		return errors.New("Path must not end with / character") //nolint:staticcheck // the same text as in ZooKeeper
 	}
 	units := utf16.Encode([]rune(path))
 	ends := func(i int) bool { return i == len(units) || units[i] == '/' }
@@ -35,7 +35,7 @@ func CheckPath(path string) error {
 			reason = "invalid character"
 		}
 		if reason != "" {
-			return fmt.Errorf("Invalid path string \"%s\" caused by %s @%d", path, reason, i) //nolint:staticcheck // ZooKeeper's words
+			return fmt.Errorf("Invalid path string \"%s\" caused by %s @%d", path, reason, i) //nolint:staticcheck // the same text as in ZooKeeper
 		}
 	}
 	return nil

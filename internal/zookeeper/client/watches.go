@@ -6,7 +6,7 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// WatchKind is what a watch waits for, as a client has to remember it.
+// WatchKind is the type of a watch, which the client needs to restore the watch after a reconnect.
 type WatchKind int
 
 const (
@@ -17,7 +17,8 @@ const (
 	RecursiveWatch
 )
 
-// Removed is the event that tells that a watch was removed (Watcher.Event.EventType).
+// Removed returns the name of the event that reports the removal of a watch of this kind
+// (Watcher.Event.EventType).
 func (k WatchKind) Removed() string {
 	switch k {
 	case ChildWatch:
@@ -28,7 +29,8 @@ func (k WatchKind) Removed() string {
 	return "DataWatchRemoved"
 }
 
-// watches are a session's watches, by the server's paths: after a reconnect the client tells the server about them.
+// watches contains the watched paths of a session, including the chroot. The client sends them to
+// the server again after a reconnect.
 type watches map[WatchKind]map[string]bool
 
 func (w watches) set(kind WatchKind, path string) {
@@ -62,7 +64,8 @@ func (w watches) remove(path string, kinds ...WatchKind) (removed []WatchKind) {
 	return removed
 }
 
-// request sets all watches on a server that the client reconnected to; nil if there are none.
+// request returns the request that restores all watches after a reconnect, or nil if there are no
+// watches.
 func (w watches) request(lastZxid int64) *proto.SetWatchesRequest {
 	r := &proto.SetWatchesRequest{Type: proto.OpSetWatches2, RelativeZxid: lastZxid}
 	n := 0
@@ -80,7 +83,7 @@ func (w watches) request(lastZxid int64) *proto.SetWatchesRequest {
 	return r
 }
 
-// Watch remembers a watch that the server has taken.
+// Watch records a watch that the server has accepted, so that it is restored after a reconnect.
 func (c *Client) Watch(kind WatchKind, path string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

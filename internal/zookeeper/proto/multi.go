@@ -41,8 +41,8 @@ func (d *Decoder) multi(op Op) *MultiRequest {
 	return m
 }
 
-// settleType handles a create in a multi like ZooKeeper (Op.Create): unknown flags make the whole multi malformed,
-// and a container or TTL mode determines the operation, whatever the header says.
+// normalizeType sets the type of a create inside a multi as ZooKeeper's Op.Create does. The mode
+// determines the operation, regardless of the header. Unknown flags make the whole multi malformed.
 func (r *CreateRequest) settleType(d *Decoder) {
 	switch r.Flags {
 	case ModePersistent, ModeEphemeral, ModePersistentSequential, ModeEphemeralSequential:

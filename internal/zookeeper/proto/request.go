@@ -42,11 +42,11 @@ type (
 		Data  []byte
 		ACL   []ACL
 		Flags int32
-		TTLMs int64 // of createTTL
+		TTLMs int64 // the time to live; only for createTTL
 	}
 	DeleteRequest struct {
 		Path    string
-		Version int32 // -1: any
+		Version int32 // the expected version; -1 matches any
 	}
 	ExistsRequest struct {
 		Path  string
@@ -59,13 +59,13 @@ type (
 	SetDataRequest struct {
 		Path    string
 		Data    []byte
-		Version int32 // -1: any
+		Version int32 // the expected version; -1 matches any
 	}
 	GetACLRequest struct{ Path string }
 	SetACLRequest struct {
 		Path    string
 		ACL     []ACL
-		Version int32 // of the ACL; -1: any
+		Version int32 // the expected ACL version; -1 matches any
 	}
 	// GetChildrenRequest is getChildren or getChildren2, whose reply has a stat.
 	GetChildrenRequest struct {
@@ -78,9 +78,10 @@ type (
 	SyncRequest                 struct{ Path string }
 	CheckRequest                struct {
 		Path    string
-		Version int32 // -1: any
+		Version int32 // the expected version; -1 matches any
 	}
-	// MultiRequest is multi, of writes and checks, or multiRead, of getData and getChildren.
+	// MultiRequest is either a multi, which contains writes and checks, or a multiRead, which
+	// contains getData and getChildren requests.
 	MultiRequest struct {
 		Type Op
 		Ops  []Request
@@ -250,7 +251,9 @@ func DecodeRequest(op Op, body []byte) (Request, error) {
 		r = &SASLRequest{Token: d.Buffer()}
 	case OpReconfig:
 		r = &ReconfigRequest{Joining: d.String(), Leaving: d.String(), NewMembers: d.String(), CurConfigID: d.Int64()}
-	case OpDeleteContainer: // ZooKeeper reads the path from the wrong bytes and so refuses all of these; an empty path has the same effect
+	// ZooKeeper refuses every deleteContainer from a client, because it reads the path from the
+	// wrong bytes. An empty path causes the same refusal here.
+	case OpDeleteContainer:
 		r = &DeleteContainerRequest{}
 	case OpWhoAmI:
 		r = &WhoAmIRequest{}

@@ -15,7 +15,8 @@ type TxnHeader struct {
 // TxnHeaderSize is the encoded length of a TxnHeader.
 const TxnHeaderSize = 32
 
-// Txn is the body of a transaction. nil is a closeSession of ZooKeeper before 3.6, which has no paths.
+// Txn is the body of a transaction. It is nil for a closeSession that was written by ZooKeeper
+// before 3.6, which has no body.
 type Txn interface {
 	// Append appends the encoded body.
 	Append(b []byte) []byte
@@ -75,7 +76,8 @@ type (
 		Type Op
 		Txn  Txn
 	}
-	// TxnDigest is a digest of the tree after a transaction. Two servers can compare theirs.
+	// TxnDigest is a checksum of the whole tree after a transaction. It detects that a replay has
+	// produced different data.
 	TxnDigest struct {
 		Version int32
 		Tree    uint64

@@ -14,8 +14,8 @@ import (
 	"gregor/internal/config/jvm"
 )
 
-// clientSettings are the TLS settings of a client: the system property that ZooKeeper reads, and Kafka's setting, which comes first
-// (ZkConfigs.ZK_SSL_CONFIG_TO_SYSTEM_PROPERTY_MAP).
+// clientSettings pairs each TLS system property of a ZooKeeper client with the equivalent Kafka
+// setting, which takes precedence (ZkConfigs.ZK_SSL_CONFIG_TO_SYSTEM_PROPERTY_MAP).
 var clientSettings = []struct{ java, kafka string }{
 	{"zookeeper.ssl.keyStore.location", "zookeeper.ssl.keystore.location"},
 	{"zookeeper.ssl.keyStore.password", "zookeeper.ssl.keystore.password"},
@@ -42,10 +42,11 @@ const (
 	hostnameKey = "zookeeper.ssl.endpoint.identification.algorithm"
 )
 
-// sockets are the classes of Java's client. TLS needs the first one there, and none here.
+// sockets are the accepted values of zookeeper.clientCnxnSocket. The Java client needs Netty for
+// TLS; here the value has no effect.
 var sockets = []string{"org.apache.zookeeper.ClientCnxnSocketNetty", "org.apache.zookeeper.ClientCnxnSocketNIO"}
 
-// clientProperties are the properties of a broker or a tool, with those of Java.
+// clientProperties contains the settings of a broker or tool, merged with its JVM properties.
 type clientProperties map[string]string
 
 func (p clientProperties) text(key string) string { return strings.TrimSpace(p[key]) }
@@ -57,13 +58,13 @@ func (p clientProperties) flag(key string, fallback bool) (bool, error) {
 	return strings.EqualFold(p.text(key), "true"), CheckBoolean(key, p.text(key))
 }
 
-// NewDialer reads the stores and the login configuration of a client. props has Kafka's settings, and Java's options as
-// [config.AddJava] adds them.
+// NewDialer loads the key store, trust store and login configuration of a client. props contains
+// Kafka's settings, and the JVM options as [config.AddJava] adds them.
 func NewDialer(props map[string]string) (*Dialer, error) {
 	return NewLoggingDialer(props, slog.New(slog.DiscardHandler))
 }
 
-// NewLoggingDialer is NewDialer with a log for its warnings, and for what TLS notices later.
+// NewLoggingDialer is like NewDialer, but logs warnings about the settings and later TLS problems.
 func NewLoggingDialer(props map[string]string, log *slog.Logger) (*Dialer, error) {
 	p, d := clientProperties(props), &Dialer{}
 	if class := p.text("zookeeper.clientCnxnSocket"); class != "" && !slices.Contains(sockets, class) {
@@ -79,7 +80,9 @@ func NewLoggingDialer(props map[string]string, log *slog.Logger) (*Dialer, error
 	return d, nil
 }
 
-// NewToolDialer is NewDialer for a tool. file has the properties of its TLS file, and is nil without one. A file alone asks for TLS.
+// NewToolDialer is like NewDialer, but for a command line tool. file contains the properties of the
+// tool's TLS configuration file, or is nil. Passing a file enables TLS, unless the file disables
+// it.
 func NewToolDialer(file map[string]string, options jvm.Options) (*Dialer, error) {
 	props := map[string]string{}
 	if file != nil {
@@ -115,7 +118,7 @@ func (d *Dialer) readTLS(p clientProperties, log *slog.Logger) error {
 			ssl["ssl.hostnameVerification"] = "true"
 		case "", `""`, "none", "null", "false":
 			ssl["ssl.hostnameVerification"] = "false"
-		default: // Kafka would not check the name
+		default: // Kafka would silently skip hostname verification
 			return fmt.Errorf("%s=%s: must be HTTPS, or empty to accept a certificate of another host", hostnameKey, algorithm)
 		}
 	}

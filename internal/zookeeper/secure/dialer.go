@@ -17,11 +17,11 @@ import (
 type Dialer struct {
 	TLS   *tls.Client                                              // nil: no TLS
 	Login *sasl.Credentials                                        // nil: no login
-	TCP   func(ctx context.Context, addr string) (net.Conn, error) // nil: the usual one
+	TCP   func(ctx context.Context, addr string) (net.Conn, error) // nil: net.Dialer
 
-	Warnings []string // about its settings
+	Warnings []string // problems found in the settings
 
-	certificate bool // TLS shows one to the server
+	certificate bool // the client presents a TLS certificate
 }
 
 // Authenticates reports whether servers know who this client is, so that it can own znodes.
@@ -36,7 +36,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return &conn{Conn: c, login: d.Login}, nil
 }
 
-// Connect is Dial without the login, for a four-letter word.
+// Connect is like Dial, but does not log in. It is used for four-letter commands.
 func (d *Dialer) Connect(ctx context.Context, addr string) (net.Conn, error) {
 	dial := d.TCP
 	if dial == nil {

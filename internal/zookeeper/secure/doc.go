@@ -1,11 +1,11 @@
-// Package secure has TLS and logins between ZooKeeper's clients and servers.
+// Package secure provides TLS and SASL logins for connections between ZooKeeper clients and
+// servers.
 //
-// Both sides name their TLS settings as ZooKeeper does, and clients also as Kafka does. A client logs in with SASL
-// (DIGEST-MD5) as soon as it has a session, before its first request.
+// [TLSSettings] translates ZooKeeper's TLS settings for [gregor/internal/auth/tls]. Clients may
+// also use Kafka's names for these settings. A malformed security setting is an error, and is never
+// treated as off.
 //
-//	settings.go         ZooKeeper's TLS settings, as package tls wants them
-//	client_settings.go  the settings of a client, by Kafka's names and as system properties
-//	jaas.go             the users of a server and of a client in Java's login configuration
-//	dialer.go           connections of clients
-//	login.go            the client's side of a login
+// A [Dialer] returns connections that log in with SASL (DIGEST-MD5) right after the session
+// handshake, so the ZooKeeper client on top needs no SASL support. That client must read the
+// connect response before it sends any request.
 package secure

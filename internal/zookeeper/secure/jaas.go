@@ -16,10 +16,11 @@ const (
 	ClientSection = "Client"
 )
 
-// inlineKey is a setting with the login module of a client, which then needs no file.
+// inlineKey is the setting that contains a client's JAAS configuration inline, in place of a file.
 const inlineKey = "zookeeper.sasl.jaas.config"
 
-// section reads the login modules of a section. props has the properties of Java.
+// section reads the login modules of one section of the JAAS file that the JVM properties in props
+// name.
 func section(props map[string]string, name string) (modules []sasl.LoginModule, where string, err error) {
 	if modules, where, err = loginconfig.Section(props, name); err != nil {
 		return nil, "", err
@@ -32,7 +33,8 @@ func section(props map[string]string, name string) (modules []sasl.LoginModule, 
 	return modules, where, nil
 }
 
-// checkModule also accepts Kafka's PlainLoginModule. It holds a user and a password in the same way, and many guides use it.
+// checkModule returns an error unless m is ZooKeeper's DigestLoginModule or Kafka's
+// PlainLoginModule. The latter has the same options for user and password, and many guides use it.
 func checkModule(m sasl.LoginModule) error {
 	if strings.HasSuffix(m.Class, ".Krb5LoginModule") {
 		return fmt.Errorf("a login at ZooKeeper with Kerberos is not supported; use %s", sasl.DigestModule)
@@ -65,7 +67,8 @@ func Users(props map[string]string, name string) (map[string]string, error) {
 	return users, nil
 }
 
-// credentials reads the user and password that a client logs in with. They are nil if nothing names any.
+// credentials returns the user and password with which the client logs in, or nil if none are
+// configured.
 func (p clientProperties) credentials() (*sasl.Credentials, error) {
 	if text := p.text(inlineKey); text != "" {
 		return inlineCredentials(text)

@@ -13,14 +13,15 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// conn logs in between the answer to the connect request and everything else. So the client above needs to know
-// nothing about logins, and nobody reads or writes meanwhile.
+// conn is a connection that performs the SASL login inside its first Read, after it has received
+// the connect response. The ZooKeeper client is still waiting for that response, so it sends
+// nothing during the login and needs no SASL support.
 type conn struct {
 	net.Conn
 	login *sasl.Credentials // nil: no login
 
 	begun bool
-	ready []byte // read, but not by the caller
+	ready []byte // bytes received during the login that the caller has yet to read
 	err   error
 }
 
@@ -63,7 +64,7 @@ func (c *conn) frame() ([]byte, error) {
 // begin reads the answer to the connect request, and logs in if there is a session.
 func (c *conn) begin() error {
 	first, err := c.frame()
-	if alert := neterr.TLSAlert(err); alert != nil { // TLS 1.3 sends it after the handshake
+	if alert := neterr.TLSAlert(err); alert != nil { // with TLS 1.3, a refused certificate shows only after the handshake
 		return fmt.Errorf("the ZooKeeper server refuses the client's certificate: %w; it wants one in zookeeper.ssl.keystore that it trusts", alert)
 	}
 	if errors.Is(err, io.EOF) {
@@ -85,7 +86,7 @@ func (c *conn) begin() error {
 	return nil
 }
 
-// loginXid is the number of the requests of a login. The client's own begin with 1.
+// loginXid is the xid of SASL requests. It cannot collide with the client's xids, which start at 1.
 const loginXid = 0
 
 func (c *conn) logIn() error {
@@ -117,7 +118,7 @@ func (c *conn) ask(message []byte) ([]byte, error) {
 		switch h := d.ReplyHeader(); {
 		case d.Err() != nil:
 			return nil, errNoZooKeeper
-		case h.Xid != loginXid: // a watch event of a session that continues
+		case h.Xid != loginXid: // a watch event of a resumed session: keep it for the caller
 			c.ready = append(c.ready, frame...)
 			if len(c.ready) > maxAnswerBytes {
 				return nil, errNoZooKeeper

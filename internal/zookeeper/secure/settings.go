@@ -15,7 +15,7 @@ type SSL map[string]string
 
 const sha1Key = "ssl.allow.sha1.signatures"
 
-// names are ZooKeeper's names of the settings that package tls knows by Kafka's, or by our own.
+// names maps the setting names of package tls to the corresponding names in zoo.cfg.
 var names = map[string]string{
 	"ssl.keystore.location": "ssl.keyStore.location", "ssl.truststore.location": "ssl.trustStore.location",
 	"ssl.cipher.suites": "ssl.ciphersuites", sha1Key: sha1Key,
@@ -23,7 +23,8 @@ var names = map[string]string{
 	"ssl.revocation.scope": "ssl.revocation.scope", "ssl.revocation.soft.fail": "ssl.revocation.soft.fail",
 }
 
-// TLSSettings gives package tls its settings. java has the properties of Java, as [config.AddJava] adds them.
+// TLSSettings translates ZooKeeper's TLS settings for package tls. java contains the JVM
+// properties, as [config.AddJava] adds them.
 func TLSSettings(ssl SSL, java map[string]string) (tls.Settings, error) {
 	if err := ssl.check(); err != nil {
 		return nil, err
@@ -43,7 +44,8 @@ func TLSSettings(ssl SSL, java map[string]string) (tls.Settings, error) {
 
 func (s SSL) is(key, value string) bool { return strings.EqualFold(s[key], value) }
 
-// check refuses what would silently count as not set.
+// check returns an error for a malformed boolean or an unreadable password file, which would
+// otherwise be treated as unset.
 func (s SSL) check() error {
 	for _, key := range []string{"ssl.crl", "ssl.ocsp", "ssl.hostnameVerification"} {
 		if err := CheckBoolean(key, s[key]); err != nil {
@@ -58,7 +60,8 @@ func (s SSL) check() error {
 	return nil
 }
 
-// CheckBoolean refuses a value such as yes, which ZooKeeper reads as false although it asks for protection.
+// CheckBoolean returns an error unless value is empty, true or false. ZooKeeper reads a value such
+// as "yes" as false, which silently disables a security setting.
 func CheckBoolean(key, value string) error {
 	if value == "" || strings.EqualFold(value, "true") || strings.EqualFold(value, "false") {
 		return nil
@@ -66,7 +69,8 @@ func CheckBoolean(key, value string) error {
 	return fmt.Errorf("%s=%s: must be true or false", key, value)
 }
 
-// overrides reports whether a setting of ZooKeeper turns off what a property of Java turns on for the whole process.
+// overrides reports whether ZooKeeper's settings disable the revocation checks that the JVM
+// property javaKey would enable.
 func (s SSL) overrides(javaKey string) bool {
 	return javaKey == "com.sun.net.ssl.checkRevocation" && s.is("ssl.crl", "false") && !s.is("ssl.ocsp", "true")
 }
@@ -78,7 +82,7 @@ func (s SSL) kafkaValue(key string) string {
 	case "ssl.truststore.type":
 		return s.storeType("ssl.trustStore")
 	case "ssl.keystore.password", "ssl.key.password": // ZooKeeper has one password for the store and its key
-		password, _ := s.password("ssl.keyStore") // if the file has vanished since check, the store cannot be opened
+		password, _ := s.password("ssl.keyStore") // an unreadable file shows as a failure to open the store
 		return password
 	case "ssl.truststore.password":
 		password, _ := s.password("ssl.trustStore")
@@ -98,7 +102,8 @@ func (s SSL) kafkaValue(key string) string {
 	return s[names[key]]
 }
 
-// revocationSources says whom to ask about a certificate. With ssl.ocsp, ZooKeeper falls back to revocation lists.
+// revocationSources returns the sources for certificate revocation checks. With ssl.ocsp, ZooKeeper
+// falls back to revocation lists.
 func (s SSL) revocationSources() string {
 	switch {
 	case s.is("ssl.ocsp", "true"):
@@ -109,7 +114,8 @@ func (s SSL) revocationSources() string {
 	return ""
 }
 
-// storeType is the form of a store. Without a setting the name of the file says it.
+// storeType returns the format of a key store or trust store. If it is not configured, the file
+// extension determines it.
 func (s SSL) storeType(store string) string {
 	if kind := s[store+".type"]; kind != "" {
 		return kind
@@ -122,8 +128,9 @@ func (s SSL) storeType(store string) string {
 
 const maxPasswordBytes = 64 << 10
 
-// password is the password of a store, or the content of the file that has it. Unlike Kafka, ZooKeeper ignores a password
-// without a store.
+// password returns the password of a key store or trust store, from the file in passwordPath or
+// else from the password setting. Unlike Kafka, ZooKeeper ignores a password if the store has no
+// location.
 func (s SSL) password(store string) (string, error) {
 	path := s[store+".passwordPath"]
 	if s[store+".location"] == "" {
@@ -143,7 +150,8 @@ func (s SSL) password(store string) (string, error) {
 	return strings.TrimRight(text, "\r\n"), nil
 }
 
-// Explain writes ZooKeeper's names of settings into an error of package tls.
+// Explain returns the text of an error from package tls, with Kafka's setting names replaced by
+// ZooKeeper's.
 func Explain(err error) string {
 	return strings.NewReplacer(
 		"ssl.keystore", "ssl.keyStore", "ssl.truststore", "ssl.trustStore", "ssl.key.password", "ssl.keyStore.password",

@@ -17,7 +17,8 @@ const (
 	logDatabase      = 0
 	snapDatabase     = -1
 
-	// txnHeaderBytes is TxnHeader: session 8, cxid 4, zxid 8, time 8, type 4.
+	// txnHeaderBytes is the encoded size of a proto.TxnHeader: session 8, cxid 4, zxid 8, time 8,
+	// type 4.
 	txnHeaderBytes = 32
 
 	// maxTxnBytes limits the length field of a transaction. A transaction is hardly larger than its request, which is
@@ -50,7 +51,7 @@ func txnZxid(txn []byte) int64 { return int64(binary.BigEndian.Uint64(txn[12:]))
 type entryReader struct {
 	r    *bufferedAt
 	size int64
-	pos  int64 // of the next entry
+	pos  int64 // the file offset of the next entry
 	bare bool  // the file has no header, so nothing can be read from the start
 }
 
@@ -66,7 +67,9 @@ func newEntryReader(r io.ReaderAt, size int64) (*entryReader, error) {
 	}
 	switch {
 	case len(head) < fileHeaderBytes || allZero(head):
-		e.pos, e.bare = 0, true // the server stopped while creating the file; if it is damage, following finds the transactions
+		// The server probably stopped while it created the file. If the header was destroyed later,
+		// checkTail finds valid transactions behind it and reports damage.
+		e.pos, e.bare = 0, true
 		return e, nil
 	case [4]byte(head) != logMagic:
 		return nil, fmt.Errorf("%w: it starts with %q instead of %q", ErrDamaged, head[:4], logMagic[:])
@@ -92,7 +95,8 @@ func (e *entryReader) next() ([]byte, error) {
 	return txn, nil
 }
 
-// at reads the entry at a position. why says what is wrong with it. err is an error of the disk.
+// at reads the entry at pos, and returns its transaction and its size in the file. If the entry is
+// invalid, why describes the defect. err is set only for I/O errors.
 func (e *entryReader) at(pos int64) (txn []byte, n int64, why string, err error) {
 	head, err := e.r.bytes(pos, min(entryHeaderBytes, e.size-pos))
 	if err != nil {
@@ -128,8 +132,8 @@ func (e *entryReader) at(pos int64) (txn []byte, n int64, why string, err error)
 	return body, entryHeaderBytes + length + 1, "", nil
 }
 
-// following searches for a valid transaction at or after a position. If there is one, the log is damaged. Otherwise
-// the end was being written when the machine stopped.
+// findValidEntry searches byte by byte for a valid entry at or after from, and returns its position
+// and zxid.
 func (e *entryReader) following(from int64) (at, zxid int64, ok bool, err error) {
 	const step = 1 << 18
 	for pos := from; pos < e.size; {
@@ -160,9 +164,10 @@ func (e *entryReader) following(from int64) (at, zxid int64, ok bool, err error)
 // sectorBytes is the minimum size that a disk writes atomically.
 const sectorBytes = 512
 
-// missing reports whether a sector between two positions was never written: it still has the zeros from its
-// allocation. The first sector may have older transactions before the position. Each transaction starts with four
-// zeros anyway.
+// hasUnwrittenSector reports whether a sector between two positions still contains only the zeros
+// of its preallocation. In the first sector only the bytes at and after from count, because older
+// transactions may precede them. Up to four zero bytes prove nothing, since every entry starts with
+// four zeros.
 func (e *entryReader) missing(from, to int64) (bool, error) {
 	for from < to {
 		end := min((from/sectorBytes+1)*sectorBytes, e.size)

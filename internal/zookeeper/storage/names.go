@@ -14,7 +14,7 @@ const (
 	versionDir     = "version-2"
 	logPrefix      = "log."
 	snapshotPrefix = "snapshot."
-	tmpPrefix      = "tmp." // ZooKeeper would mistake snapshot.5.tmp for a snapshot, but not this
+	tmpPrefix      = "tmp." // a prefix, because ZooKeeper would take snapshot.5.tmp for a snapshot
 	gzSuffix       = ".gz"
 )
 

@@ -2,8 +2,9 @@ package storage
 
 import "path/filepath"
 
-// Purge keeps the newest intact snapshots (keep, at least 3) and the logs that are needed with the oldest of them
-// (class PurgeTxnLog). It returns the names of the removed files.
+// Purge removes old files, like ZooKeeper's PurgeTxnLog. It retains the newest max(keep, 3) intact
+// snapshots, and the logs needed to recover from the oldest of these. It returns the names of the
+// removed files.
 func (s *Store) Purge(keep int) (removed []string, err error) {
 	snapshots, err := list(s.o.FS, s.snapDir, snapshotPrefix)
 	if err != nil {
@@ -19,7 +20,8 @@ func (s *Store) Purge(keep int) (removed []string, err error) {
 	if found == 0 {
 		return nil, nil
 	}
-	// Remove snapshots first: an extra log does no harm, but a snapshot needs its log.
+	// Remove snapshots before logs. If the purge is interrupted, a leftover log is harmless, but a
+	// snapshot without its logs cannot be brought up to date.
 	for _, f := range snapshots {
 		if f.zxid < least {
 			if removed, err = s.remove(removed, f.path); err != nil {

@@ -10,14 +10,14 @@ import (
 // data, or its sync may have failed. From now on clients see this data, and the next log continues after it, so it
 // must be on disk first.
 
-// end is the position where the transactions of a log end.
+// logEnd describes where the valid transactions of a log file end.
 type end struct {
 	path     string
 	at, size int64 // end of the last transaction, and size of the file
 	last     int64 // size of the last transaction
 }
 
-// settleDirs makes the file names durable that Load uses.
+// syncDirs makes the directory entries of the snapshots and logs durable.
 func (s *Store) settleDirs() error {
 	if err := s.o.FS.SyncDir(s.snapDir); err != nil || s.snapDir == s.logDir {
 		return err
@@ -25,7 +25,8 @@ func (s *Store) settleDirs() error {
 	return s.o.FS.SyncDir(s.logDir)
 }
 
-// settleSnapshot syncs a snapshot after reading it, because Apache ZooKeeper does not sync its snapshots.
+// syncSnapshot syncs a snapshot that was loaded, because Apache ZooKeeper does not sync its
+// snapshots.
 func settleSnapshot(fsys vfs.FS, path string) error {
 	f, err := fsys.Reopen(path)
 	if err != nil {
@@ -34,9 +35,8 @@ func settleSnapshot(fsys vfs.FS, path string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// settleLogs truncates the logs after their last transaction, so that a later start does not find an incomplete one.
-// The removed data was never acknowledged. The last batch of each log may not have been synced, so it is written
-// again.
+// syncLogs truncates each loaded log after its last valid transaction, and makes the rest durable.
+// The removed bytes were never acknowledged.
 func (s *Store) settleLogs() error {
 	for _, e := range s.found {
 		f, err := s.o.FS.Reopen(e.path)
@@ -47,6 +47,10 @@ func (s *Store) settleLogs() error {
 			err = f.Truncate(e.at)
 		}
 		if err == nil {
+			// Rewrite the last batch instead of only syncing it. After a failed fsync, Linux may
+			// mark the pages as clean, and another fsync would succeed without writing them.
+			// Earlier batches are safe, because the writer syncs each batch before it writes the
+			// next.
 			err = vfs.Rewrite(f, max(0, e.at-batchBytes-entryHeaderBytes-e.last-1), e.at)
 		}
 		if err := errors.Join(err, f.Close()); err != nil {

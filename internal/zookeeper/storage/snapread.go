@@ -16,8 +16,8 @@ import (
 
 // Loader receives what Load reads: a snapshot, then transactions. It may keep all arguments except the slice of Txn.
 type Loader interface {
-	// Begin starts with an empty tree. It is called again if the snapshot is invalid. With zxid 0 only transactions
-	// can follow, or nothing.
+	// Begin resets the loader for the snapshot with the given zxid. If that snapshot is invalid,
+	// Begin is called again for an older snapshot, or with zxid 0 if none is left.
 	Begin(zxid int64)
 	Session(id int64, timeoutMs int32) error
 	ACL(id int64, list []proto.ACL) error
@@ -211,7 +211,7 @@ func (r *snapReader) digest(load Loader) error {
 	return nil
 }
 
-// seal reads a checksum and compares it with the data before it.
+// verifyChecksum reads a checksum and compares it with the checksum of all preceding data.
 func (r *snapReader) seal() error {
 	have := uint64(r.sums.Sum32())
 	b, err := r.bytes(8)
@@ -267,7 +267,8 @@ func (r *snapReader) bytes(n int) ([]byte, error) {
 	return r.buf, nil
 }
 
-// looksWhole is ZooKeeper's quick check of a snapshot before a purge: its first bytes are correct and it has an end.
+// looksWhole is ZooKeeper's quick check of a snapshot before a purge. A compressed snapshot must
+// start with gzip's magic number, and an uncompressed snapshot must end with the end marker.
 func looksWhole(fsys vfs.FS, path string) bool {
 	f, err := fsys.Open(path)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// Node is a node in a snapshot. The path of the root is "". Data may be nil, which differs from empty. ACL is the
-// number of a list; -1 is world:anyone:cdrwa.
+// Node is a znode in a snapshot. The path of the root is "". Data may be nil, which differs from
+// empty. ACL is the id of an ACL list in the snapshot, or -1 for world:anyone:cdrwa.
 type Node struct {
 	Path string
 	Data []byte

@@ -28,7 +28,8 @@ type Options struct {
 	Logger  *slog.Logger
 }
 
-// Store has the files of one server. Call Load first, then Append and BeginSnapshot. The caller must call Close.
+// Store manages the snapshots and logs of one server. Call Load first, then Append and
+// BeginSnapshot. The caller must call Close.
 type Store struct {
 	o         Options
 	snapDir   string
@@ -91,7 +92,7 @@ func makeDir(fsys vfs.FS, dir string) error {
 	}
 	for parent := filepath.Dir(dir); parent != dir; dir, parent = parent, filepath.Dir(parent) {
 		if err := fsys.SyncDir(parent); errors.Is(err, fs.ErrPermission) {
-			return nil // without permission to open it, an earlier process cannot have created anything in it
+			return nil // an earlier server cannot have created anything in an inaccessible parent
 		} else if err != nil {
 			return err
 		}
@@ -158,7 +159,7 @@ func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int
 	s.last = from
 	for i, f := range logs {
 		if i+1 < len(logs) && logs[i+1].zxid <= from {
-			continue // the next log starts before the wanted transaction
+			continue // the snapshot covers all transactions of this log
 		}
 		if err := s.loadLog(ctx, f.path, i+1 == len(logs), load); err != nil {
 			if !found && errors.Is(err, ErrMissing) {
@@ -167,6 +168,9 @@ func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int
 			return 0, 0, false, err
 		}
 	}
+	// The loaded transactions must be durable before the writer starts. Suppose that the previous
+	// process was killed before it synced transaction 7, and this process read 7 from the page
+	// cache and acknowledged 8 in a new file. A power failure would then leave 8 without 7.
 	if err := s.settleLogs(); err != nil {
 		return 0, 0, false, err
 	}
@@ -201,7 +205,8 @@ func (s *Store) loadSnapshot(snapshots []named, load Loader) (from int64, found 
 	return 0, false, nil
 }
 
-// loadLog passes the transactions of one file that are not loaded yet. last says that it is the last file.
+// loadLog passes the transactions of one file that are not loaded yet to load. last is true for the
+// newest log file.
 func (s *Store) loadLog(ctx context.Context, path string, last bool, load Loader) error {
 	f, err := s.o.FS.Open(path)
 	if err != nil {
@@ -256,9 +261,13 @@ func follows(zxid, last int64) bool {
 	return zxid == last+1 || zxid>>32 > last>>32 && zxid&0xffffffff == 1
 }
 
-// tail handles the rest of a file after the last valid transaction.
+// checkTail examines a file after its last readable transaction. An incomplete write is acceptable.
+// If valid transactions follow, they may have been acknowledged, so checkTail returns ErrDamaged,
+// unless a power failure explains the gap.
 func (s *Store) tail(path string, r *entryReader, last bool, why error) error {
 	at, zxid, ok, err := r.following(r.pos + 1)
+	// Only the newest log can have a torn batch, because a log is synced before the next log is
+	// created.
 	if err == nil && ok && last {
 		ok, err = s.torn(path, r, at)
 	}
@@ -271,10 +280,13 @@ func (s *Store) tail(path string, r *entryReader, last bool, why error) error {
 	return nil
 }
 
-// torn distinguishes damage from a gap that a power failure left in the last batch. Disks write the blocks of a file
-// in any order. So in a batch whose sync did not return, and of which nothing was acknowledged, later transactions
-// may be on disk without earlier ones. Then a sector is missing, and all data after it is within the length of a
-// batch. ZooKeeper ends a log at any gap.
+// gapIsDamage reports whether the invalid bytes between r.pos and the valid entry at position at
+// are damage, as opposed to a torn write.
+//
+// A disk writes the blocks of a file in any order. If the power fails during a sync, later
+// transactions of the batch may be on disk without earlier transactions. Nothing of that batch was
+// acknowledged, so it can be dropped. Such a gap contains an unwritten sector, and no entry starts
+// more than batchBytes after it. Apache ZooKeeper ends a log at any gap.
 func (s *Store) torn(path string, r *entryReader, at int64) (damage bool, err error) {
 	missing, err := r.missing(r.pos, at)
 	if err != nil || !missing {

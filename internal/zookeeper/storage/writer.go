@@ -12,17 +12,18 @@ import (
 // spareBytes is the size of the largest buffer that is reused for the next batch.
 const spareBytes = 4 << 20
 
-// batchBytes is the size of a batch that is made durable with one sync; the last transaction may exceed it. A power
-// failure may leave gaps in it: see Store.torn.
+// batchBytes limits the bytes that are written between two syncs; only the last transaction of a
+// batch may extend beyond it. Store.gapIsDamage relies on this bound to recognize a torn write.
 const batchBytes = 1 << 20
 
-// padBytes is how close to the end of the allocated space ZooKeeper writes (class FilePadding).
+// padBytes is the remaining preallocated space at which the log file is extended, as in ZooKeeper's
+// FilePadding.
 const padBytes = 4096
 
 // batch has the entries that are written to one file and synced together.
 type batch struct {
-	roll bool  // it starts a new file
-	from int64 // its first zxid
+	roll bool  // the batch starts a new log file
+	from int64 // the zxid of the first transaction; 0 while the batch is empty
 	last int64
 	data []byte
 }
@@ -38,7 +39,7 @@ type writer struct {
 
 	mu        sync.Mutex
 	wake      sync.Cond
-	queue     []batch // the last batch grows
+	queue     []batch // batches to write; append adds to the last of them
 	spare     []byte
 	synced    sync.Cond // signals a change of durableTo or err
 	durableTo int64     // last transaction on disk
@@ -60,7 +61,7 @@ func newWriter(fsys vfs.FS, dir string, prealloc, last int64, durable func(int64
 	return w
 }
 
-// append adds a transaction. The order is that of the calls. The bytes are copied.
+// append queues a copy of a transaction. Transactions are written in the order of the calls.
 func (w *writer) append(zxid int64, txn []byte) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -148,6 +149,8 @@ func (w *writer) run() {
 				continue
 			}
 			if err := w.commit(b, rolling); err != nil {
+				// Never retry. After a failed fsync the kernel may have dropped the dirty pages, so
+				// a later fsync could succeed and acknowledge transactions behind a hole.
 				w.fail(err)
 				_ = w.finish(false)
 				return
@@ -203,6 +206,8 @@ func (w *writer) commit(b batch, roll bool) error {
 	if err := w.file.Sync(); err != nil {
 		return err
 	}
+	// Syncing a new file does not make its directory entry durable. Without this sync, a power
+	// failure could remove the whole file with its acknowledged transactions.
 	if fresh {
 		return w.fs.SyncDir(w.dir)
 	}
@@ -229,7 +234,8 @@ func (w *writer) allocate(n int64) error {
 	return nil
 }
 
-// finish closes the file. cut removes allocated space that was not used, so that the next start has less to read.
+// finish closes the current file. If cut is set, it first truncates the unused preallocated space,
+// so that the next start has less to read.
 func (w *writer) finish(cut bool) error {
 	if w.file == nil {
 		return nil

@@ -6,7 +6,8 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// openACLID is the number of world:anyone:cdrwa in all snapshots (ReferenceCountedACLCache).
+// openACLID is the id of the ACL world:anyone:cdrwa in every snapshot, as in ZooKeeper's
+// ReferenceCountedACLCache.
 const openACLID = -1
 
 // aclEntry is a list of ACLs, shared by all nodes that have it.
@@ -25,7 +26,7 @@ type aclTable struct {
 }
 
 func newACLTable() aclTable {
-	open := &aclEntry{id: openACLID, list: proto.OpenACL(), refs: 1} // never removed
+	open := &aclEntry{id: openACLID, list: proto.OpenACL(), refs: 1} // the extra reference keeps this entry forever
 	open.key = string(proto.AppendACLs(nil, open.list))
 	return aclTable{byKey: map[string]*aclEntry{open.key: open}}
 }

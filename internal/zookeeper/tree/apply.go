@@ -8,11 +8,12 @@ import (
 
 // Result is the effect of a transaction.
 type Result struct {
-	Type proto.Op // of the transaction; OpError for a failed request
+	Type proto.Op // the type of the transaction; OpError for a failed request
 	Err  proto.Code
-	Path string     // of the created, changed or deleted node
-	Stat proto.Stat // of the created or changed node
-	// Parts are the results of a multi's parts. If one has an error, all have one, and nothing was changed.
+	Path string     // the path of the created, changed or deleted node
+	Stat proto.Stat // the stat of the created or changed node
+	// Parts are the results of the operations of a multi. If any operation failed, all have the
+	// type OpError, and the tree is unchanged.
 	Parts []Result
 	// Events are the changes that watches may wait for, in order, including those of a multi's parts. They must be
 	// passed to Watches.Fire before the next Apply, which reuses their memory.
@@ -28,8 +29,8 @@ type Event struct {
 	ACL []proto.ACL
 }
 
-// Apply applies a transaction to the tree. It copies what it keeps. It fails only if the transaction was not decided
-// on this tree.
+// Apply applies a transaction to the tree, and retains no memory of txn. A transaction that Decide
+// has just returned always applies cleanly.
 func (t *Tree) Apply(h proto.TxnHeader, txn proto.Txn) Result {
 	clear(t.events)
 	t.events = t.events[:0]
@@ -92,7 +93,7 @@ func (t *Tree) multi(r *Result, h proto.TxnHeader, txn *proto.MultiTxn) {
 	for _, p := range txn.Parts {
 		part := h
 		part.Type = p.Type
-		if failed && p.Type != proto.OpError { // decided before the failed part, must not be applied
+		if failed && p.Type != proto.OpError { // a multi is atomic, so skip the parts before the failed part too
 			part.Type, p.Txn = proto.OpError, &proto.ErrorTxn{}
 		}
 		r.Parts = append(r.Parts, t.apply(part, p.Txn))
@@ -128,7 +129,8 @@ func (t *Tree) create(r *Result, h proto.TxnHeader, path string, data []byte, ac
 		t.changed(parentPath, parent)
 	}
 	if n := parent.child(name); n != nil {
-		// This also happens only during a replay. The snapshot's list of ACLs may be older than the node.
+		// The node can already exist only during a replay. Set its ACL again, because the
+		// snapshot's table of ACLs may have been written before the node was created.
 		t.replaceACL(n, acl)
 		r.Err = proto.NodeExists
 		return
@@ -204,7 +206,7 @@ func (t *Tree) setACL(r *Result, txn *proto.SetACLTxn) {
 
 func (t *Tree) replaceACL(n *node, acl []proto.ACL) {
 	old := n.acl
-	n.acl = t.acls.use(acl) // before the old one is released, because it may be the same
+	n.acl = t.acls.use(acl) // acquire before releasing, because both may be the same entry
 	t.acls.release(old)
 }
 

@@ -10,9 +10,10 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// Authenticate handles a client's auth request. It returns the new ids of its connection, or AuthFailed for an
-// unknown scheme; ZooKeeper then closes the connection. A new connection has the id of its address, IPID. The schemes
-// are digest, with user:password, and ip and x509, which add nothing. For SASL see Login.
+// Authenticate handles a client's auth request, and returns the updated identities of its
+// connection. The scheme digest adds an identity for user:password. The schemes ip and x509 add
+// nothing, because a connection gets these identities when it is opened. Any other scheme returns
+// AuthFailed, after which the caller closes the connection. For SASL see Login.
 func (o *Options) Authenticate(ids []proto.ID, req *proto.AuthRequest) ([]proto.ID, proto.Code) {
 	switch req.Scheme {
 	case "digest":
@@ -49,7 +50,8 @@ func (o *Options) Certificate(ids []proto.ID, subject string) []proto.ID {
 	return addID(ids, proto.ID{Scheme: "x509", ID: subject})
 }
 
-// IPID returns the id of an address without port and zone, which each connection has from the start.
+// IPID returns the identity that a connection has by virtue of its IP address. addr must not
+// include a port or zone.
 func IPID(addr string) proto.ID { return proto.ID{Scheme: "ip", ID: addr} }
 
 // Digest returns the form of user:password in ACLs and in the superuser setting: user:base64(SHA-1(user:password)).
@@ -66,7 +68,8 @@ func addID(ids []proto.ID, id proto.ID) []proto.ID {
 	return append(slices.Clone(ids), id)
 }
 
-// users returns the answer to whoAmI. For a digest it only has the user name (AuthUtil).
+// users returns the identities for a whoAmI reply. Like ZooKeeper's AuthUtil, it strips the
+// password hash from digest identities.
 func users(ids []proto.ID) []proto.ID {
 	out := make([]proto.ID, 0, len(ids))
 	for _, id := range ids {
@@ -121,9 +124,9 @@ func (o *Options) matches(id proto.ID, expr string) bool {
 	return false
 }
 
-// settleACL returns the actual ACL of a node for a requested one. Duplicates are removed, and the scheme auth is
-// replaced by the ids of the client. It returns InvalidACL for an empty list or an invalid entry
-// (PrepRequestProcessor.fixupACL).
+// resolveACL converts a requested ACL to the ACL that is stored, like ZooKeeper's
+// PrepRequestProcessor.fixupACL. It removes duplicates, and replaces the scheme auth by the
+// client's identities. It returns InvalidACL for an empty list or an invalid entry.
 func (o *Options) settleACL(acl []proto.ACL, ids []proto.ID) ([]proto.ACL, proto.Code) {
 	if len(acl) == 1 && acl[0].ID == (proto.ID{Scheme: "world", ID: "anyone"}) {
 		return acl, proto.OK // the usual case
@@ -177,21 +180,21 @@ func (o *Options) settleACL(acl []proto.ACL, ids []proto.ID) ([]proto.ACL, proto
 	return out, proto.OK
 }
 
-// validDigest requires two parts separated by a colon. Java's split removes empty parts at the end, but not at the
-// start.
+// validDigest reports whether expr has the form user:hash. Like Java's String.split, it ignores
+// trailing colons and accepts an empty user.
 func validDigest(expr string) bool {
 	user, hash, found := strings.Cut(strings.TrimRight(expr, ":"), ":")
 	_ = user
 	return found && hash != "" && !strings.Contains(hash, ":")
 }
 
-// validPrincipal requires a name without an @, or one as Kerberos has them: user/host@REALM (KerberosName).
+// validPrincipal reports whether name has no @, or has the Kerberos form user[/host]@REALM.
 func validPrincipal(name string) bool {
 	user, realm, found := strings.Cut(name, "@")
 	return !found || strings.Count(user, "/") <= 1 && !strings.ContainsAny(realm, "/@")
 }
 
-// validSubject requires the name of a certificate, as CN=app1,O=Example.
+// validSubject reports whether name is a distinguished name, such as CN=app1,O=Example.
 func validSubject(name string) bool {
 	for name != "" {
 		end, quoted := 0, false

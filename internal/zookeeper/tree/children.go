@@ -8,8 +8,8 @@ import (
 // children are the children of a node, sorted by name. This needs 8 bytes for each child and no hashing, has the same
 // order everywhere, and allows a snapshot to continue after any name. They are stored in chunks, so that an insertion
 // into a million children moves little memory.
-type children struct { // no chunk is empty
-	chunks [][]*node // none is empty
+type children struct {
+	chunks [][]*node // no chunk is empty
 	n      int
 }
 
@@ -52,7 +52,7 @@ func (c *children) add(n *node) {
 	switch {
 	case len(chunk) < maxChunk:
 		c.chunks[i] = slices.Insert(chunk, j, n)
-	case j == len(chunk) && i == len(c.chunks)-1: // increasing names, such as sequential ones, fill their chunks
+	case j == len(chunk) && i == len(c.chunks)-1: // append without splitting, so that sequential names leave full chunks
 		c.chunks = append(c.chunks, []*node{n})
 	default:
 		right := slices.Clone(chunk[maxChunk/2:])
@@ -84,8 +84,8 @@ func (c *children) remove(name string) {
 	}
 }
 
-// merge joins a chunk with the next one if both are small together. So a directory that was large releases its
-// memory.
+// merge joins chunk i with the next chunk if together they are at most half full, and reports
+// whether it did. This frees memory after many deletions.
 func (c *children) merge(i int) bool {
 	if i+1 == len(c.chunks) || len(c.chunks[i])+len(c.chunks[i+1]) > maxChunk/2 {
 		return false

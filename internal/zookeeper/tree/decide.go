@@ -11,7 +11,8 @@ type Origin struct {
 	Session int64
 	Cxid    int32 // xid of the request; 0 for requests of the server itself
 	TimeMs  int64 // milliseconds since 1970
-	// Auth are the ids of the connection: its address and the ones that it has added.
+	// Auth contains the identities of the connection: its IP address, and any that it has
+	// authenticated as.
 	Auth []proto.ID
 }
 
@@ -44,7 +45,8 @@ func (t *Tree) Decide(req proto.Request, o Origin) (proto.TxnHeader, proto.Txn) 
 	return t.header(op, o), txn
 }
 
-// Refuse returns the transaction for a write request that could not be decoded (MarshallingError).
+// Refuse returns the error transaction for a write request that fails with code, for example
+// because it cannot be decoded.
 func (t *Tree) Refuse(code proto.Code, o Origin) (proto.TxnHeader, proto.Txn) {
 	return t.header(proto.OpError, o), &proto.ErrorTxn{Err: code}
 }
@@ -62,11 +64,13 @@ type state struct {
 	acl                         []proto.ACL
 }
 
-// view is the tree after the earlier parts of a multi.
+// view is the tree as one operation sees it. Inside a multi, it includes the changes of the
+// preceding operations.
 type view struct {
 	t *Tree
 	o Origin
-	// over has the nodes that they changed, by path. It is nil outside a multi.
+	// overlay contains the nodes that the preceding operations of a multi have changed, by path. It
+	// is nil outside a multi.
 	over map[string]state
 }
 

@@ -22,7 +22,7 @@ func (t *Tree) digestOf(path string, n *node) uint32 {
 	}
 	b := append(t.scratch[:0], path...)
 	var sum uint32
-	if len(n.data) <= 4096 { // one checksum of a copy is faster than three of short pieces
+	if len(n.data) <= 4096 { // for small data, copying is faster than three separate CRC updates
 		b = append(b, n.data...)
 	} else {
 		sum = crc32.Update(crc32.ChecksumIEEE(b), crc32.IEEETable, n.data)

@@ -17,13 +17,4 @@
 // At the start, a Loader reads the newest snapshot and the later transactions are replayed. A snapshot is fuzzy:
 // transactions are applied while it is written, and it may include some of their effects. Replaying them corrects
 // that. So all transactions applied before the end of a snapshot must be on disk before the snapshot is used.
-//
-// Where things are:
-//
-//	tree.go, node.go, children.go, path.go          the tree
-//	decide.go, decide_create.go, apply.go, read.go  requests
-//	acl.go, auth.go                                 permissions
-//	watch.go, watch_report.go                       watches
-//	expire.go, owner.go                             sessions, containers, nodes with a time to live
-//	snapshot.go, load.go, digest.go                 snapshots, and the digest of the tree
 package tree

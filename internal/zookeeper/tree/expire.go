@@ -37,7 +37,7 @@ func (v *view) deleteContainer(req *proto.DeleteContainerRequest) (proto.Txn, pr
 	case n.numChildren() > 0:
 		return nil, proto.NotEmpty
 	case ownerKind(n.owner) == ttl && v.o.TimeMs-n.mtimeMs <= ownerTTLMs(n.owner):
-		return nil, proto.BadVersion // changed in the meantime
+		return nil, proto.BadVersion // the node was modified after Expired listed it
 	case ownerKind(n.owner) != ttl && ownerKind(n.owner) != container:
 		return nil, proto.BadVersion
 	}

@@ -28,14 +28,14 @@ func (l *Loader) Session(s Session) { l.t.sessions[s.ID] = s.TimeoutMs }
 // ACL adds a numbered list of ACLs.
 func (l *Loader) ACL(a NumberedACL) { l.acls[a.ID] = a.ACL }
 
-// Node adds a node and copies its data. It returns an error if the parent is missing or the node is a duplicate: then
-// the snapshot is invalid.
-//
-// An unknown ACL number gives permissions only to the superuser. In a fuzzy snapshot the list was created after the
-// start of the snapshot, and a transaction that is still to be replayed has it.
+// Node adds a node and copies its data. It returns an error, which means that the snapshot is
+// invalid, if the parent is missing or the node is a duplicate.
 func (l *Loader) Node(n NodeImage) error {
 	acl, ok := l.acls[n.ACL]
 	if !ok {
+		// The node got this ACL after the snapshot's table of ACLs was written, so a transaction
+		// that is still to be replayed will set it. Until then grant no permissions. An empty list
+		// would allow everything.
 		acl = []proto.ACL{{ID: proto.ID{Scheme: "world", ID: "anyone"}}}
 	}
 	s := n.Stat
@@ -46,7 +46,7 @@ func (l *Loader) Node(n NodeImage) error {
 	t := l.t
 	switch {
 	case n.Path == "" && t.root == nil:
-		made.data, made.acl = bytes.Clone(n.Data), t.acls.use(acl) // nil stays nil
+		made.data, made.acl = bytes.Clone(n.Data), t.acls.use(acl) // Clone keeps nil data distinct from empty data
 		t.root, t.nodes, t.dataBytes = made, 1, int64(1+len(made.data))
 		made.digest = t.digestOf("", made)
 		t.digest = uint64(made.digest)

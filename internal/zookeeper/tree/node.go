@@ -13,11 +13,11 @@ type node struct {
 
 	czxid, mzxid, pzxid int64
 	ctimeMs, mtimeMs    int64
-	owner               int64 // see ownerKind
+	owner               int64 // the owning session, or a marker for another kind of node; see ownerKind
 	version             int32
 	cversion            int32 // number of created children
 	aversion            int32
-	digest              uint32 // its part of the tree's digest
+	digest              uint32 // this node's contribution to the tree's digest
 }
 
 func (n *node) child(name string) *node {

@@ -15,7 +15,7 @@ const (
 const (
 	containerOwner int64  = math.MinInt64
 	ttlMask        uint64 = 0xff00_0000_0000_0000
-	ttlReserved    uint64 = 0x00ff_ff00_0000_0000 // 0 means a TTL; other values are undefined
+	ttlReserved    uint64 = 0x00ff_ff00_0000_0000 // these bits are zero in the owner of a TTL node
 	maxTTLMs       int64  = 0x0000_00ff_ffff_ffff // 34 years
 )
 

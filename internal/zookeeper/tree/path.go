@@ -27,8 +27,9 @@ func ValidPath(path string) bool {
 	return true
 }
 
-// hasParent is the check that ZooKeeper performs before it looks for a parent. The whole path is checked later, so
-// that a missing parent, or missing permissions for it, are reported first.
+// hasParent reports whether path contains a slash and no null byte. ZooKeeper checks only this
+// before it looks up the parent. The whole path is validated later, so that a missing parent or
+// permission is reported first.
 func hasParent(path string) bool {
 	return strings.IndexByte(path, '/') >= 0 && strings.IndexByte(path, 0) < 0
 }

@@ -11,12 +11,12 @@ import (
 type Reader struct {
 	Session int64
 	Watcher Watcher
-	Auth    []proto.ID // as in Origin
+	Auth    []proto.ID // the identities of the connection
 }
 
-// Read answers a request that does not write, and adds its watches to ws. Events are changes that setWatches finds
-// the client has missed. The connection must send them before the reply. A reply with a code other than OK has no
-// body, nor do ping, check and some others.
+// Read answers a read-only request, and adds its watches to ws. For setWatches, events contains the
+// changes that the client has missed, which the caller must send before the reply. reply is nil if
+// code is not OK, and for operations whose reply has no body, such as ping.
 //
 // Read does not handle auth, SASL and closeSession.
 func (t *Tree) Read(ws *Watches, req proto.Request, c Reader) (reply proto.Reply, events []Event, code proto.Code) {
@@ -65,7 +65,7 @@ func (t *Tree) read(ws *Watches, req proto.Request, c Reader) (proto.Reply, prot
 		if code != proto.OK {
 			return nil, code
 		}
-		if req.Path == "" { // ZooKeeper finds the root below itself with an empty path
+		if req.Path == "" { // for the empty path, ZooKeeper counts the root as its own descendant
 			return &proto.NumberReply{Number: int32(t.nodes)}, proto.OK
 		}
 		if n == t.root {

@@ -29,9 +29,10 @@ type NodeImage struct {
 	Stat proto.StatPersisted
 }
 
-// Snapshot is the content of a snapshot file. It is read in steps, and transactions may be applied between them. It
-// includes everything up to Zxid and possibly effects of later transactions, which are corrected by replaying them.
-// The ACL number of a node may be higher than all in ACLs: then one of those transactions has the list.
+// Snapshot iterates over the tree to write a snapshot file. Transactions may be applied between its
+// steps. So it includes everything up to Zxid, and possibly effects of later transactions, which a
+// replay of these transactions makes consistent. A node may refer to an ACL id that is missing from
+// ACLs; the replay then supplies that ACL too.
 type Snapshot struct {
 	Zxid     int64
 	Sessions []Session
@@ -39,11 +40,11 @@ type Snapshot struct {
 
 	t    *Tree
 	at   *node  // last returned node
-	path string // path of at
+	path string // the path of the last returned node
 	done bool
 }
 
-// Snapshot starts a snapshot. It has the current sessions and ACLs.
+// Snapshot starts a snapshot, and copies the current sessions and ACLs into it.
 func (t *Tree) Snapshot() *Snapshot {
 	s := &Snapshot{Zxid: t.zxid, t: t}
 	for _, id := range slices.Sorted(maps.Keys(t.sessions)) {
@@ -82,7 +83,7 @@ func (s *Snapshot) End() (zxid int64, digest proto.TxnDigest) { return s.t.zxid,
 // that has one. If the node was deleted, it continues after its position. If it was created again with children,
 // replaying the transactions creates them.
 func (s *Snapshot) advance() bool {
-	if s.at.kids != nil { // a deleted node has none
+	if s.at.kids != nil { // a deleted node has no children
 		s.at = s.at.kids.first()
 		s.path += "/" + s.at.name
 		return true

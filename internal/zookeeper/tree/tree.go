@@ -37,7 +37,7 @@ type Tree struct {
 	zxid     int64
 	digest   uint64
 	acls     aclTable
-	sessions map[int64]int32 // timeouts in ms
+	sessions map[int64]int32 // the timeout in milliseconds of each open session
 
 	// Indexes of nodes by owner. ephemerals includes nodes of unknown sessions, see Orphans.
 	ephemerals     map[int64]map[*node]struct{}
@@ -46,7 +46,7 @@ type Tree struct {
 	ttls           map[*node]struct{}
 
 	dataBytes int64  // size of all paths and data
-	scratch   []byte // for digests
+	scratch   []byte // buffer for digestOf
 	events    []Event
 	quiet     bool // replaying transactions, no events needed
 }
@@ -91,7 +91,7 @@ func (t *Tree) Digest() *proto.TxnDigest {
 // Counts are statistics of the tree.
 type Counts struct {
 	Nodes      int   // including the root
-	Ephemerals int   // nodes
+	Ephemerals int   // the number of ephemeral nodes
 	Sessions   int   // open sessions
 	DataBytes  int64 // size of all paths and data
 }

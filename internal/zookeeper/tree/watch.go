@@ -28,7 +28,7 @@ type Watches struct {
 // watched is a path with its watches.
 type watched struct {
 	path string
-	by   []watch // sorted
+	by   []watch // sorted by watcher, then by kind
 }
 
 // watch combines a watcher and the kind of its watch on one path.
@@ -39,8 +39,9 @@ func makeWatch(w Watcher, k watchKind) watch { return watch(w)<<3 | watch(k) }
 func (w watch) watcher() Watcher { return Watcher(w >> 3) }
 func (w watch) kind() watchKind  { return watchKind(w & 7) }
 
-// watchKind distinguishes the six kinds of ZooKeeper: two tables, data and children, with three modes each. A
-// persistent watch is in both tables.
+// watchKind is one of ZooKeeper's six kinds of watches: on data or on children, and one-shot,
+// persistent or recursive. A persistent or recursive watch is registered for both data and
+// children.
 type watchKind uint8
 
 const (
@@ -56,8 +57,8 @@ func (k watchKind) child() bool     { return k&1 == 1 }
 func (k watchKind) once() bool      { return k <= childOnce }
 func (k watchKind) recursive() bool { return k >= dataRecursive }
 
-// watching has the paths of one watcher. Paths may be outdated or duplicate. They are cleaned up when there are twice
-// as many as watches.
+// watching lists the paths that one watcher watches. The list may contain stale or duplicate paths,
+// which are removed when it is more than twice as long as the number of watches.
 type watching struct {
 	paths []*watched
 	live  int // number of watches
@@ -97,7 +98,9 @@ func (ws *Watches) Fire(events []Event, yield func(Watcher, Event)) {
 	}
 }
 
-// trigger collects the watchers of a path in one of the two tables and removes one-shot watches.
+// trigger appends to hit the watchers of a path's children if child is set, or else of its data,
+// and removes their one-shot watches. If recursive is set, it includes recursive watches on the
+// path and its ancestors.
 func (ws *Watches) trigger(hit []Watcher, path string, child, recursive bool) []Watcher {
 	if p := ws.paths[path]; p != nil {
 		fired := 0

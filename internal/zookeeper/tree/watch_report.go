@@ -6,10 +6,11 @@ import (
 	"slices"
 )
 
-// WatchCounts are the values for wchs. Like ZooKeeper's they only count watches on data.
+// WatchCounts contains the totals that the wchs command reports. As in ZooKeeper, only data watches
+// count.
 type WatchCounts struct{ Watchers, Paths, Watches int }
 
-// Counts goes through all watches.
+// Counts computes the totals by visiting every watch.
 func (ws *Watches) Counts() WatchCounts {
 	var c WatchCounts
 	watchers := map[Watcher]struct{}{}
@@ -24,8 +25,8 @@ func (ws *Watches) Counts() WatchCounts {
 	return c
 }
 
-// ByPath returns the paths whose data is watched, sorted, with their watchers. It is used for wchp and, reversed, for
-// wchc.
+// ByPath returns the paths whose data is watched, in sorted order, with their watchers. The wchp
+// and wchc commands print them.
 func (ws *Watches) ByPath() iter.Seq2[string, []Watcher] {
 	return func(yield func(string, []Watcher) bool) {
 		for _, path := range slices.Sorted(maps.Keys(ws.paths)) {
