@@ -79,8 +79,16 @@ func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Res
 		if t.Topic != nil {
 			return byName(t.Topic)
 		}
-		known := image.TopicByID(metadata.UUID(t.TopicID))
-		if known == nil || c.May(toDelete, topics, known.Name) {
+		if t.TopicID == metadata.ZeroUUID {
+			return true // the controller refuses an entry with neither name nor id
+		}
+		known := image.TopicByID(t.TopicID)
+		if known == nil {
+			// Without a name the ACLs cannot be checked, so the id must not pass. A controller in
+			// this process does not authorize again, and may know a topic that this image lacks.
+			return deny(nil, t.TopicID, kerr.UnknownTopicID)
+		}
+		if c.May(toDelete, topics, known.Name) {
 			return true
 		}
 		if c.Sees(toDescribe, topics, known.Name) {
