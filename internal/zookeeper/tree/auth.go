@@ -132,10 +132,12 @@ func (o *Options) settleACL(acl []proto.ACL, ids []proto.ID) ([]proto.ACL, proto
 		return acl, proto.OK // the usual case
 	}
 	var out []proto.ACL
-	for i, a := range acl {
-		if slices.Contains(acl[:i], a) {
+	seen := map[proto.ACL]bool{} // the client chooses the length of acl, so avoid a quadratic search
+	for _, a := range acl {
+		if seen[a] {
 			continue
 		}
+		seen[a] = true
 		switch a.ID.Scheme {
 		case "world":
 			if a.ID.ID != "anyone" {

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"testing"
+	"time"
 
 	"gregor/internal/zookeeper/proto"
 )
@@ -121,5 +122,18 @@ func TestMultiReadIsBounded(t *testing.T) {
 	}
 	if _, _, code := w.tree.Read(NewWatches(), req, Reader{Session: 1}); code != proto.MarshallingError {
 		t.Error(code)
+	}
+}
+
+// An ACL is resolved on the event loop, before any permission is checked.
+func TestLongACLDoesNotStallTheServer(t *testing.T) {
+	acl := make([]proto.ACL, 200_000)
+	for i := range acl {
+		acl[i] = proto.ACL{Perms: int32(i), ID: proto.ID{Scheme: "world", ID: "anyone"}}
+	}
+	began := time.Now()
+	got, code := new(Options).settleACL(append(acl, acl[0]), nil)
+	if took := time.Since(began); code != proto.OK || len(got) != len(acl) || took > 5*time.Second {
+		t.Errorf("got %d entries and %v after %v, want %d entries and Ok within 5s", len(got), code, took, len(acl))
 	}
 }
