@@ -5,7 +5,6 @@ import (
 
 	"gregor/internal/protocol/record"
 	requests "gregor/internal/protocol/request"
-	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -21,7 +20,7 @@ func recordRequests() map[string]request {
 		"Fetch, remote":                          fetchOldest(remote, 0),
 		"Fetch, remote, read_committed":          fetchOldest(remote, 1),
 		"ListOffsets, latest":                    always(listOffset(wide, requests.Latest)),
-		"ListOffsets, highest timestamp":         always(listOffset(long, replica.MaxTimestamp)),
+		"ListOffsets, highest timestamp":         always(listOffset(long, requests.MaxTimestamp)),
 		"ListOffsets by time":                    searchRecent(long),
 		"ListOffsets by time, remote":            searchRecent(remote),
 		"InitProducerId":                         func(b *broker) func() { return func() { b.initProducer(nil) } },

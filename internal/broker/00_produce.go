@@ -288,11 +288,11 @@ func (p *produceState) fail(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequest
 }
 
 // key identifies a partition by topic id or name, whichever the request uses.
-func (p *produceState) key(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition) partitionKey {
+func (p *produceState) key(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition) ident.PartitionKey {
 	if p.Version >= 13 {
-		return partitionKey{id: t.TopicID, partition: in.Partition}
+		return ident.PartitionKey{TopicID: t.TopicID, Partition: in.Partition}
 	}
-	return partitionKey{topic: t.Topic, partition: in.Partition}
+	return ident.PartitionKey{Topic: t.Topic, Partition: in.Partition}
 }
 
 // hasLogStartOffset reports whether Kafka sends the log start offset with this error.

@@ -7,8 +7,9 @@ import (
 	"errors"
 	"time"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -51,17 +52,17 @@ func (b *Broker) listLocalOffsets(req *kmsg.ListOffsetsRequest) (*kmsg.ListOffse
 	var searches []remoteSearch
 	repeated := repeatedPartitions(req)
 	resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
-	resp.Topics = protocol.AnswerAll(req.Topics, func(topic *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
+	resp.Topics = response.AnswerAll(req.Topics, func(topic *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
 		answers := make([]offsetAnswer, 0, len(topic.Partitions)) // never reallocated, so searches can point into it
 		var refused map[int32]bool
 		for i := range topic.Partitions {
 			p := &topic.Partitions[i]
-			if repeated[partitionKey{topic: topic.Topic, partition: p.Partition}] {
+			if repeated[ident.TopicPartition{Topic: topic.Topic, Partition: p.Partition}] {
 				if refused == nil {
 					refused = make(map[int32]bool)
 				}
 				if !refused[p.Partition] { // a repeated partition appears once in the response
-					answers = append(answers, protocol.ListOffsetsError(p.Partition, kerr.InvalidRequest.Code))
+					answers = append(answers, response.ListOffsetsError(p.Partition, kerr.InvalidRequest.Code))
 				}
 				refused[p.Partition] = true
 				continue
@@ -112,9 +113,9 @@ func (b *Broker) listOffset(
 ) (answer offsetAnswer, search func(context.Context) offsetAnswer) {
 	switch {
 	case !timestampKnown(p.Timestamp, req.Version):
-		return protocol.ListOffsetsError(p.Partition, kerr.UnsupportedVersion.Code), nil
+		return response.ListOffsetsError(p.Partition, kerr.UnsupportedVersion.Code), nil
 	case req.IsolationLevel < 0 || req.IsolationLevel > 1: // unknown isolation level
-		return protocol.ListOffsetsError(p.Partition, kerr.UnknownServerError.Code), nil
+		return response.ListOffsetsError(p.Partition, kerr.UnknownServerError.Code), nil
 	}
 	isolation := replica.Isolation(req.IsolationLevel)
 	if req.ReplicaID != -1 {
@@ -138,7 +139,7 @@ func (b *Broker) listOffset(
 		}
 		return answer, nil
 	}
-	timedOut := protocol.ListOffsetsError(p.Partition, kerr.RequestTimedOut.Code)
+	timedOut := response.ListOffsetsError(p.Partition, kerr.RequestTimedOut.Code)
 	return timedOut, func(ctx context.Context) offsetAnswer {
 		found, err := part.ListOffsetWaiting(ctx, p.Timestamp, isolation, p.CurrentLeaderEpoch)
 		if ctx.Err() != nil {
@@ -154,7 +155,7 @@ func (b *Broker) offsetAnswerOf(version int16, partition int32, found replica.Of
 		if code == kerr.OffsetNotAvailable.Code && version < 5 {
 			code = kerr.LeaderNotAvailable.Code
 		}
-		return protocol.ListOffsetsError(partition, code)
+		return response.ListOffsetsError(partition, code)
 	}
 	answer := kmsg.NewListOffsetsResponseTopicPartition()
 	answer.Partition = partition
@@ -178,7 +179,7 @@ func timestampKnown(timestamp int64, version int16) bool {
 	switch timestamp {
 	case request.Latest, request.Earliest:
 		return true
-	case replica.MaxTimestamp:
+	case request.MaxTimestamp:
 		return version >= 7
 	case request.EarliestLocal:
 		return version >= 8
@@ -192,11 +193,11 @@ func timestampKnown(timestamp int64, version int16) bool {
 
 // repeatedPartitions maps each partition of a request to whether the request names it more than
 // once.
-func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[partitionKey]bool {
-	repeated := make(map[partitionKey]bool)
+func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[ident.TopicPartition]bool {
+	repeated := make(map[ident.TopicPartition]bool)
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			key := partitionKey{topic: req.Topics[i].Topic, partition: req.Topics[i].Partitions[j].Partition}
+			key := ident.TopicPartition{Topic: req.Topics[i].Topic, Partition: req.Topics[i].Partitions[j].Partition}
 			_, seen := repeated[key]
 			repeated[key] = seen
 		}

@@ -3,11 +3,11 @@ package broker
 import (
 	"context"
 	"maps"
-	"math"
 	"slices"
 
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/clientview"
+	"gregor/internal/broker/response"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/ident"
@@ -46,7 +46,7 @@ func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 			if c.May(toCreate, topics, name) {
 				return false
 			}
-			notCreated[name] = noTopic
+			notCreated[name] = topicDenied
 			return true
 		})
 	}
@@ -127,7 +127,7 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 	for i := range req.Topics {
 		requested := &req.Topics[i]
 		var t *metadata.Topic
-		bad := wire.MetadataTopic{Name: requested.Topic, ID: requested.TopicID, AuthorizedOperations: operationsNotAsked}
+		bad := wire.MetadataTopic{Name: requested.Topic, ID: requested.TopicID, AuthorizedOperations: response.NotRequested}
 		switch {
 		case r.Version < 12 && (requested.Topic == nil || requested.TopicID != [16]byte{}):
 			// Versions 10 and 11 have the topic id, but do not support it (KAFKA-12701).
@@ -148,7 +148,7 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 			} else if denied[t.Name] || !b.caller(r).Sees(toDescribe, topics, t.Name) {
 				// The second check covers a topic that was created after denied was computed. The
 				// response repeats the id, but must not reveal the name.
-				t, bad.Name, bad.ErrorCode = nil, nil, noTopic
+				t, bad.Name, bad.ErrorCode = nil, nil, topicDenied
 			}
 		case requested.Topic == nil:
 			bad.ErrorCode = kerr.InvalidRequest.Code
@@ -158,13 +158,13 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 			}
 			seen[*requested.Topic] = true
 			if denied[*requested.Topic] {
-				bad.ErrorCode = noTopic
+				bad.ErrorCode = topicDenied
 				break
 			}
 			t = image.Topic(*requested.Topic)
 			if t == nil {
 				bad.ErrorCode = kerr.UnknownTopicOrPartition.Code
-				if !validTopicName(*requested.Topic) {
+				if metadata.ValidateTopicName(*requested.Topic) != nil {
 					bad.ErrorCode = kerr.InvalidTopicException.Code
 				} else if code, ok := failed[*requested.Topic]; ok {
 					bad.ErrorCode = code
@@ -173,7 +173,7 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 			}
 		}
 		if t == nil {
-			if req.IncludeTopicAuthorizedOperations && bad.Name != nil && bad.ErrorCode != noTopic {
+			if req.IncludeTopicAuthorizedOperations && bad.Name != nil && bad.ErrorCode != topicDenied {
 				bad.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, *bad.Name)
 			}
 			resp.Topics = append(resp.Topics, bad)
@@ -230,29 +230,12 @@ func (b *Broker) clientController(image *metadata.Image) int32 {
 	return -1
 }
 
-// operationsNotAsked stands for the authorized operations if the client has not asked for them.
-const operationsNotAsked = math.MinInt32
-
 func (b *Broker) topicMetadata(r *server.Request, view clientview.View, t *metadata.Topic) wire.MetadataTopic {
 	m := wire.MetadataTopic{
-		Name: &t.Name, ID: t.ID, IsInternal: ident.IsInternal(t.Name), Partitions: view.Partitions(t), AuthorizedOperations: operationsNotAsked,
+		Name: &t.Name, ID: t.ID, IsInternal: ident.IsInternal(t.Name), Partitions: view.Partitions(t), AuthorizedOperations: response.NotRequested,
 	}
 	if r.Body.(*kmsg.MetadataRequest).IncludeTopicAuthorizedOperations {
 		m.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, t.Name)
 	}
 	return m
-}
-
-// validTopicName applies Kafka's rule: 1 to 249 letters, digits, '.', '_' and '-', but not "." or "..".
-func validTopicName(name string) bool {
-	if name == "" || name == "." || name == ".." || len(name) > 249 {
-		return false
-	}
-	for i := range len(name) {
-		c := name[i]
-		if !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-') {
-			return false
-		}
-	}
-	return true
 }

@@ -23,7 +23,7 @@ const (
 // mayLackNewTopic reports whether a request has the id of a topic that this broker does not know, but another broker might.
 func (b *Broker) mayLackNewTopic(req *kmsg.MetadataRequest) bool {
 	image := b.image()
-	if req.Version < 12 || !slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return isUnheardOf(image, t.TopicID) }) {
+	if req.Version < 12 || !slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return isUnknownID(image, t.TopicID) }) {
 		return false
 	}
 	for broker := range image.Brokers() {
@@ -34,7 +34,7 @@ func (b *Broker) mayLackNewTopic(req *kmsg.MetadataRequest) bool {
 	return false
 }
 
-func isUnheardOf(image *metadata.Image, id metadata.UUID) bool {
+func isUnknownID(image *metadata.Image, id metadata.UUID) bool {
 	return !id.IsZero() && image.TopicByID(id) == nil && !image.WasDeleted(id)
 }
 
@@ -44,7 +44,7 @@ func (b *Broker) awaitNewTopics(ctx context.Context, req *kmsg.MetadataRequest) 
 	ctx, cancel := context.WithTimeout(ctx, newTopicWait)
 	defer cancel()
 	for _, t := range req.Topics {
-		for ctx.Err() == nil && isUnheardOf(b.image(), t.TopicID) {
+		for ctx.Err() == nil && isUnknownID(b.image(), t.TopicID) {
 			clock.Sleep(ctx, newTopicPause)
 		}
 	}

@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
 
@@ -44,7 +44,7 @@ func (b *Broker) offsetFetchOne(r *server.Request, req *kmsg.OffsetFetchRequest)
 		resp.ErrorCode = got.ErrorCode
 		if got.ErrorCode != 0 && r.Version < 2 {
 			// These versions have no error code for the group, so every partition gets the error.
-			got.Topics = protocol.FailedOffsets(g.Topics, got.ErrorCode)
+			got.Topics = response.FailedOffsets(g.Topics, got.ErrorCode)
 		}
 		for i := range got.Topics {
 			t := kmsg.NewOffsetFetchResponseTopic()
@@ -89,7 +89,7 @@ func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest
 			if req.Groups[i].Topics == nil {
 				g.Topics = withIDs(image, g.Topics)
 			}
-			g.Topics = append(g.Topics, protocol.FailedOffsets(unknown[i], kerr.UnknownTopicID.Code)...)
+			g.Topics = append(g.Topics, response.FailedOffsets(unknown[i], kerr.UnknownTopicID.Code)...)
 		}
 		r.Reply(resp)
 	}))

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/base/words"
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
@@ -45,10 +45,10 @@ func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 
 // coordinatorTopics are the internal topics in which coordinators store their state, by kind of coordinator.
 var coordinatorTopics = map[int8]struct{ name, settings string }{
-	protocol.GroupCoordinator: {ident.OffsetsTopic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes"},
-	protocol.TxnCoordinator: {ident.TransactionsTopic, "transaction.state.log.replication.factor, transaction.state.log.min.isr, " +
+	response.GroupCoordinator: {ident.OffsetsTopic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes"},
+	response.TxnCoordinator: {ident.TransactionsTopic, "transaction.state.log.replication.factor, transaction.state.log.min.isr, " +
 		"transaction.state.log.num.partitions, transaction.state.log.segment.bytes"},
-	protocol.ShareCoordinator: {ident.ShareStateTopic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
+	response.ShareCoordinator: {ident.ShareStateTopic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
 }
 
 // coordinators builds the FindCoordinator response from the current metadata.
@@ -78,8 +78,8 @@ func (b *Broker) coordinator(r *server.Request, kind int8, key string) kmsg.Find
 	}
 	topicName := coordinatorTopics[kind].name
 	switch kind {
-	case protocol.GroupCoordinator, protocol.TxnCoordinator:
-	case protocol.ShareCoordinator:
+	case response.GroupCoordinator, response.TxnCoordinator:
+	case response.ShareCoordinator:
 		if _, ok := sharestate.ParseKey(key); !ok || r.Version < 6 {
 			return fail(kerr.InvalidRequest, "a share coordinator needs version 6, and a key of the form group:topic id:partition")
 		}

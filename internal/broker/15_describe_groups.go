@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/broker/authorize"
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/controller"
 	"gregor/internal/network/server"
 
@@ -22,7 +22,7 @@ func (b *Broker) describeGroups(_ context.Context, r *server.Request) {
 			if text := resp.Groups[i].ErrorMessage; text != nil {
 				resp.Groups[i].ErrorMessage = new(controller.ClipText(*text)) // the message contains the group's id
 			}
-			resp.Groups[i].AuthorizedOperations = protocol.NotRequested
+			resp.Groups[i].AuthorizedOperations = response.NotRequested
 			if req.IncludeAuthorizedOperations && resp.Groups[i].ErrorCode == 0 {
 				resp.Groups[i].AuthorizedOperations = c.Operations(authorize.GroupOperations, groups, resp.Groups[i].Group)
 			}

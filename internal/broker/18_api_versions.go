@@ -25,7 +25,7 @@ import (
 func (n *node) apiVersions(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ApiVersionsRequest)
 	resp := kmsg.NewPtrApiVersionsResponse()
-	if err := n.checkGreeting(req); err != nil {
+	if err := n.checkAPIVersions(req); err != nil {
 		resp.ErrorCode = err.Code
 		r.Reply(resp)
 		return
@@ -63,9 +63,9 @@ func apiKeysOf(table *server.Table) []kmsg.ApiVersionsResponseApiKey {
 	return keys
 }
 
-// checkGreeting validates the software name and version in an ApiVersions request, and checks that
+// checkAPIVersions validates the software name and version in an ApiVersions request, and checks that
 // the client has reached the cluster and node that it expects.
-func (n *node) checkGreeting(req *kmsg.ApiVersionsRequest) *kerr.Error {
+func (n *node) checkAPIVersions(req *kmsg.ApiVersionsRequest) *kerr.Error {
 	switch {
 	case req.Version >= 3 && !(validSoftware(req.ClientSoftwareName) && validSoftware(req.ClientSoftwareVersion)):
 		return kerr.InvalidRequest

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"gregor/internal/config"
@@ -20,35 +19,24 @@ import (
 func (b *Broker) deleteRecords(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DeleteRecordsRequest)
 	resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
-	d := &deleteRecordsState{r: r, resp: resp, deadline: time.Now().Add(time.Duration(max(req.TimeoutMillis, 0)) * time.Millisecond)}
-	d.open.Store(1)
+	deadline := time.Now().Add(time.Duration(max(req.TimeoutMillis, 0)) * time.Millisecond)
+	waiting := newCountdown(func() { r.Reply(resp) })
 	resp.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(req.Topics))
 	for i := range req.Topics {
 		t, out := &req.Topics[i], &resp.Topics[i]
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
 		for j := range t.Partitions {
-			b.deletePartitionRecords(d, t.Topic, &t.Partitions[j], &out.Partitions[j])
+			b.deletePartitionRecords(waiting, deadline, t.Topic, &t.Partitions[j], &out.Partitions[j])
 		}
 	}
-	d.done()
+	waiting.end()
 }
 
-// deleteRecordsState is a DeleteRecords request with the state of its processing.
-type deleteRecordsState struct {
-	r        *server.Request
-	resp     *kmsg.DeleteRecordsResponse
-	deadline time.Time
-	open     atomic.Int32 // partitions whose replicas have not all deleted the records, plus one until all partitions are started
-}
-
-func (d *deleteRecordsState) done() {
-	if d.open.Add(-1) == 0 {
-		d.r.Reply(d.resp)
-	}
-}
-
-func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in *kmsg.DeleteRecordsRequestTopicPartition, out *kmsg.DeleteRecordsResponseTopicPartition) {
+func (b *Broker) deletePartitionRecords(
+	waiting *countdown, deadline time.Time, topic string,
+	in *kmsg.DeleteRecordsRequestTopicPartition, out *kmsg.DeleteRecordsResponseTopicPartition,
+) {
 	out.Default()
 	out.Partition, out.LowWatermark = in.Partition, -1
 	part, err := b.replicas.Partition(topic, in.Partition)
@@ -61,10 +49,10 @@ func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in 
 	case config.IsProtected(b.image().Config(metadata.TopicConfig, topic)):
 		err = kerr.PolicyViolation
 	default:
-		d.open.Add(1)
-		part.DeleteRecords(in.Offset, time.Until(d.deadline), func(low int64, err error) {
+		waiting.begin()
+		part.DeleteRecords(in.Offset, time.Until(deadline), func(low int64, err error) {
 			out.LowWatermark, out.ErrorCode = low, b.errorCode("DeleteRecords", err)
-			d.done()
+			waiting.end()
 		})
 		return
 	}

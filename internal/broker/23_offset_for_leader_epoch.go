@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/network/server"
 	"gregor/internal/storage/replica"
 
@@ -15,10 +15,10 @@ import (
 func (b *Broker) offsetForLeaderEpoch(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.OffsetForLeaderEpochRequest)
 	resp := req.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
-	resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
+	resp.Topics = response.AnswerAll(req.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
 		out := kmsg.NewOffsetForLeaderEpochResponseTopic()
 		out.Topic = t.Topic
-		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
+		out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 			po := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 			part, err := b.replicas.Partition(t.Topic, p.Partition)
 			end := replica.EpochEnd{Epoch: -1, EndOffset: -1}

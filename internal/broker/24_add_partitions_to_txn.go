@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
@@ -21,13 +21,13 @@ func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 
 // AddPartitionsToTxn answers a request that this broker sends to itself, without a connection.
 func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
-	if version > protocol.LastProducerVersion && txn.IsInquiry(req) { // only brokers get here: these versions require ClusterAction
+	if version > response.LastProducerVersion && txn.IsInquiry(req) { // only brokers get here: these versions require ClusterAction
 		b.txns.Inquire(req, done)
 		return
 	}
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	all := req.Transactions
-	if version <= protocol.LastProducerVersion {
+	if version <= response.LastProducerVersion {
 		one := kmsg.NewAddPartitionsToTxnRequestTransaction()
 		one.TransactionalID, one.ProducerID, one.ProducerEpoch = req.TransactionalID, req.ProducerID, req.ProducerEpoch
 		for _, t := range req.Topics {
@@ -37,7 +37,7 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 	}
 	results := make([]kmsg.AddPartitionsToTxnResponseTransaction, len(all))
 	waiting := newCountdown(func() {
-		if version <= protocol.LastProducerVersion {
+		if version <= response.LastProducerVersion {
 			for _, t := range results[0].Topics {
 				rt := kmsg.NewAddPartitionsToTxnResponseTopic()
 				rt.Topic = t.Topic
@@ -54,7 +54,7 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 	image := b.image()
 	// The coordinator may hold a request back only if that delays no other producer. A producer has
 	// its own connection, but a broker's connection may carry the requests of many producers.
-	mayWait := version <= protocol.LastProducerVersion || txn.AllowsWaiting(req)
+	mayWait := version <= response.LastProducerVersion || txn.AllowsWaiting(req)
 	for i := range all {
 		waiting.begin()
 		b.addToTransaction(image, version, mayWait, &all[i], func(errs []*kerr.Error) {
@@ -75,7 +75,7 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait 
 		for _, p := range t.Topics[i].Partitions {
 			err := kerr.OperationNotAttempted
 			switch {
-			case version <= protocol.LastProducerVersion && ident.IsInternal(t.Topics[i].Topic):
+			case version <= response.LastProducerVersion && ident.IsInternal(t.Topics[i].Topic):
 				err, refused = kerr.TopicAuthorizationFailed, true
 			case topic == nil || p < 0 || int(p) >= len(topic.Partitions):
 				err, refused = kerr.UnknownTopicOrPartition, true
@@ -92,7 +92,7 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait 
 		b.txns.VerifyPartitions(t.TransactionalID, producer, partitions, done)
 	default:
 		transactions := int16(0)
-		if version > protocol.LastProducerVersion {
+		if version > response.LastProducerVersion {
 			transactions = 2
 		}
 		b.txns.AddPartitions(t.TransactionalID, producer, partitions, transactions, mayWait, func(err *kerr.Error) {
@@ -108,10 +108,10 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait 
 func addResult(t *kmsg.AddPartitionsToTxnRequestTransaction, errs []*kerr.Error, older bool) kmsg.AddPartitionsToTxnResponseTransaction {
 	out := kmsg.NewAddPartitionsToTxnResponseTransaction()
 	out.TransactionalID = t.TransactionalID
-	out.Topics = protocol.AnswerAll(t.Topics, func(topic *kmsg.AddPartitionsToTxnRequestTransactionTopic) kmsg.AddPartitionsToTxnResponseTransactionTopic {
+	out.Topics = response.AnswerAll(t.Topics, func(topic *kmsg.AddPartitionsToTxnRequestTransactionTopic) kmsg.AddPartitionsToTxnResponseTransactionTopic {
 		rt := kmsg.NewAddPartitionsToTxnResponseTransactionTopic()
 		rt.Topic = topic.Topic
-		rt.Partitions = protocol.AnswerAll(topic.Partitions, func(p *int32) kmsg.AddPartitionsToTxnResponseTransactionTopicPartition {
+		rt.Partitions = response.AnswerAll(topic.Partitions, func(p *int32) kmsg.AddPartitionsToTxnResponseTransactionTopicPartition {
 			rp := kmsg.NewAddPartitionsToTxnResponseTransactionTopicPartition()
 			rp.Partition, rp.ErrorCode = *p, txnErrorCode(errs[0], older)
 			errs = errs[1:]

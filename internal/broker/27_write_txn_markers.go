@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
@@ -38,10 +38,10 @@ func (b *Broker) WriteTxnMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*km
 		w.mu.Unlock()
 		done(resp)
 	})
-	resp.Markers = protocol.AnswerAll(req.Markers, func(m *kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
+	resp.Markers = response.AnswerAll(req.Markers, func(m *kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
 		rm := kmsg.NewWriteTxnMarkersResponseMarker()
 		rm.ProducerID = m.ProducerID
-		rm.Topics = protocol.AnswerAll(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {
+		rm.Topics = response.AnswerAll(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {
 			rt := kmsg.NewWriteTxnMarkersResponseMarkerTopic()
 			rt.Topic = t.Topic
 			rt.Partitions = make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(t.Partitions))

@@ -31,16 +31,16 @@ func (n *node) describeConfigs(_ context.Context, r *server.Request) {
 	seen := make(map[configResource]bool, len(req.Resources))
 	for i := range req.Resources {
 		requested := &req.Resources[i]
-		if key := (configResource{requested.ResourceType, requested.ResourceName}); !seen[key] {
-			seen[key] = true
-		} else {
+		key := configResource{requested.ResourceType, requested.ResourceName}
+		if seen[key] {
 			continue
 		}
+		seen[key] = true
 		m := kmsg.NewDescribeConfigsResponseResource()
 		m.ResourceType, m.ResourceName, m.ErrorMessage = requested.ResourceType, requested.ResourceName, new("")
 		entries, err := n.describe(requested)
 		if err != nil {
-			m.ErrorCode, m.ErrorMessage = codeOf(err), new(messageOf(err))
+			m.ErrorCode, m.ErrorMessage = configErrorCode(err), new(messageOf(err))
 			resp.Resources = append(resp.Resources, m)
 			continue
 		}
@@ -61,10 +61,10 @@ func (n *node) describe(requested *kmsg.DescribeConfigsRequestResource) ([]confi
 	switch requested.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		if err := metadata.ValidateTopicName(name); err != nil {
-			return nil, &requestError{kerr.InvalidTopicException, err.Error()}
+			return nil, refused{kerr.InvalidTopicException, err.Error()}
 		}
 		if image.Topic(name) == nil {
-			return nil, &requestError{kerr.UnknownTopicOrPartition, ""}
+			return nil, refused{kerr.UnknownTopicOrPartition, ""}
 		}
 		v, err := config.Topic(n.config.Load(), image.Config(metadata.TopicConfig, name))
 		if err != nil {
@@ -75,7 +75,7 @@ func (n *node) describe(requested *kmsg.DescribeConfigsRequestResource) ([]confi
 		if name == "" {
 			return n.config.DescribeDefaults(), nil
 		}
-		if err := n.isThisBroker(name, "Broker", "Unexpected broker id, expected %d or empty string, but received %s"); err != nil {
+		if err := n.checkNodeID(name, "Broker", "Unexpected broker id, expected %d or empty string, but received %s"); err != nil {
 			return nil, err
 		}
 		return n.config.DescribeBroker(requested.ConfigNames...), nil
@@ -83,7 +83,7 @@ func (n *node) describe(requested *kmsg.DescribeConfigsRequestResource) ([]confi
 		if name == "" {
 			return nil, invalidRequest("Broker id must not be empty")
 		}
-		if err := n.isThisBroker(name, "Broker", "Unexpected broker id, expected %d but received %s"); err != nil {
+		if err := n.checkNodeID(name, "Broker", "Unexpected broker id, expected %d but received %s"); err != nil {
 			return nil, err
 		}
 		return n.loggerEntries(), nil
@@ -109,16 +109,16 @@ func (n *node) describe(requested *kmsg.DescribeConfigsRequestResource) ([]confi
 	return nil, kerr.InvalidRequest
 }
 
-// isThisBroker returns an error unless name is the id of this broker, because a broker knows only
+// checkNodeID returns an error unless name is the id of this broker, because a broker knows only
 // its own configuration. Kafka words the error differently for each API: noun is "Broker" or
 // "Node", and mismatchFormat is the message for a wrong id.
-func (n *node) isThisBroker(name, what, other string) error {
+func (n *node) checkNodeID(name, noun, mismatchFormat string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
-		return invalidRequest("%s id must be an integer, but it is: %s", what, name)
+		return invalidRequest("%s id must be an integer, but it is: %s", noun, name)
 	}
 	if int32(id) != n.nodeID {
-		return invalidRequest(other, n.nodeID, name)
+		return invalidRequest(mismatchFormat, n.nodeID, name)
 	}
 	return nil
 }
@@ -153,23 +153,13 @@ func configEntry(e config.Entry, req *kmsg.DescribeConfigsRequest) kmsg.Describe
 // would be unsafe, because a client could write the truncated value back.
 func tooLongToSend(value *string) bool { return value != nil && len(*value) > wire.MaxStringBytes }
 
-// requestError is an error of Kafka with its own message.
-type requestError struct {
-	code    *kerr.Error
-	message string
-}
-
-func (e *requestError) Error() string { return e.message }
-func (e *requestError) Unwrap() error { return e.code }
-
 func invalidRequest(format string, args ...any) error {
-	return &requestError{kerr.InvalidRequest, fmt.Sprintf(format, args...)}
+	return refused{kerr.InvalidRequest, fmt.Sprintf(format, args...)}
 }
 
-// codeOf returns the code of the Kafka error that err wraps, or INVALID_CONFIG if it wraps none.
-func codeOf(err error) int16 {
-	var k *kerr.Error
-	if errors.As(err, &k) {
+// configErrorCode returns the code of the Kafka error that err wraps, or INVALID_CONFIG if it wraps none.
+func configErrorCode(err error) int16 {
+	if k, ok := errors.AsType[*kerr.Error](err); ok {
 		return k.Code
 	}
 	return kerr.InvalidConfig.Code
@@ -177,8 +167,7 @@ func codeOf(err error) int16 {
 
 // messageOf returns the message for the client.
 func messageOf(err error) string {
-	var k *kerr.Error
-	if errors.As(err, &k) && err == error(k) {
+	if k, ok := err.(*kerr.Error); ok {
 		return k.Description
 	}
 	return controller.ClipText(err.Error())

@@ -6,7 +6,6 @@ import (
 
 	"gregor/internal/network/server"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -14,52 +13,20 @@ import (
 // (KIP-339) is its successor.
 func (n *node) alterConfigs(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AlterConfigsRequest)
-	answers := make([]alterAnswer, len(req.Resources))
+	answers := newAlterAnswers(req.Resources, func(res *kmsg.AlterConfigsRequestResource) configResource {
+		return configResource{res.ResourceType, res.ResourceName}
+	})
 	forward := *req
 	forward.Resources = nil
-	times := map[configResource]int{}
-	for i := range req.Resources {
-		times[configResource{req.Resources[i].ResourceType, req.Resources[i].ResourceName}]++
+	for i, res := range req.Resources {
+		if !answers[i].done && answers[i].noteCheck(n.checkAlter(&res)) {
+			forward.Resources = append(forward.Resources, res)
+		}
 	}
-	for i := range req.Resources {
-		res := &req.Resources[i]
-		answers[i] = alterAnswer{configResource: configResource{res.ResourceType, res.ResourceName}}
-		err := errResourceTwice
-		if times[answers[i].configResource] == 1 {
-			err = n.checkAlter(res)
-		}
-		if err != nil {
-			answers[i].fail(err)
-			continue
-		}
-		forward.Resources = append(forward.Resources, *res)
-	}
-	reply := func(resp *kmsg.AlterConfigsResponse) {
-		out := kmsg.NewPtrAlterConfigsResponse()
-		out.ThrottleMillis = resp.ThrottleMillis
-		results := make(map[configResource]*kmsg.AlterConfigsResponseResource, len(resp.Resources))
-		for i := range resp.Resources {
-			results[configResource{resp.Resources[i].ResourceType, resp.Resources[i].ResourceName}] = &resp.Resources[i]
-		}
-		for i := range answers {
-			a := &answers[i]
-			if res := results[a.configResource]; !a.done && res != nil {
-				a.code, a.message = res.ErrorCode, res.ErrorMessage
-			} else if !a.done {
-				a.code = kerr.UnknownServerError.Code
-			}
-			m := kmsg.NewAlterConfigsResponseResource()
-			m.ResourceType, m.ResourceName, m.ErrorCode, m.ErrorMessage = a.kind, a.name, a.code, a.message
-			out.Resources = append(out.Resources, m)
-		}
+	n.forwardAlter(ctx, r, &forward, len(forward.Resources), func(resp kmsg.Response) {
+		got, out := resp.(*kmsg.AlterConfigsResponse), kmsg.NewPtrAlterConfigsResponse()
+		out.ThrottleMillis, out.Resources = got.ThrottleMillis, mergeAlterResults(answers, got.Resources)
 		n.replyToAlter(r, out, answers, req.ValidateOnly)
-	}
-	if len(forward.Resources) == 0 {
-		reply(kmsg.NewPtrAlterConfigsResponse())
-		return
-	}
-	n.controller.Do(context.WithoutCancel(ctx), callerOf(r), &forward, func(resp kmsg.Response) {
-		reply(resp.(*kmsg.AlterConfigsResponse))
 	})
 }
 

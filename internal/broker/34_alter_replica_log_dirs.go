@@ -49,10 +49,11 @@ func (b *Broker) alterReplicaLogDirs(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-// logDir returns the log directory with this path.
+// logDir returns the log directory with the given path, which must be absolute. It returns an error
+// if the directory is unknown, offline or cordoned.
 func (b *Broker) logDir(path string) (logdirs.Dir, *kerr.Error) {
 	for _, d := range b.dirs.Dirs() {
-		if samePath(d.Path, path) {
+		if abs, err := filepath.Abs(d.Path); err == nil && abs == filepath.Clean(path) {
 			if d.Err != nil {
 				return d, kerr.KafkaStorageError
 			}
@@ -63,12 +64,6 @@ func (b *Broker) logDir(path string) (logdirs.Dir, *kerr.Error) {
 		}
 	}
 	return logdirs.Dir{}, kerr.LogDirNotFound
-}
-
-func samePath(a, b string) bool {
-	x, xerr := filepath.Abs(a)
-	y, yerr := filepath.Abs(b)
-	return xerr == nil && yerr == nil && filepath.IsAbs(b) && x == y
 }
 
 func (b *Broker) moveReplica(topic string, partition int32, dir logdirs.Dir) int16 {

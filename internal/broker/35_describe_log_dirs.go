@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/metadata/trash"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logdirs"
 
@@ -18,15 +19,15 @@ import (
 func (b *Broker) describeLogDirs(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeLogDirsRequest)
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
-	requested := map[partitionKey]bool{}
+	requested := map[ident.TopicPartition]bool{}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			requested[partitionKey{topic: t.Topic, partition: p}] = true
+			requested[ident.TopicPartition{Topic: t.Topic, Partition: p}] = true
 		}
 	}
 	logs := map[[16]byte]map[string][]kmsg.DescribeLogDirsResponseDirTopicPartition{}
 	add := func(l *log.Log, lag int64, future bool) {
-		if req.Topics != nil && !requested[partitionKey{topic: l.Topic(), partition: l.Partition()}] {
+		if req.Topics != nil && !requested[ident.TopicPartition{Topic: l.Topic(), Partition: l.Partition()}] {
 			return
 		}
 		dir := b.dirs.DirOf(l)
@@ -61,9 +62,9 @@ func (b *Broker) describeLogDirs(_ context.Context, r *server.Request) {
 }
 
 // logsOf returns the logs that this broker stores for the given partitions.
-func (b *Broker) logsOf(partitions map[partitionKey]bool) (logs []*log.Log) {
+func (b *Broker) logsOf(partitions map[ident.TopicPartition]bool) (logs []*log.Log) {
 	for p := range partitions {
-		if l := b.dirs.Get(p.topic, p.partition); l != nil {
+		if l := b.dirs.Get(p.Topic, p.Partition); l != nil {
 			logs = append(logs, l)
 		}
 	}

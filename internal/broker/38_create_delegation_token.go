@@ -17,7 +17,7 @@ import (
 func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.CreateDelegationTokenRequest)
 	if !r.Conn.MayGetTokens() {
-		r.Reply(noToken(r.Conn.Principal(), req, kerr.DelegationTokenRequestNotAllowed))
+		r.Reply(tokenError(r.Conn.Principal(), req, kerr.DelegationTokenRequestNotAllowed))
 		return
 	}
 	c := n.caller(r)
@@ -26,7 +26,7 @@ func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 		return
 	}
 	if slices.ContainsFunc(req.Renewers, func(renewer kmsg.CreateDelegationTokenRequestRenewer) bool { return renewer.PrincipalType != "User" }) {
-		r.Reply(noToken(r.Conn.Principal(), req, kerr.InvalidPrincipalType))
+		r.Reply(tokenError(r.Conn.Principal(), req, kerr.InvalidPrincipalType))
 		return
 	}
 	n.forward(ctx, r)
@@ -37,13 +37,13 @@ func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 func checkTokenOwner(c caller, req *kmsg.CreateDelegationTokenRequest) kmsg.Response {
 	requester := c.Client.Principal
 	if owner := controller.TokenOwner(requester, req); owner != requester && !c.May(toCreateTokens, users, owner) {
-		return noToken(requester, req, kerr.DelegationTokenAuthorizationFailed)
+		return tokenError(requester, req, kerr.DelegationTokenAuthorizationFailed)
 	}
 	return nil
 }
 
-// noToken returns a CreateDelegationToken response with the given error.
-func noToken(requester string, req *kmsg.CreateDelegationTokenRequest, err *kerr.Error) kmsg.Response {
+// tokenError returns a CreateDelegationToken response with the given error.
+func tokenError(requester string, req *kmsg.CreateDelegationTokenRequest, err *kerr.Error) kmsg.Response {
 	resp := controller.Refusal(req, err).(*kmsg.CreateDelegationTokenResponse)
 	resp.PrincipalType, resp.PrincipalName, _ = strings.Cut(controller.TokenOwner(requester, req), ":")
 	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName, _ = strings.Cut(requester, ":")

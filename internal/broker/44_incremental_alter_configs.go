@@ -22,68 +22,34 @@ import (
 // own configuration. The controller validates the other changes, and stores the configurations.
 func (n *node) incrementalAlterConfigs(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.IncrementalAlterConfigsRequest)
-	answers := make([]alterAnswer, len(req.Resources))
+	answers := newAlterAnswers(req.Resources, func(res *kmsg.IncrementalAlterConfigsRequestResource) configResource {
+		return configResource{res.ResourceType, res.ResourceName}
+	})
 	forward := *req
 	forward.Resources = nil
-	times := map[configResource]int{}
-	for i := range req.Resources {
-		times[configResource{req.Resources[i].ResourceType, req.Resources[i].ResourceName}]++
-	}
-	for i := range req.Resources {
-		res := &req.Resources[i]
-		answers[i] = alterAnswer{configResource: configResource{res.ResourceType, res.ResourceName}}
-		removal, removesCordon := asCordonRemoval(n.image(), *res)
+	for i, res := range req.Resources {
+		answer := &answers[i]
+		if answer.done || !answer.noteCheck(checkIncremental(&res)) {
+			continue
+		}
+		removal, removesCordon := asCordonRemoval(n.image(), res)
 		switch {
-		case times[answers[i].configResource] > 1:
-			answers[i].fail(errResourceTwice)
 		case removesCordon:
-			forward.Resources = append(forward.Resources, removal)
+			res = removal
 		case res.ResourceType == kmsg.ConfigResourceTypeBrokerLogger:
-			err := checkIncremental(res)
-			if err == nil {
-				err = n.alterLoggers(res, req.ValidateOnly)
-			}
-			answers[i].fail(err)
-			answers[i].done = true
-		default:
-			err := checkIncremental(res)
-			if err == nil && res.ResourceType == kmsg.ConfigResourceTypeBroker {
-				err = n.checkBrokerAlteration(res)
-			}
-			answers[i].fail(err)
-			if err == nil {
-				forward.Resources = append(forward.Resources, *res)
-			}
+			answer.noteCheck(n.alterLoggers(&res, req.ValidateOnly))
+			answer.done = true
+		case res.ResourceType == kmsg.ConfigResourceTypeBroker:
+			answer.noteCheck(n.checkBrokerAlteration(&res))
+		}
+		if !answer.done {
+			forward.Resources = append(forward.Resources, res)
 		}
 	}
-	reply := func(resp *kmsg.IncrementalAlterConfigsResponse) {
-		results := make(map[configResource]*kmsg.IncrementalAlterConfigsResponseResource, len(resp.Resources))
-		for i := range resp.Resources {
-			results[configResource{resp.Resources[i].ResourceType, resp.Resources[i].ResourceName}] = &resp.Resources[i]
-		}
-		for i := range answers {
-			a := &answers[i]
-			if res := results[a.configResource]; !a.done && res != nil {
-				a.code, a.message = res.ErrorCode, res.ErrorMessage
-			} else if !a.done {
-				a.code, a.message = kerr.UnknownServerError.Code, nil
-			}
-		}
-		out := kmsg.NewPtrIncrementalAlterConfigsResponse()
-		out.ThrottleMillis = resp.ThrottleMillis
-		for _, a := range answers {
-			m := kmsg.NewIncrementalAlterConfigsResponseResource()
-			m.ResourceType, m.ResourceName, m.ErrorCode, m.ErrorMessage = a.kind, a.name, a.code, a.message
-			out.Resources = append(out.Resources, m)
-		}
+	n.forwardAlter(ctx, r, &forward, len(forward.Resources), func(resp kmsg.Response) {
+		got, out := resp.(*kmsg.IncrementalAlterConfigsResponse), kmsg.NewPtrIncrementalAlterConfigsResponse()
+		out.ThrottleMillis, out.Resources = got.ThrottleMillis, mergeAlterResults(answers, got.Resources)
 		n.replyToAlter(r, out, answers, req.ValidateOnly)
-	}
-	if len(forward.Resources) == 0 {
-		reply(kmsg.NewPtrIncrementalAlterConfigsResponse())
-		return
-	}
-	n.controller.Do(context.WithoutCancel(ctx), callerOf(r), &forward, func(resp kmsg.Response) {
-		reply(resp.(*kmsg.IncrementalAlterConfigsResponse))
 	})
 }
 
@@ -92,24 +58,6 @@ func (n *node) incrementalAlterConfigs(ctx context.Context, r *server.Request) {
 type configResource struct {
 	kind kmsg.ConfigResourceType
 	name string
-}
-
-var errResourceTwice = invalidRequest("Each resource must appear at most once.")
-
-// alterAnswer is the answer for one resource. done means that this broker has answered it without the controller.
-type alterAnswer struct {
-	configResource
-	code    int16
-	message *string
-	done    bool
-}
-
-func (a *alterAnswer) fail(err error) {
-	if err == nil {
-		return
-	}
-	a.done = true
-	a.code, a.message = codeOf(err), new(messageOf(err))
 }
 
 // checkIncremental checks the changes of one resource for duplicate keys, null values and an
@@ -149,11 +97,7 @@ func (n *node) checkBrokerAlteration(res *kmsg.IncrementalAlterConfigsRequestRes
 	named := map[string]bool{}
 	for _, c := range res.Configs {
 		named[c.Name] = true
-		value := ""
-		if c.Value != nil {
-			value = *c.Value
-		}
-		if err := config.Apply(config.ScopeBroker, props, config.Op(c.Op), c.Name, value); err != nil {
+		if err := config.Apply(config.ScopeBroker, props, config.Op(c.Op), c.Name, deref(c.Value)); err != nil {
 			return invalidBrokerConfig(err)
 		}
 	}
@@ -165,7 +109,7 @@ func (n *node) checkBrokerAlteration(res *kmsg.IncrementalAlterConfigsRequestRes
 // changes.
 func (n *node) checkBrokerProps(name string, props map[string]string, named map[string]bool) error {
 	if name != "" && n.isBroker { // a controller accepts changes for every broker
-		if err := n.isThisBroker(name, "Node", "Unexpected broker id, expected %d, but received %s"); err != nil {
+		if err := n.checkNodeID(name, "Node", "Unexpected broker id, expected %d, but received %s"); err != nil {
 			return err
 		}
 		// Refuse an invalid cordoned.log.dirs only if this request sets it. The stored value may
@@ -197,11 +141,11 @@ func invalidBrokerConfig(err error) error {
 	for _, e := range []error{config.ErrNotDynamic, config.ErrUnknownKey} {
 		text = strings.TrimPrefix(text, e.Error()+": ")
 	}
-	return &requestError{kerr.InvalidRequest, text}
+	return refused{kerr.InvalidRequest, text}
 }
 
 func invalidConfig(format string, args ...any) error {
-	return &requestError{kerr.InvalidConfig, fmt.Sprintf(format, args...)}
+	return refused{kerr.InvalidConfig, fmt.Sprintf(format, args...)}
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

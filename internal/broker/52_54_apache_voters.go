@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,6 +38,6 @@ func (l *ControllerListener) answerApacheVoter(ctx context.Context, r *server.Re
 		r.Reply(resp)
 	}
 	if !l.server.Start(answer) {
-		r.Reply(protocol.WithCode(req.ResponseKind(), kerr.BrokerNotAvailable))
+		r.Reply(response.WithCode(req.ResponseKind(), kerr.BrokerNotAvailable))
 	}
 }

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"strconv"
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata/trash"
@@ -19,10 +20,10 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 		return
 	}
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	if req.EndpointType != 1 {
+	if req.EndpointType != endpointBroker {
 		resp.ErrorCode = kerr.UnsupportedEndpointType.Code
-		message := "Unsupported endpoint type " + itoa(int(req.EndpointType))
-		if req.EndpointType == 2 { // the client asks for controllers, but this is a broker listener
+		message := "Unsupported endpoint type " + strconv.Itoa(int(req.EndpointType))
+		if req.EndpointType == endpointController {
 			resp.ErrorCode = kerr.MismatchedEndpointType.Code
 			message = "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER"
 		}

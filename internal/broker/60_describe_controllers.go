@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"strconv"
 
 	"gregor/internal/network/server"
 
@@ -26,7 +27,7 @@ func (l *ControllerListener) describeControllers(_ context.Context, r *server.Re
 	resp.EndpointType = endpointController
 	if req.EndpointType != endpointController {
 		resp.ErrorCode = kerr.UnsupportedEndpointType.Code
-		message := "Unsupported endpoint type " + itoa(int(req.EndpointType))
+		message := "Unsupported endpoint type " + strconv.Itoa(int(req.EndpointType))
 		if req.EndpointType == endpointBroker {
 			resp.ErrorCode = kerr.MismatchedEndpointType.Code
 			message = "The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER"

@@ -1,11 +1,13 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log/producer"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,17 +19,17 @@ import (
 func (b *Broker) describeProducers(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeProducersRequest)
 	resp := req.ResponseKind().(*kmsg.DescribeProducersResponse)
-	seen := map[partitionKey]bool{}
-	resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
+	seen := map[ident.TopicPartition]bool{}
+	resp.Topics = response.AnswerAll(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
 		out := kmsg.NewDescribeProducersResponseTopic()
 		out.Topic = t.Topic
 		t.Partitions = slices.DeleteFunc(t.Partitions, func(p int32) bool {
-			key := partitionKey{topic: t.Topic, partition: p}
+			key := ident.TopicPartition{Topic: t.Topic, Partition: p}
 			repeated := seen[key]
 			seen[key] = true
 			return repeated
 		})
-		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
+		out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
 			return b.partitionProducers(t.Topic, *p)
 		})
 		return out
@@ -50,7 +52,7 @@ func (b *Broker) partitionProducers(topic string, partition int32) kmsg.Describe
 		}
 		return out
 	}
-	slices.SortFunc(states, func(a, b producer.State) int { return int(min(max(a.ProducerID-b.ProducerID, -1), 1)) })
+	slices.SortFunc(states, func(a, b producer.State) int { return cmp.Compare(a.ProducerID, b.ProducerID) })
 	for _, s := range states {
 		p := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 		p.ProducerID, p.ProducerEpoch = s.ProducerID, int32(s.ProducerEpoch)

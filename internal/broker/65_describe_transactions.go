@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"gregor/internal/network/server"
@@ -15,12 +14,7 @@ import (
 func (b *Broker) describeTransactions(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeTransactionsRequest)
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
-	seen := make(map[string]bool, len(req.TransactionalIDs))
-	req.TransactionalIDs = slices.DeleteFunc(req.TransactionalIDs, func(id string) bool {
-		repeated := seen[id]
-		seen[id] = true
-		return repeated
-	})
+	req.TransactionalIDs = distinct(req.TransactionalIDs)
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(req.TransactionalIDs))
 	var mu sync.Mutex
 	waiting := newCountdown(func() { r.Reply(resp) })

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/authorize"
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/network/server"
 )
@@ -17,7 +17,7 @@ import (
 func (b *Broker) consumerGroupDescribe(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.ConsumerGroupDescribeRequest), b.caller(r)
 	describe := func(id *string) kmsg.ConsumerGroupDescribeResponseGroup {
-		g := kmsg.ConsumerGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: protocol.NotRequested}
+		g := kmsg.ConsumerGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: response.NotRequested}
 		one := &kmsg.ConsumerGroupDescribeRequest{Groups: []string{*id}}
 		switch resp, err := describeGroup[*kmsg.ConsumerGroupDescribeResponse](b, c, group.Consumer, *id, one); {
 		case err != nil:
@@ -33,7 +33,7 @@ func (b *Broker) consumerGroupDescribe(_ context.Context, r *server.Request) {
 		return g
 	}
 	b.answerOnWorker(r, func() kmsg.Response {
-		return &kmsg.ConsumerGroupDescribeResponse{Groups: protocol.AnswerAll(distinct(req.Groups), describe)}
+		return &kmsg.ConsumerGroupDescribeResponse{Groups: response.AnswerAll(distinct(req.Groups), describe)}
 	})
 }
 

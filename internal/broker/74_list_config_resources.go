@@ -56,5 +56,3 @@ func (b *Broker) listConfigResources(_ context.Context, r *server.Request) {
 	}
 	r.Reply(resp)
 }
-
-func itoa(n int) string { return strconv.Itoa(n) }

@@ -40,7 +40,7 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *server.Request) {
 		}
 		if len(req.Topics) > 0 && !c.May(toDescribe, topics, name) {
 			m := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			m.Topic, m.ErrorCode = &name, noTopic
+			m.Topic, m.ErrorCode = &name, topicDenied
 			resp.Topics = append(resp.Topics, m)
 			continue
 		}
@@ -56,7 +56,7 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *server.Request) {
 		m.Topic, m.IsInternal, m.AuthorizedOperations = &name, ident.IsInternal(name), c.Operations(authorize.TopicOperations, topics, name)
 		if t == nil {
 			m.ErrorCode = kerr.UnknownTopicOrPartition.Code
-			if !validTopicName(name) {
+			if metadata.ValidateTopicName(name) != nil {
 				m.ErrorCode = kerr.InvalidTopicException.Code
 			}
 			resp.Topics = append(resp.Topics, m)

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/authorize"
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/network/server"
 )
@@ -16,7 +16,7 @@ import (
 func (b *Broker) shareGroupDescribe(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.ShareGroupDescribeRequest), b.caller(r)
 	describe := func(id *string) kmsg.ShareGroupDescribeResponseGroup {
-		g := kmsg.ShareGroupDescribeResponseGroup{GroupID: *id, AuthorizedOperations: protocol.NotRequested}
+		g := kmsg.ShareGroupDescribeResponseGroup{GroupID: *id, AuthorizedOperations: response.NotRequested}
 		one := &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{*id}}
 		switch resp, err := describeGroup[*kmsg.ShareGroupDescribeResponse](b, c, group.Share, *id, one); {
 		case err != nil:
@@ -32,7 +32,7 @@ func (b *Broker) shareGroupDescribe(_ context.Context, r *server.Request) {
 		return g
 	}
 	b.answerOnWorker(r, func() kmsg.Response {
-		return &kmsg.ShareGroupDescribeResponse{Groups: protocol.AnswerAll(distinct(req.GroupIDs), describe)}
+		return &kmsg.ShareGroupDescribeResponse{Groups: response.AnswerAll(distinct(req.GroupIDs), describe)}
 	})
 }
 

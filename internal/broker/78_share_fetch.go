@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/network/server"
@@ -20,12 +20,12 @@ import (
 func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ShareFetchRequest)
 	if !validShareFetch(req) {
-		r.Reply(protocol.WithCode(req.ResponseKind(), kerr.InvalidRequest))
+		r.Reply(response.WithCode(req.ResponseKind(), kerr.InvalidRequest))
 		return
 	}
 	s, err := b.beginShareCall(r, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)
 	if err != nil {
-		r.Reply(protocol.WithCode(req.ResponseKind(), err))
+		r.Reply(response.WithCode(req.ResponseKind(), err))
 		return
 	}
 	named := s.update(req)
@@ -73,7 +73,7 @@ func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []ident.TopicIDPa
 			tp := ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition}
 			named = append(named, tp)
 			if len(p.AcknowledgementBatches) > 0 {
-				s.collect(tp, protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
+				s.collect(tp, response.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
 					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
 				}))
 			}
@@ -121,7 +121,7 @@ func (s *shareCall) fetchResponse(named []ident.TopicIDPartition, fetched []shar
 			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, f.TopicIDPartition)
 			continue
 		}
-		p.Records, p.AcquiredRecords = f.Records, protocol.AnswerAll(f.Ranges, func(r *flight.Range) kmsg.ShareFetchResponseTopicPartitionAcquiredRecord {
+		p.Records, p.AcquiredRecords = f.Records, response.AnswerAll(f.Ranges, func(r *flight.Range) kmsg.ShareFetchResponseTopicPartitionAcquiredRecord {
 			return kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{FirstOffset: r.First, LastOffset: r.Last, DeliveryCount: r.Deliveries}
 		})
 	}

@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/network/server"
@@ -17,18 +17,18 @@ import (
 func (b *Broker) shareAcknowledge(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ShareAcknowledgeRequest)
 	if req.ShareSessionEpoch == share.OpenEpoch {
-		r.Reply(protocol.WithCode(req.ResponseKind(), kerr.InvalidShareSessionEpoch))
+		r.Reply(response.WithCode(req.ResponseKind(), kerr.InvalidShareSessionEpoch))
 		return
 	}
 	s, err := b.beginShareCall(r, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)
 	if err != nil {
-		r.Reply(protocol.WithCode(req.ResponseKind(), err))
+		r.Reply(response.WithCode(req.ResponseKind(), err))
 		return
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			s.collect(ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition},
-				protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch) flight.Ack {
+				response.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch) flight.Ack {
 					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
 				}))
 		}

@@ -6,9 +6,10 @@ import (
 	"strings"
 
 	"gregor/internal/broker/authorize"
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/metadata"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/ident"
 
@@ -23,8 +24,8 @@ func (b *Broker) streamsGroupHeartbeat(_ context.Context, r *server.Request) {
 		resp.ErrorMessage = new(controller.ClipText(fmt.Sprintf(format, strings.Join(names, ","))))
 		r.Reply(resp)
 	}
-	names, internal := protocol.Split(distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool { return !ident.IsInternal(*name) })
-	switch _, invalid := protocol.Split(names, func(name *string) bool { return validTopicName(*name) }); {
+	names, internal := response.Split(distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool { return !ident.IsInternal(*name) })
+	switch _, invalid := response.Split(names, func(name *string) bool { return metadata.ValidateTopicName(*name) == nil }); {
 	case internal != nil:
 		refuse("Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", internal)
 	case invalid != nil:

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/authorize"
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/network/server"
 )
@@ -17,7 +17,7 @@ import (
 func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.StreamsGroupDescribeRequest), b.caller(r)
 	describe := func(id *string) kmsg.StreamsGroupDescribeResponseGroup {
-		g := kmsg.StreamsGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: protocol.NotRequested}
+		g := kmsg.StreamsGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: response.NotRequested}
 		one := &kmsg.StreamsGroupDescribeRequest{Groups: []string{*id}, IncludeTopologyDescription: req.IncludeTopologyDescription}
 		switch resp, err := describeGroup[*kmsg.StreamsGroupDescribeResponse](b, c, group.Streams, *id, one); {
 		case err != nil:
@@ -33,7 +33,7 @@ func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 		return g
 	}
 	b.answerOnWorker(r, func() kmsg.Response {
-		return &kmsg.StreamsGroupDescribeResponse{Groups: protocol.AnswerAll(distinct(req.Groups), describe)}
+		return &kmsg.StreamsGroupDescribeResponse{Groups: response.AnswerAll(distinct(req.Groups), describe)}
 	})
 }
 

@@ -44,7 +44,7 @@ func (b *Broker) shareOffsets(c caller, asked kmsg.DescribeShareGroupOffsetsRequ
 	for _, t := range asked.Topics {
 		rt, blank := shareOffsetsTopic{Topic: t.Topic}, shareOffsetsPartition{StartOffset: -1, Lag: -1}
 		if !c.May(toDescribe, topics, t.Topic) {
-			blank.ErrorCode, blank.ErrorMessage = noTopic, new(authorize.Denial(kerr.TopicAuthorizationFailed))
+			blank.ErrorCode, blank.ErrorMessage = topicDenied, new(authorize.Denial(kerr.TopicAuthorizationFailed))
 		} else if topic := b.image().Topic(t.Topic); topic != nil {
 			rt.TopicID = topic.ID
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/hmac"
 	"net"
-	"slices"
 	"strings"
 	"time"
 
@@ -94,8 +93,7 @@ func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg
 func (n *node) tokenID(image *metadata.Image, principal string, mac []byte) string {
 	secret := n.config.Load().String(token.SecretKey)
 	for t := range image.DelegationTokens() {
-		mayChange := t.Owner == principal || t.Requester == principal || slices.Contains(t.Renewers, principal)
-		if mayChange && hmac.Equal(token.HMAC(secret, t.TokenID), mac) {
+		if belongsTo(t, principal) && hmac.Equal(token.HMAC(secret, t.TokenID), mac) {
 			return t.TokenID
 		}
 	}
@@ -166,5 +164,5 @@ func (n *node) mayWriteTo(c caller, topic string) bool {
 // IsOrdinaryTopic reports whether name is a valid topic name that is not reserved for a coordinator
 // or the metadata log.
 func IsOrdinaryTopic(name string) bool {
-	return validTopicName(name) && !ident.IsInternal(name) && name != ident.MetadataTopic
+	return metadata.ValidateTopicName(name) == nil && !ident.IsInternal(name) && name != ident.MetadataTopic
 }

@@ -36,8 +36,8 @@ const (
 	users          = kmsg.ACLResourceTypeUser
 )
 
-// noTopic is the error code for a topic that the client may not use.
-var noTopic = kerr.TopicAuthorizationFailed.Code
+// topicDenied is the error code for a topic that the client may not use.
+var topicDenied = kerr.TopicAuthorizationFailed.Code
 
 // api is a row of an API table. It combines the handler and its versions, the authorization rule,
 // and the kind of change that the audit log records.

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
+	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
 	"gregor/internal/protocol/ident"
 
@@ -25,7 +26,7 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 	req.TimeoutMillis = int32(b.config.Load().Int("request.timeout.ms"))
 	failed := map[string]int16{}
 	for _, name := range names {
-		if !validTopicName(name) {
+		if metadata.ValidateTopicName(name) != nil {
 			failed[name] = kerr.InvalidTopicException.Code
 			continue
 		}

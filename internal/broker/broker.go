@@ -126,7 +126,7 @@ func New(o Options) *Broker {
 	b.activeController = o.ActiveController
 	b.otherBroker = o.OtherBroker
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
-	b.fillIn()
+	b.setDefaults()
 	b.quotas = newQuotas(o.Config.Load())
 	b.telemetry.Clock = clock.New(b.now, nil)
 	b.fetches = b.newFetchService()

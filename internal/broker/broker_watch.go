@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/neterr"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
@@ -111,9 +112,7 @@ func (w *brokerWatch) probe(b *metadata.Broker) {
 	}
 	addr := net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 	for _, delay := range probeDelays {
-		select {
-		case <-time.After(delay):
-		case <-w.server.Context().Done():
+		if !clock.Sleep(w.server.Context(), delay) {
 			return
 		}
 		if !w.active() || w.isConnected(b.ID) || w.server.IsClosing() {

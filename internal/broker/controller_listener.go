@@ -71,7 +71,7 @@ func NewController(o ControllerOptions) *ControllerListener {
 		kraftVersion: o.Controller.KRaftVersion, authorizer: o.Authorizer, denials: o.Denials, audit: o.Audit, log: o.Logger, now: o.Now,
 	}
 	n.askNodes = o.AskNodes
-	n.fillIn()
+	n.setDefaults()
 	n.quotas = newQuotas(o.Config.Load())
 	l := &ControllerListener{controlPlane: newControlPlane(n, o.Controller, o.Dial), quorum: o.Quorum}
 	l.controller = forward.Direct{Local: o.Controller, AfterPublished: o.AfterPublished}

@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/controller"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +27,7 @@ func errorOf(err error) (code int16, message *string) {
 	if err == nil {
 		return 0, nil
 	}
-	kafka, withText := protocol.KafkaError(err)
+	kafka, withText := response.KafkaError(err)
 	if !withText {
 		return kafka.Code, nil
 	}

@@ -16,5 +16,5 @@ func (b *Broker) measureChangelogs(w group.Work) {
 	starts := b.shares.ListOffsets(ctx, changelogs, request.Earliest)
 	ends := b.shares.ListOffsets(ctx, changelogs, request.Latest)
 	w.Measure.Sum(starts, ends)
-	b.finish(w)
+	b.finishGroupWork(w)
 }

@@ -3,6 +3,8 @@ package broker
 import (
 	"context"
 	"sync"
+
+	"gregor/internal/base/turn"
 )
 
 // groupLocks provides one lock per group id. A lock exists only while it is in use, and waiters
@@ -13,23 +15,21 @@ type groupLocks struct {
 }
 
 type groupLock struct {
-	held  chan struct{} // has an element while the lock is held
-	users int           // goroutines that hold the lock or wait for it
+	turn.Mutex
+	users int // goroutines that hold the lock or wait for it
 }
 
 // lock acquires the lock of a group, and returns the function that releases it. It returns nil if
 // ctx ends first.
 func (l *groupLocks) lock(ctx context.Context, group string) (unlock func()) {
 	g := l.addUser(group)
-	select {
-	case g.held <- struct{}{}:
-		return func() {
-			<-g.held
-			l.removeUser(group)
-		}
-	case <-ctx.Done():
+	if g.Lock(ctx) != nil {
 		l.removeUser(group)
 		return nil
+	}
+	return func() {
+		g.Unlock()
+		l.removeUser(group)
 	}
 }
 
@@ -40,7 +40,7 @@ func (l *groupLocks) addUser(group string) *groupLock {
 		l.of = map[string]*groupLock{}
 	}
 	if l.of[group] == nil {
-		l.of[group] = &groupLock{held: make(chan struct{}, 1)}
+		l.of[group] = new(groupLock)
 	}
 	l.of[group].users++
 	return l.of[group]

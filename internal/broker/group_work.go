@@ -10,7 +10,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/broker/authorize"
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
@@ -23,7 +23,7 @@ import (
 // stateTimeout is how long a request waits for share coordinators.
 const stateTimeout = 10 * time.Second
 
-const lateText = "The share coordinators have not answered in time."
+const stateTimeoutText = "The share coordinators have not answered in time."
 
 // inParallel calls f for each i from 0 to n-1 with bounded concurrency, and waits for all calls.
 // Their context ends after stateTimeout.
@@ -66,8 +66,8 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	// remaining writes because they carry the old epoch.
 	unlock := b.shareWork.lock(ctx, w.Group)
 	if unlock == nil {
-		b.finish(group.Work{Group: w.Group, Error: lateText})
-		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: lateText}
+		b.finishGroupWork(group.Work{Group: w.Group, Error: stateTimeoutText})
+		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: stateTimeoutText}
 	}
 	defer unlock()
 	failed = b.carryOutShareWork(w, epoch)
@@ -117,14 +117,14 @@ func (b *Broker) carryOutShareWork(w group.Work, epoch int32) (failed sharestate
 	w.Delete = succeeded(w.Delete, b.askShareCoordinators(&w, epoch, sharestate.Delete, w.Delete, b.shares.State))
 	w.Initialize = succeeded(w.Initialize, b.askShareCoordinators(&w, epoch, sharestate.Initialize, w.Initialize, initialize))
 	b.shares.StateChanged(b.server.Context(), w.Group, topicPartitionsOf(replaced))
-	if err := b.finish(w); err != nil {
+	if err := b.finishGroupWork(w); err != nil {
 		failed = sharestate.Result{Err: err, Text: err.Description}
 	}
 	return failed
 }
 
 func topicPartitionsOf(list []group.SharePartition) []ident.TopicIDPartition {
-	return protocol.AnswerAll(list, func(p *group.SharePartition) ident.TopicIDPartition {
+	return response.AnswerAll(list, func(p *group.SharePartition) ident.TopicIDPartition {
 		return ident.TopicIDPartition{TopicID: p.TopicID, Partition: p.Partition}
 	})
 }
@@ -156,7 +156,7 @@ func (b *Broker) askShareCoordinators(w *group.Work, epoch int32, op sharestate.
 // another attempt may succeed and consumers may start.
 func (b *Broker) createShareState(ctx context.Context, e sharestate.Event) sharestate.Result {
 	if ctx.Err() != nil { // do not send a request that has already timed out
-		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: lateText}
+		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: stateTimeoutText}
 	}
 	found := b.shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: e.Key})
 	if found.Err != nil || found.StartOffset >= 0 {
@@ -194,7 +194,7 @@ func (b *Broker) checkShareState(w group.Work) {
 		}
 	}
 	if len(w.Missing) > 0 {
-		b.finish(w)
+		b.finishGroupWork(w)
 	}
 }
 
@@ -221,11 +221,11 @@ func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 	if err := b.createTopics(b.server.Context(), c, who, req); err != nil {
 		w.Error = err.Error()
 	}
-	b.finish(w)
+	b.finishGroupWork(w)
 }
 
-// finish reports the outcome of w to the group coordinator, and waits until the outcome is stored.
-func (b *Broker) finish(w group.Work) *kerr.Error {
+// finishGroupWork reports the outcome of w to the group coordinator, and waits until the outcome is stored.
+func (b *Broker) finishGroupWork(w group.Work) *kerr.Error {
 	if w.Error == "" {
 		b.failures.Clear(health.GroupBlocked, w.Group)
 	} else if !b.server.IsClosing() {

@@ -36,7 +36,7 @@ var logLevels = []string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"}
 
 // alterLoggers changes levels. If one of the changes is invalid, it makes none.
 func (n *node) alterLoggers(res *kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) error {
-	if err := n.isThisBroker(res.ResourceName, "Node", "Unexpected node id. Expected %d, but received %s"); err != nil {
+	if err := n.checkNodeID(res.ResourceName, "Node", "Unexpected node id. Expected %d, but received %s"); err != nil {
 		return err
 	}
 	if n.loggers == nil {

@@ -70,7 +70,7 @@ type LocalController interface {
 	Lost(broker int32, epoch int64)
 }
 
-func (n *node) fillIn() {
+func (n *node) setDefaults() {
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}

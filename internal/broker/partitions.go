@@ -5,13 +5,6 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// partitionKey identifies a partition by topic id or name, whichever the client uses.
-type partitionKey struct {
-	topic     string
-	id        [16]byte
-	partition int32
-}
-
 // partition returns the local replica to which a producer writes, by topic id or name. It returns
 // ErrNotLeader while this broker is fenced.
 func (b *Broker) partition(byID bool, topic string, id [16]byte, partition int32) (*replica.Partition, error) {

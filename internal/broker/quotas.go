@@ -33,26 +33,22 @@ func (n *node) SetQuotas(before, image *metadata.Image) {
 	n.quotas.fetched.Update(before, image, quota.ConsumerByteRate)
 	n.quotas.worked.Update(before, image, quota.RequestPercentage)
 	for old, now := range image.QuotasSince(before) {
-		if isOfAddress(cmp.Or(now, old)) {
+		if isIPQuota(cmp.Or(now, old)) {
 			n.server.SetIPQuotas(connectionRates(image))
 			break
 		}
 	}
 }
 
-func isOfAddress(q *metadata.Quota) bool { return len(q.Entity) == 1 && q.Entity[0].EntityType == "ip" }
+func isIPQuota(q *metadata.Quota) bool { return len(q.Entity) == 1 && q.Entity[0].EntityType == "ip" }
 
 // connectionRates returns the connection_creation_rate quotas by address or host name. The key ""
 // is the default.
 func connectionRates(image *metadata.Image) map[string]int {
 	rates := map[string]int{}
 	for q := range image.Quotas() {
-		if rate, ok := q.Values["connection_creation_rate"]; ok && isOfAddress(q) {
-			host := ""
-			if name := q.Entity[0].EntityName; name != nil {
-				host = *name
-			}
-			rates[host] = int(rate)
+		if rate, ok := q.Values["connection_creation_rate"]; ok && isIPQuota(q) {
+			rates[deref(q.Entity[0].EntityName)] = int(rate)
 		}
 	}
 	return rates

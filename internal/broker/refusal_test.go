@@ -357,7 +357,7 @@ func TestHandlersRefuseTopics(t *testing.T) {
 				m.Brokers = nil // every client may know them
 			}
 			if !refusesAll(reflect.ValueOf(resp), kerr.TopicAuthorizationFailed) {
-				t.Errorf("%v is answered with %+v, want TOPIC_AUTHORIZATION_FAILED (%d) for all of it", s, resp, noTopic)
+				t.Errorf("%v is answered with %+v, want TOPIC_AUTHORIZATION_FAILED (%d) for all of it", s, resp, topicDenied)
 			}
 		}
 	}

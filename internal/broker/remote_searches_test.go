@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
@@ -30,7 +30,7 @@ func searchFor(q *searchQueue, partitions int, timeout time.Duration) <-chan sea
 	answers := make([]offsetAnswer, partitions)
 	searches := make([]remoteSearch, partitions)
 	for i := range searches {
-		answers[i] = protocol.ListOffsetsError(0, kerr.RequestTimedOut.Code)
+		answers[i] = response.ListOffsetsError(0, kerr.RequestTimedOut.Code)
 		searches[i].answer = &answers[i]
 		searches[i].find = func(context.Context) offsetAnswer {
 			time.Sleep(time.Second)

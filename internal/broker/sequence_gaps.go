@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,7 +35,7 @@ func (p *produceState) gaps() *sequenceGaps { return &p.conn().gaps }
 
 // producerPartition is a producer id in a partition. The partition is identified as in the request.
 type producerPartition struct {
-	partitionKey
+	ident.PartitionKey
 	producerID int64
 }
 
@@ -70,7 +71,7 @@ func (g *sequenceGap) isFilledBy(b record.Batch) bool {
 }
 
 // check returns an error if the batch comes after a refused one. It returns nil if the log must check the sequence.
-func (s *sequenceGaps) check(k partitionKey, b record.Batch) error {
+func (s *sequenceGaps) check(k ident.PartitionKey, b record.Batch) error {
 	if s.open.Load() == 0 || !b.HasProducerID() {
 		return nil
 	}
@@ -93,7 +94,7 @@ func (s *sequenceGaps) check(k partitionKey, b record.Batch) error {
 
 // noteRefused remembers a batch that was not written. After an error that is not retriable the producer does not send the
 // batch again, and the log checks the next ones.
-func (s *sequenceGaps) noteRefused(k partitionKey, b record.Batch, err error) {
+func (s *sequenceGaps) noteRefused(k ident.PartitionKey, b record.Batch, err error) {
 	if !b.HasProducerID() || b.IsControl() {
 		return
 	}
@@ -121,14 +122,14 @@ func (s *sequenceGaps) noteRefused(k partitionKey, b record.Batch, err error) {
 	case s.byPart == nil:
 		s.byPart = make(map[producerPartition]sequenceGap)
 	}
-	key.topic = strings.Clone(key.topic) // do not keep the request's memory
+	key.Topic = strings.Clone(key.Topic) // do not keep the request's memory
 	s.byPart[key] = g
 	s.open.Store(int32(len(s.byPart)))
 }
 
 // noteWritten records that a batch is in the log. It closes the gap, or moves its start if other refused batches are still
 // missing.
-func (s *sequenceGaps) noteWritten(k partitionKey, b record.Batch) {
+func (s *sequenceGaps) noteWritten(k ident.PartitionKey, b record.Batch) {
 	if s.open.Load() == 0 || !b.HasProducerID() {
 		return
 	}

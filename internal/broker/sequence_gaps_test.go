@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logdirs"
@@ -29,13 +30,13 @@ func sequenced(epoch int16, sequence int32, values ...string) record.Batch {
 }
 
 func TestBatchAfterARefusedOne(t *testing.T) {
-	part, other := partitionKey{topic: "t"}, partitionKey{topic: "t", partition: 1}
+	part, other := ident.PartitionKey{Topic: "t"}, ident.PartitionKey{Topic: "t", Partition: 1}
 	for _, c := range []struct {
 		name       string
 		refused    record.Batch
 		err        error
 		written    record.Batch // nil: none
-		part       partitionKey
+		part       ident.PartitionKey
 		next       record.Batch
 		isRefused  bool
 		isStillGap bool
@@ -72,9 +73,9 @@ func TestBatchAfterARefusedOne(t *testing.T) {
 // If the retry of a refused batch fails with an error that is not retriable, the log checks the next batches.
 func TestGapEndsWithoutRetry(t *testing.T) {
 	var gaps sequenceGaps
-	gaps.noteRefused(partitionKey{}, sequenced(0, 0, "a"), log.ErrNoSpace)
-	gaps.noteRefused(partitionKey{}, sequenced(0, 0, "a"), log.ErrTooLarge)
-	if err := gaps.check(partitionKey{}, sequenced(0, 1, "b")); err != nil {
+	gaps.noteRefused(ident.PartitionKey{}, sequenced(0, 0, "a"), log.ErrNoSpace)
+	gaps.noteRefused(ident.PartitionKey{}, sequenced(0, 0, "a"), log.ErrTooLarge)
+	if err := gaps.check(ident.PartitionKey{}, sequenced(0, 1, "b")); err != nil {
 		t.Error(err)
 	}
 }
@@ -83,7 +84,7 @@ func TestGapEndsWithoutRetry(t *testing.T) {
 // others. Until then they get the same error as the first one.
 func TestProducerGivesUpABatch(t *testing.T) {
 	var gaps sequenceGaps
-	part := partitionKey{topic: "t"}
+	part := ident.PartitionKey{Topic: "t"}
 	send := func(sequence int32, want error) {
 		t.Helper()
 		b := sequenced(0, sequence, "x")
@@ -110,7 +111,7 @@ func TestProducerGivesUpABatch(t *testing.T) {
 func TestGapsAreBounded(t *testing.T) {
 	var gaps sequenceGaps
 	for i := range int32(maxSequenceGaps + 10) {
-		gaps.noteRefused(partitionKey{partition: i}, sequenced(0, 0, "a"), log.ErrNoSpace)
+		gaps.noteRefused(ident.PartitionKey{Partition: i}, sequenced(0, 0, "a"), log.ErrNoSpace)
 	}
 	if n := len(gaps.byPart); n != maxSequenceGaps {
 		t.Errorf("%d gaps", n)
@@ -144,18 +145,18 @@ func (p *pipeline) serve() (sequence int32, err error) {
 	sequence = p.wire[0]
 	p.wire = p.wire[1:]
 	b := sequenced(0, sequence, fmt.Sprint(sequence))
-	if err = p.gaps.check(partitionKey{}, b); err == nil {
+	if err = p.gaps.check(ident.PartitionKey{}, b); err == nil {
 		if p.rnd.IntN(100) < p.refuse {
 			err = retriable[p.rnd.IntN(len(retriable))]
 		} else if _, err = p.l.AppendGuarded(b, 0, log.Client, producer.Unverified); err == nil {
-			p.gaps.noteWritten(partitionKey{}, b)
+			p.gaps.noteWritten(ident.PartitionKey{}, b)
 			return sequence, nil
 		}
 	}
 	if !isRetriable(errorCode(err)) {
 		p.t.Fatalf("batch %d, with %v in flight and %v to retry, gets an error that is not retriable: %v", sequence, p.wire, p.again, err)
 	}
-	p.gaps.noteRefused(partitionKey{}, b, err)
+	p.gaps.noteRefused(ident.PartitionKey{}, b, err)
 	return sequence, err
 }
 

@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"encoding/binary"
 	"time"
 
 	"gregor/internal/zookeeper/proto"
@@ -8,7 +9,7 @@ import (
 )
 
 // replyInfo describes an outgoing message: the request that it answers, and how to send it.
-type answered struct {
+type replyInfo struct {
 	op    string // the operation's name, for the output of the cons command
 	cxid  int32
 	watch bool // the message is a watch event, not a reply
@@ -17,7 +18,7 @@ type answered struct {
 
 // outgoing is an answer that waits to be sent.
 type outgoing struct {
-	answered
+	replyInfo
 	c    *conn
 	b    []byte
 	zxid int64 // the transaction that must be on disk before the answer is sent
@@ -28,7 +29,7 @@ type outgoing struct {
 // notify sends a watch event to a connection, unless its client may not read the node.
 func (l *loop) notify(w tree.Watcher, e tree.Event) {
 	c := l.conns[w]
-	if c == nil || c.gone || e.ACL != nil && !l.opts.Allowed(e.ACL, proto.PermRead, c.auth) {
+	if c == nil || c.detached || e.ACL != nil && !l.opts.Allowed(e.ACL, proto.PermRead, c.auth) {
 		return
 	}
 	if e.Type != l.eventOf.Type || e.Path != l.eventOf.Path || e.Path == "" {
@@ -38,20 +39,20 @@ func (l *loop) notify(w tree.Watcher, e tree.Event) {
 		l.eventOf = e
 	}
 	l.s.counters.watchBytes.Add(int64(len(l.event)))
-	l.emit(outgoing{answered: answered{watch: true}, c: c, b: l.event})
+	l.emit(outgoing{replyInfo: replyInfo{watch: true}, c: c, b: l.event})
 	if c.heldBytes+c.backlog() > hardBacklogBytes {
 		l.s.log.Warn("closing a connection because the client does not read its watch events", "client", c.String(), "session", hexOf(c.session))
-		l.part(c)
+		l.detach(c)
 		c.close()
 	}
 }
 
 // reply answers a request.
-func (l *loop) reply(c *conn, r request, a answered, code proto.Code, body proto.Reply) {
+func (l *loop) reply(c *conn, r request, a replyInfo, code proto.Code, body proto.Reply) {
 	l.replyAt(c, r, a, proto.ReplyHeader{Xid: a.cxid, Zxid: l.tree.Zxid(), Err: code}, body)
 }
 
-func (l *loop) replyAt(c *conn, r request, a answered, h proto.ReplyHeader, body proto.Reply) {
+func (l *loop) replyAt(c *conn, r request, a replyInfo, h proto.ReplyHeader, body proto.Reply) {
 	b := h.Append(append(l.scratch[:0], 0, 0, 0, 0))
 	if h.Err == proto.OK && body != nil {
 		b = body.Append(b)
@@ -61,10 +62,10 @@ func (l *loop) replyAt(c *conn, r request, a answered, h proto.ReplyHeader, body
 }
 
 // answer sends the reply that is encoded in l.scratch.
-func (l *loop) answer(c *conn, r request, a answered) {
-	l.emit(outgoing{answered: a, c: c, b: setLength(l.scratch), size: len(r.frame), at: r.at})
+func (l *loop) answer(c *conn, r request, a replyInfo) {
+	l.emit(outgoing{replyInfo: a, c: c, b: setLength(l.scratch), size: len(r.frame), at: r.at})
 	if a.end {
-		l.part(c) // later requests are ignored; the connection is closed after the answer is sent
+		l.detach(c) // later requests are ignored; the connection is closed after the answer is sent
 	}
 	if cap(l.scratch) > 1<<20 {
 		l.scratch = nil
@@ -72,8 +73,7 @@ func (l *loop) answer(c *conn, r request, a answered) {
 }
 
 func setLength(b []byte) []byte {
-	n := len(b) - 4
-	b[0], b[1], b[2], b[3] = byte(n>>24), byte(n>>16), byte(n>>8), byte(n)
+	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 	return b
 }
 

@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
 )
@@ -58,34 +60,18 @@ type Config struct {
 
 // withDefaults replaces zero values by defaults.
 func (c Config) withDefaults() Config {
-	set := func(d *time.Duration, def time.Duration) {
-		if *d == 0 {
-			*d = def
-		}
-	}
-	number := func(n *int, def int) {
-		if *n == 0 {
-			*n = def
-		}
-	}
-	set(&c.TickTime, 3*time.Second)
-	set(&c.MinSessionTimeout, 2*c.TickTime)
-	set(&c.MaxSessionTimeout, 20*c.TickTime)
-	set(&c.ContainerInterval, time.Minute)
-	set(&c.Secure.FirstByte, 5*time.Second)
-	number(&c.SnapCount, 100_000)
-	number(&c.SnapRetainCount, 3)
-	number(&c.MaxBufferBytes, 0xfffff)
-	number(&c.OutstandingLimit, 1000)
-	if c.SnapBytes == 0 {
-		c.SnapBytes = 4 << 30
-	}
-	if c.PreAllocBytes == 0 {
-		c.PreAllocBytes = 64 << 20
-	}
-	if c.DataLogDir == "" {
-		c.DataLogDir = c.DataDir
-	}
+	c.TickTime = cmp.Or(c.TickTime, 3*time.Second)
+	c.MinSessionTimeout = cmp.Or(c.MinSessionTimeout, 2*c.TickTime)
+	c.MaxSessionTimeout = cmp.Or(c.MaxSessionTimeout, 20*c.TickTime)
+	c.ContainerInterval = cmp.Or(c.ContainerInterval, time.Minute)
+	c.Secure.FirstByte = cmp.Or(c.Secure.FirstByte, 5*time.Second)
+	c.SnapCount = cmp.Or(c.SnapCount, 100_000)
+	c.SnapRetainCount = cmp.Or(c.SnapRetainCount, 3)
+	c.MaxBufferBytes = cmp.Or(c.MaxBufferBytes, 0xfffff)
+	c.OutstandingLimit = cmp.Or(c.OutstandingLimit, 1000)
+	c.SnapBytes = cmp.Or(c.SnapBytes, 4<<30)
+	c.PreAllocBytes = cmp.Or(c.PreAllocBytes, 64<<20)
+	c.DataLogDir = cmp.Or(c.DataLogDir, c.DataDir)
 	return c
 }
 
@@ -138,12 +124,7 @@ func (r *reader) parse(java map[string]string) (*Config, error) {
 		SuperDigest:       r.text("DigestAuthenticationProvider.superDigest"),
 		ContainerInterval: r.millis("znode.container.checkIntervalMs", 60_000, 1),
 		ContainerUnused:   r.millis("znode.container.maxNeverUsedIntervalMs", 0, 0),
-	}
-	for _, w := range strings.Split(r.text("4lw.commands.whitelist"), ",") {
-		w = strings.TrimSpace(w)
-		if w != "" {
-			c.Whitelist = append(c.Whitelist, w)
-		}
+		Whitelist:         properties.List(r.text("4lw.commands.whitelist")),
 	}
 	r.secure(&c.Secure)
 	r.checkJava(&c.Secure, java)
@@ -152,7 +133,7 @@ func (r *reader) parse(java map[string]string) (*Config, error) {
 	if r.err == nil {
 		r.err = c.check(r)
 	}
-	r.others()
+	r.checkUnusedKeys()
 	if r.err != nil {
 		return nil, r.err
 	}

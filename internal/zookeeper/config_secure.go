@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -81,7 +82,7 @@ func (r *reader) secure(s *Secure) {
 	if !s.Listen && !s.Unified && s.SSL != nil {
 		r.warn("the ssl.* settings have no effect, because secureClientPort is not set")
 	}
-	for _, key := range r.below("authProvider.") {
+	for _, key := range r.keysWithPrefix("authProvider.") {
 		switch class := r.text(key); class {
 		case saslProvider:
 			s.SASLACL = true
@@ -95,7 +96,7 @@ func (r *reader) secure(s *Secure) {
 	if r.text("superUser") != "" {
 		s.SuperUsers = append(s.SuperUsers, r.props["superUser"])
 	}
-	for _, key := range r.below("superUser.") {
+	for _, key := range r.keysWithPrefix("superUser.") {
 		s.SuperUsers = append(s.SuperUsers, r.text(key))
 	}
 	if provider := r.text("ssl.authProvider"); provider != "" && provider != "x509" {
@@ -117,7 +118,7 @@ func (r *reader) protection(key string) bool {
 }
 
 // keysWithPrefix returns the sorted keys that start with prefix.
-func (r *reader) below(prefix string) (keys []string) {
+func (r *reader) keysWithPrefix(prefix string) (keys []string) {
 	for key := range r.props {
 		if strings.HasPrefix(key, prefix) {
 			keys = append(keys, key)
@@ -144,12 +145,7 @@ func (r *reader) requiredSchemes(s *Secure) {
 		}
 		return
 	}
-	for scheme := range strings.SplitSeq(schemes, ",") {
-		scheme = strings.TrimSpace(scheme)
-		if scheme != "" {
-			s.RequiredSchemes = append(s.RequiredSchemes, scheme)
-		}
-	}
+	s.RequiredSchemes = properties.List(schemes)
 	if len(s.RequiredSchemes) == 0 {
 		r.fail("enforce.auth.enabled", "enforce.auth.schemes must say which schemes clients need, such as sasl")
 	}
@@ -195,9 +191,4 @@ func (s *Secure) checkClientAuth() error {
 	}
 }
 
-func (s *Secure) section() string {
-	if s.Section != "" {
-		return s.Section
-	}
-	return secure.ServerSection
-}
+func (s *Secure) section() string { return cmp.Or(s.Section, secure.ServerSection) }

@@ -57,7 +57,7 @@ type conn struct {
 	auth      []proto.ID
 	login     sasl.Server // nil before a login
 	old       bool        // an old client that sent no read-only flag and expects none
-	gone      bool        // the connection is being closed, and its requests are ignored
+	detached  bool        // the connection is being closed, and its requests are ignored
 	heldBytes int         // size of the answers that wait for the disk
 	deferred  []request   // requests that wait until the client reads
 	stats     connStats

@@ -44,7 +44,7 @@ func (l *loop) answerConnect(c *conn, r request, resp proto.ConnectResponse, end
 	resp.HasReadOnly = !c.old
 	b := append(l.scratch[:0], 0, 0, 0, 0)
 	l.scratch = resp.Append(b)
-	l.answer(c, r, answered{op: "SESS", end: end})
+	l.answer(c, r, replyInfo{op: "SESS", end: end})
 }
 
 // openSession creates a new session for a connection. Its id has ZooKeeper's format: the number of the server and the
@@ -68,7 +68,7 @@ func (l *loop) reopenSession(c *conn, req proto.ConnectRequest) bool {
 		return false
 	}
 	if old := l.sessions[req.SessionID]; old != nil {
-		l.part(old)
+		l.detach(old)
 		old.close()
 	}
 	l.s.counters.revalidated.Add(1)
@@ -101,7 +101,7 @@ func (l *loop) closeSession(id int64, cxid int32) tree.Result {
 	res := l.commit(l.tree.Decide(&proto.CloseSessionRequest{}, tree.Origin{Session: id, Cxid: cxid, TimeMs: l.wallMs()}))
 	l.expiry.forget(id)
 	if c := l.sessions[id]; c != nil {
-		l.part(c)
+		l.detach(c)
 		c.close()
 	}
 	return res
@@ -112,11 +112,11 @@ func (l *loop) touch(c *conn) { l.expiry.touch(c.session, l.nowMs(), int64(c.tim
 
 // detach separates a connection from its session and its watches, and ignores its remaining
 // requests. The connection stays in l.conns until it is closed.
-func (l *loop) part(c *conn) {
-	if c.gone {
+func (l *loop) detach(c *conn) {
+	if c.detached {
 		return
 	}
-	c.gone = true
+	c.detached = true
 	l.watches.Remove(tree.Watcher(c.number))
 	if l.sessions[c.session] == c {
 		delete(l.sessions, c.session)
@@ -130,6 +130,6 @@ func (l *loop) part(c *conn) {
 // drop closes a connection without an answer.
 func (l *loop) drop(c *conn, r request) {
 	l.s.limiter.leave(c.limit, len(r.frame))
-	l.part(c)
+	l.detach(c)
 	c.close()
 }

@@ -1,6 +1,10 @@
 package zookeeper
 
-import "sync"
+import (
+	"sync"
+
+	"gregor/internal/base/wake"
+)
 
 // requestLimiter blocks readers while too many requests wait for an answer. A connection without a waiting request may always
 // send one, so that no client can block the others (ZooKeeper's globalOutstandingLimit).
@@ -65,11 +69,11 @@ func (g *requestLimiter) leave(p *connLimit, n int) {
 		return
 	}
 	if p.requests <= g.share/2 {
-		p.wakeUp()
+		wake.Up(p.wake)
 	}
 	if full && !g.full() {
 		for b := range g.blocked {
-			b.wakeUp()
+			wake.Up(b.wake)
 		}
 	}
 }
@@ -81,14 +85,7 @@ func (g *requestLimiter) close(p *connLimit) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	p.closed = true
-	p.wakeUp()
-}
-
-func (p *connLimit) wakeUp() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	wake.Up(p.wake)
 }
 
 // waiting returns the number of requests that wait for an answer.

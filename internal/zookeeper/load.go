@@ -30,7 +30,7 @@ func load(ctx context.Context, store *storage.Store, opts tree.Options, log *slo
 	if err != nil {
 		return nil, 0, err
 	}
-	if err := l.settle(); err != nil {
+	if err := l.finishSnapshot(); err != nil {
 		return nil, 0, err
 	}
 	if l.tree.Zxid() != last {
@@ -72,7 +72,7 @@ func (l *loader) Digest(d storage.Digest) { l.digest = d }
 
 // Txn implements storage.Loader.
 func (l *loader) Txn(b []byte) error {
-	if err := l.settle(); err != nil {
+	if err := l.finishSnapshot(); err != nil {
 		return err
 	}
 	h, txn, digest, err := proto.DecodeTxn(b)
@@ -92,7 +92,7 @@ func (l *loader) Txn(b []byte) error {
 }
 
 // finishSnapshot sets l.tree from the snapshot that was read. Later calls do nothing.
-func (l *loader) settle() (err error) {
+func (l *loader) finishSnapshot() (err error) {
 	switch {
 	case l.tree != nil:
 	case l.nodes == 0 && l.zxid == 0:

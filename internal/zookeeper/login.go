@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"gregor/internal/auth/sasl"
@@ -46,14 +47,14 @@ func (u *users) begin() sasl.Server {
 
 // replyToken sends the reply to a SASL message. Unlike other replies it has a body even after an
 // error, because the Java client always reads a body.
-func (l *loop) replyToken(c *conn, r request, a answered, code proto.Code, token []byte) {
+func (l *loop) replyToken(c *conn, r request, a replyInfo, code proto.Code, token []byte) {
 	b := proto.ReplyHeader{Xid: a.cxid, Err: code}.Append(append(l.scratch[:0], 0, 0, 0, 0))
 	l.scratch = proto.AppendBuffer(b, token)
 	l.answer(c, r, a)
 }
 
 // logIn handles one message of a SASL exchange.
-func (l *loop) logIn(c *conn, r request, a answered, message []byte) {
+func (l *loop) logIn(c *conn, r request, a replyInfo, message []byte) {
 	if l.s.users == nil { // SASL is not configured: the client continues unauthenticated
 		l.replyToken(c, r, a, proto.OK, nil)
 		return
@@ -72,7 +73,7 @@ func (l *loop) logIn(c *conn, r request, a answered, message []byte) {
 	l.replyToken(c, r, a, proto.OK, answer)
 }
 
-func (l *loop) loginFailed(c *conn, r request, a answered, err error) {
+func (l *loop) loginFailed(c *conn, r request, a replyInfo, err error) {
 	l.s.counters.authFailed.Add(1)
 	if l.s.refused.shouldLog(c.remote.Addr(), "login", time.Now()) {
 		l.s.log.Warn("a client cannot log in", "client", c.String(), "user", c.login.Claimed(), "error", err.Error())
@@ -90,12 +91,7 @@ func (l *loop) loginFailed(c *conn, r request, a answered, err error) {
 }
 
 func (l *loop) requires(scheme string) bool {
-	for _, required := range l.s.config.Secure.RequiredSchemes {
-		if required == scheme {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(l.s.config.Secure.RequiredSchemes, scheme)
 }
 
 // authenticated reports whether a client may use the server.
@@ -116,5 +112,5 @@ func (l *loop) refuseAnonymous(c *conn, r request, h proto.RequestHeader) {
 	if l.s.refused.shouldLog(c.remote.Addr(), "anonymous", time.Now()) {
 		l.s.log.Warn("closing a connection: the client has not authenticated", "client", c.String(), "required", l.s.config.Secure.RequiredSchemes)
 	}
-	l.replyAt(c, r, answered{op: opName(h.Op), cxid: h.Xid, end: true}, proto.ReplyHeader{Xid: h.Xid, Err: proto.SessionClosedNeedsSASL}, nil)
+	l.replyAt(c, r, replyInfo{op: opName(h.Op), cxid: h.Xid, end: true}, proto.ReplyHeader{Xid: h.Xid, Err: proto.SessionClosedNeedsSASL}, nil)
 }

@@ -95,7 +95,7 @@ func (l *loop) run() {
 		case <-more:
 			l.expireNodes()
 		case <-l.wanted():
-			l.giveNodes()
+			l.encodeSnapshotChunk()
 		case <-l.s.quit:
 			return
 		}
@@ -122,7 +122,7 @@ func (l *loop) handle(e event) {
 		l.conns[tree.Watcher(c.number)] = c
 		return
 	case evClosed:
-		l.part(c)
+		l.detach(c)
 		delete(l.conns, tree.Watcher(c.number))
 		return
 	case evSnapshot:
@@ -145,7 +145,7 @@ func (l *loop) handle(e event) {
 		return
 	}
 	switch {
-	case c.gone:
+	case c.detached:
 		l.s.limiter.leave(c.limit, len(r.frame))
 	case e.kind == evConnect:
 		l.connect(c, r)
@@ -167,7 +167,7 @@ func (l *loop) full(c *conn) bool { return c.heldBytes+c.backlog() > softBacklog
 
 // resume handles the deferred requests of a connection until its backlog of answers is full again.
 func (l *loop) resume(c *conn) {
-	for len(c.deferred) > 0 && !c.gone {
+	for len(c.deferred) > 0 && !c.detached {
 		if l.full(c) {
 			if c.heldBytes > softBacklogBytes/2 || c.stall() {
 				return // release or evDrained calls resume again
@@ -198,7 +198,7 @@ func (l *loop) request(c *conn, r request) {
 	}
 	req, err := proto.DecodeRequest(h.Op, d.Rest())
 	o := tree.Origin{Session: c.session, Cxid: h.Xid, TimeMs: l.wallMs(), Auth: c.auth}
-	a := answered{op: opName(h.Op), cxid: h.Xid}
+	a := replyInfo{op: opName(h.Op), cxid: h.Xid}
 	switch {
 	case errors.Is(err, proto.Unimplemented):
 		l.s.log.Warn("closing a connection: unknown operation", "client", c.String(), "type", int32(h.Op))
@@ -232,7 +232,7 @@ func (l *loop) request(c *conn, r request) {
 	}
 }
 
-func (l *loop) authenticate(c *conn, r request, a answered, req *proto.AuthRequest) {
+func (l *loop) authenticate(c *conn, r request, a replyInfo, req *proto.AuthRequest) {
 	ids, code := l.opts.Authenticate(c.auth, req)
 	c.auth = ids
 	if code != proto.OK {

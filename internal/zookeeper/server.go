@@ -18,6 +18,7 @@ import (
 	"gregor/internal/base/buildinfo"
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wake"
 	"gregor/internal/zookeeper/storage"
 	"gregor/internal/zookeeper/tree"
 )
@@ -281,10 +282,7 @@ func (s *Server) post(e event) bool {
 // goroutine calls it.
 func (s *Server) onDisk(zxid int64) {
 	s.durable.Store(zxid)
-	select {
-	case s.synced <- struct{}{}:
-	default:
-	}
+	wake.Up(s.synced)
 }
 
 // fail stops the server. It acknowledges no more changes.

@@ -10,10 +10,10 @@ import (
 type effect int
 
 const (
-	works   effect = iota
-	refused        // the server does not start, because ignoring the setting would risk security or data
-	later          // accepted with a warning; not supported yet
-	without        // accepted; it has no meaning in this server
+	works       effect = iota
+	refused            // the server does not start, because ignoring the setting would risk security or data
+	unsupported        // accepted with a warning; not supported yet
+	irrelevant         // accepted; it has no meaning in this server
 )
 
 // setting is a group of settings in zoo.cfg with the same effect for the same reason. A name that ends with * stands
@@ -54,10 +54,10 @@ var settings = []setting{
 	{"audit.enable", "false", refused, "there is no audit log; remove it if you do not need one"},
 	{"datadir.autocreate db.autocreate", "true", refused, "an empty directory always becomes a new server; remove it, and make sure that dataDir is mounted before the start"},
 
-	{"admin.*", "", later, "there is no admin server yet; set `admin.enableServer=false` to avoid this warning"},
-	{"metricsProvider.*", "", later, "the metrics have no other settings"},
-	{"enforceQuota", "false", later, "quotas of znodes are stored but not enforced"},
-	{"connection_throttle_* request_throttle_* throttled_op_wait_time request_stale_connection_check request_stale_latency_check", "", later,
+	{"admin.*", "", unsupported, "there is no admin server yet; set `admin.enableServer=false` to avoid this warning"},
+	{"metricsProvider.*", "", unsupported, "the metrics have no other settings"},
+	{"enforceQuota", "false", unsupported, "quotas of znodes are stored but not enforced"},
+	{"connection_throttle_* request_throttle_* throttled_op_wait_time request_stale_connection_check request_stale_latency_check", "", unsupported,
 		"clients are not throttled; globalOutstandingLimit limits the waiting requests"},
 
 	{"initLimit syncLimit electionAlg electionPortBindRetry peerType group.* weight.* quorum.* sslQuorum portUnification ssl.quorum.* " +
@@ -65,20 +65,20 @@ var settings = []setting{
 		"leader.* leaderServes leaderConnectDelayDuringRetryMs learner.* follower.* observer.* observerMaster.* observerMasterPort cnxTimeout fastleader.* multiAddress.* " +
 		"oraclePath ensembleAuthName enableEagerACLCheck tcpKeepAlive commitLogCount snapshotSizeFactor forward_learner_requests_to_commit_processor_disabled " +
 		"skipLearnerRequestToNextProcessor version",
-		"", without, "it is for the servers of an ensemble"},
-	{"jaasLoginRenew requireKerberosConfig kerberos.* sasl.* security.*", "", without, "it is for Kerberos, which is not supported, or for clients"},
-	{"client.certReload sslQuorumReloadCertFiles", "", without, "a changed store is always used for new connections"},
-	{"ssl.hostnameVerification ssl.allowReverseDnsLookup", "", without, "it is for clients and for the servers of an ensemble"},
-	{"ssl.sslProvider", "", without, "it chooses a library of Java"},
-	{"fips-mode", "", without, "it changes how clients and the servers of an ensemble log in and check names, and nothing in a standalone server"},
+		"", irrelevant, "it is for the servers of an ensemble"},
+	{"jaasLoginRenew requireKerberosConfig kerberos.* sasl.* security.*", "", irrelevant, "it is for Kerberos, which is not supported, or for clients"},
+	{"client.certReload sslQuorumReloadCertFiles", "", irrelevant, "a changed store is always used for new connections"},
+	{"ssl.hostnameVerification ssl.allowReverseDnsLookup", "", irrelevant, "it is for clients and for the servers of an ensemble"},
+	{"ssl.sslProvider", "", irrelevant, "it chooses a library of Java"},
+	{"fips-mode", "", irrelevant, "it changes how clients and the servers of an ensemble log in and check names, and nothing in a standalone server"},
 	{"forceSync forceSnapshotSync flushDelay maxWriteQueuePollTime maxBatchSize fsync.warningthresholdms txnLogSizeLimitInKb",
-		"", without, "each change is on disk before it is acknowledged; all waiting changes share one fsync, without a delay"},
+		"", irrelevant, "each change is on disk before it is acknowledged; all waiting changes share one fsync, without a delay"},
 	{"digest.enabled closeSessionTxn.enabled serializeLastProcessedZxid.enabled snapshot.trust.empty emulate353TTLNodes",
-		"", without, "files are written as by ZooKeeper with default settings, and other formats can be read"},
+		"", irrelevant, "files are written as by ZooKeeper with default settings, and other formats can be read"},
 	{"serverCnxnFactory nio.* netty.* commitProcessor.* request_throttler.* clientPortListenBacklog clientTcpKeepAlive largeRequestMaxBytes largeRequestThreshold " +
 		"intBufferStartingSizeBytes watchManagerName watcherClean* maxInProcessingDeadWatchers bitHashCacheSize maxResponseCacheSize maxGetChildrenResponseCacheSize " +
 		"pathStats.* messageTracker.* IPAuthenticationProvider.* audit.*",
-		"", without, "it configures internals of the Java server"},
+		"", irrelevant, "it configures internals of the Java server"},
 }
 
 // settingOf returns the entry of settings that matches key exactly or by the longest prefix, or
@@ -102,7 +102,7 @@ func settingOf(key string) *setting {
 
 // checkUnusedKeys refuses, warns about or ignores each key that parse has not read, according to
 // its entry in settings.
-func (r *reader) others() {
+func (r *reader) checkUnusedKeys() {
 	var keys []string
 	for k := range r.props {
 		if !r.used[k] {
@@ -122,7 +122,7 @@ func (r *reader) others() {
 		case r.props[k] == "", s.off != "" && strings.EqualFold(r.props[k], s.off), strings.HasPrefix(k, "admin.") && noAdmin:
 		case s.effect == refused && r.err == nil:
 			r.err = fmt.Errorf("%s: %s", k, s.why)
-		case s.effect == later:
+		case s.effect == unsupported:
 			r.warn("%s has no effect: %s", k, s.why)
 		}
 	}

@@ -30,7 +30,7 @@ func TestSettingsPage(t *testing.T) {
 	}
 	var b strings.Builder
 	b.WriteString("\n| setting | result | note |\n|---|---|---|\n")
-	words := map[effect]string{works: "works", refused: "refused", later: "a warning"}
+	words := map[effect]string{works: "works", refused: "refused", unsupported: "a warning"}
 	for _, s := range settings {
 		here, listed := words[s.effect]
 		if !listed {
@@ -83,7 +83,7 @@ func TestSettings(t *testing.T) {
 				if refuse := s.effect == refused && on; refuse != errors.Is(err, ErrConfig) || refuse && !strings.Contains(err.Error(), key) {
 					t.Errorf("%s=%s: %v", key, value, err)
 				}
-				if warn := s.effect == later && on; err == nil && warn != (len(c.Warnings) == 1 && strings.Contains(c.Warnings[0], key)) {
+				if warn := s.effect == unsupported && on; err == nil && warn != (len(c.Warnings) == 1 && strings.Contains(c.Warnings[0], key)) {
 					t.Errorf("%s=%s warns %q", key, value, c.Warnings)
 				}
 			}

@@ -90,7 +90,7 @@ func (l *loop) wanted() <-chan struct{} {
 
 // encodeSnapshotChunk encodes the next nodes of the tree, and passes them to the snapshot
 // goroutine.
-func (l *loop) giveNodes() {
+func (l *loop) encodeSnapshotChunk() {
 	sn := l.snapshot
 	b := l.chunk
 	l.chunk = nil

@@ -24,6 +24,8 @@ const (
 type AtomicOptions struct {
 	// Suffix is added to the path to name the temporary file. The default is TmpSuffix.
 	Suffix string
+	// Prefix, if set, is put before the file name to name the temporary file, and Suffix is unused.
+	Prefix string
 	// Private lets only the owner read and write the file.
 	Private    bool
 	Durability Durability
@@ -48,6 +50,9 @@ func CreateAtomic(fsys FS, path string, o AtomicOptions) (*AtomicFile, error) {
 		create = CreatePrivate
 	}
 	tmp := path + cmp.Or(o.Suffix, TmpSuffix)
+	if o.Prefix != "" {
+		tmp = filepath.Join(filepath.Dir(path), o.Prefix+filepath.Base(path))
+	}
 	file, err := create(fsys, tmp)
 	if err != nil {
 		return nil, err
@@ -57,12 +62,19 @@ func CreateAtomic(fsys FS, path string, o AtomicOptions) (*AtomicFile, error) {
 
 // Commit renames the temporary file to the final path, with the syncs that the durability requires.
 // After an error the path has either the old or the new content.
-func (a *AtomicFile) Commit() error {
+func (a *AtomicFile) Commit() error { return a.CommitAfter(nil) }
+
+// CommitAfter is like Commit, but calls wait, unless it is nil, between the sync of the content and
+// the rename. If wait returns an error, the new content is discarded.
+func (a *AtomicFile) CommitAfter(wait func() error) error {
 	var err error
 	if a.durability == Synced {
 		// The disk may store the rename before the content. Without this sync, a power failure
 		// could leave an empty file under the final name.
 		err = a.file.Sync()
+	}
+	if err == nil && wait != nil {
+		err = wait()
 	}
 	err = cmp.Or(err, a.file.Close())
 	a.file = nil

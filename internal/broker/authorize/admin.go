@@ -3,7 +3,7 @@ package authorize
 import (
 	"slices"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,23 +17,23 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	req := r.(*kmsg.CreateTopicsRequest)
 	var denied []kmsg.CreateTopicsRequestTopic
 	if !c.SeesCluster(toCreate) {
-		req.Topics, denied = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return isFromTrash(t) || c.May(toCreate, topics, t.Topic) })
+		req.Topics, denied = response.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return isFromTrash(t) || c.May(toCreate, topics, t.Topic) })
 	}
 	var deniedRestores []kmsg.CreateTopicsRequestTopic
 	// A restore makes the records of an old topic readable under a name that the client chooses. If
 	// Create were enough, a client could restore another user's topic under a name that it may
 	// read.
-	req.Topics, deniedRestores = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return !IsRestore(t) || c.MayCluster(toAlter) })
+	req.Topics, deniedRestores = response.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return !IsRestore(t) || c.MayCluster(toAlter) })
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.CreateTopicsResponse)
 		for i := range r.Topics {
 			if t := &r.Topics[i]; t.ErrorCode == 0 && !c.Sees(toDescribeConfigs, topics, t.Topic) {
-				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor, t.Configs = noTopic, -1, -1, []kmsg.CreateTopicsResponseTopicConfig{}
+				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor, t.Configs = topicDenied, -1, -1, []kmsg.CreateTopicsResponseTopicConfig{}
 			}
 		}
 		for _, t := range denied {
 			out := kmsg.NewCreateTopicsResponseTopic()
-			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, noTopic, new("Authorization failed.")
+			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, topicDenied, new("Authorization failed.")
 			r.Topics = append(r.Topics, out)
 		}
 		for _, t := range deniedRestores {
@@ -74,8 +74,8 @@ func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Res
 		}
 		return deny(name, [16]byte{}, kerr.TopicAuthorizationFailed)
 	}
-	req.TopicNames, _ = protocol.Split(req.TopicNames, byName)
-	req.Topics, _ = protocol.Split(req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool {
+	req.TopicNames, _ = response.Split(req.TopicNames, byName)
+	req.Topics, _ = response.Split(req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool {
 		if t.Topic != nil {
 			return byName(t.Topic)
 		}
@@ -139,7 +139,7 @@ func OnConfigs(op kmsg.ACLOperation) Rule {
 		}
 		switch req := r.(type) {
 		case *kmsg.DescribeConfigsRequest:
-			kept, denied := protocol.Split(req.Resources, func(r *kmsg.DescribeConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := response.Split(req.Resources, func(r *kmsg.DescribeConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.DescribeConfigsResponse).Resources
@@ -150,7 +150,7 @@ func OnConfigs(op kmsg.ACLOperation) Rule {
 				}
 			}
 		case *kmsg.AlterConfigsRequest:
-			kept, denied := protocol.Split(req.Resources, func(r *kmsg.AlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := response.Split(req.Resources, func(r *kmsg.AlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.AlterConfigsResponse).Resources
@@ -161,7 +161,7 @@ func OnConfigs(op kmsg.ACLOperation) Rule {
 				}
 			}
 		case *kmsg.IncrementalAlterConfigsRequest:
-			kept, denied := protocol.Split(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := response.Split(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.IncrementalAlterConfigsResponse).Resources

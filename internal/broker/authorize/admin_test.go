@@ -21,7 +21,7 @@ func TestDeletionByAnUnknownIDDoesNotReachTheController(t *testing.T) {
 	id := ident.NewUUID()
 	req := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
 
-	_, amend := OnOldTopics(c, req)
+	_, amend := OnDeletedTopics(c, req)
 	if len(req.Topics) != 0 {
 		t.Fatalf("a client without ACLs may ask the controller to delete %v, want no topic", req.Topics)
 	}

@@ -3,7 +3,7 @@ package authorize
 import (
 	"slices"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/metadata/schemausage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,18 +16,18 @@ func OnGroups(op kmsg.ACLOperation) Rule {
 		may := func(group *string) bool { return c.May(op, groups, *group) }
 		switch req := r.(type) {
 		case *kmsg.DescribeGroupsRequest:
-			kept, denied := protocol.Split(req.Groups, may)
+			kept, denied := response.Split(req.Groups, may)
 			req.Groups = kept
 			return nil, func(resp kmsg.Response) {
 				r := resp.(*kmsg.DescribeGroupsResponse)
 				for _, group := range denied {
 					out := kmsg.NewDescribeGroupsResponseGroup()
-					out.Group, out.ErrorCode, out.AuthorizedOperations = group, kerr.GroupAuthorizationFailed.Code, protocol.NotRequested
+					out.Group, out.ErrorCode, out.AuthorizedOperations = group, kerr.GroupAuthorizationFailed.Code, response.NotRequested
 					r.Groups = append(r.Groups, out)
 				}
 			}
 		case *kmsg.DeleteGroupsRequest:
-			kept, denied := protocol.Split(req.Groups, may)
+			kept, denied := response.Split(req.Groups, may)
 			req.Groups = kept
 			return nil, func(resp kmsg.Response) {
 				r := resp.(*kmsg.DeleteGroupsResponse)
@@ -65,13 +65,13 @@ func OnCoordinators(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Respons
 	var err *kerr.Error
 	may := func(key *string) bool {
 		switch req.CoordinatorType {
-		case protocol.GroupCoordinator:
+		case response.GroupCoordinator:
 			err = kerr.GroupAuthorizationFailed
 			return c.May(toDescribe, groups, *key)
-		case protocol.TxnCoordinator:
+		case response.TxnCoordinator:
 			err = kerr.TransactionalIDAuthorizationFailed
 			return c.May(toDescribe, transactionals, *key)
-		case protocol.ShareCoordinator:
+		case response.ShareCoordinator:
 			err = kerr.ClusterAuthorizationFailed
 			return c.MayCluster(toAct)
 		}
@@ -83,7 +83,7 @@ func OnCoordinators(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Respons
 		}
 		return refusal(req, err), nil
 	}
-	kept, denied := protocol.Split(req.CoordinatorKeys, may)
+	kept, denied := response.Split(req.CoordinatorKeys, may)
 	req.CoordinatorKeys = kept
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.FindCoordinatorResponse)
@@ -102,13 +102,13 @@ func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	if req.Version < 8 {
 		return c.onOffsetsOfOne(req)
 	}
-	kept, deniedGroups := protocol.Split(req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return c.May(toDescribe, groups, g.Group) })
+	kept, deniedGroups := response.Split(req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return c.May(toDescribe, groups, g.Group) })
 	req.Groups = kept
 	everything, deniedTopics := make([]bool, len(kept)), make([][]kmsg.OffsetFetchRequestGroupTopic, len(kept))
 	for i := range kept {
 		g := &kept[i]
 		everything[i] = g.Topics == nil
-		g.Topics, deniedTopics[i] = protocol.Split(g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) bool {
+		g.Topics, deniedTopics[i] = response.Split(g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) bool {
 			name := c.Node.TopicName(req.Version >= 10, t.Topic, t.TopicID)
 			return req.Version >= 10 && name == "" || c.May(toDescribe, topics, name)
 		})
@@ -124,7 +124,7 @@ func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 					return !c.Sees(toDescribe, topics, c.Node.TopicName(req.Version >= 10, t.Topic, t.TopicID))
 				})
 			default:
-				g.Topics = append(g.Topics, protocol.FailedOffsets(deniedTopics[i], noTopic)...)
+				g.Topics = append(g.Topics, response.FailedOffsets(deniedTopics[i], topicDenied)...)
 			}
 		}
 		for _, g := range deniedGroups {
@@ -146,21 +146,21 @@ func (c *Caller) onOffsetsOfOne(req *kmsg.OffsetFetchRequest) (kmsg.Response, fu
 			r.Topics = slices.DeleteFunc(r.Topics, func(t kmsg.OffsetFetchResponseTopic) bool { return !c.Sees(toDescribe, topics, t.Topic) })
 		}
 	}
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.OffsetFetchRequestTopic) bool { return c.May(toDescribe, topics, t.Topic) })
+	kept, denied := response.Split(req.Topics, func(t *kmsg.OffsetFetchRequestTopic) bool { return c.May(toDescribe, topics, t.Topic) })
 	req.Topics = kept
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetFetchResponse)
 		if r.ErrorCode == 0 {
-			r.Topics = append(r.Topics, failedOffsetsOfOne(denied, noTopic)...)
+			r.Topics = append(r.Topics, failedOffsetsOfOne(denied, topicDenied)...)
 		}
 	}
 }
 
 func failedOffsetsOfOne(topics []kmsg.OffsetFetchRequestTopic, code int16) []kmsg.OffsetFetchResponseTopic {
-	return protocol.AnswerAll(topics, func(t *kmsg.OffsetFetchRequestTopic) kmsg.OffsetFetchResponseTopic {
+	return response.AnswerAll(topics, func(t *kmsg.OffsetFetchRequestTopic) kmsg.OffsetFetchResponseTopic {
 		out := kmsg.NewOffsetFetchResponseTopic()
 		out.Topic = t.Topic
-		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.OffsetFetchResponseTopicPartition {
+		out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.OffsetFetchResponseTopicPartition {
 			return kmsg.OffsetFetchResponseTopicPartition{Partition: *p, Offset: -1, LeaderEpoch: -1, Metadata: new(""), ErrorCode: code}
 		})
 		return out

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"gregor/internal/auth/acl"
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
 
@@ -18,13 +18,13 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.OffsetCommitRequest:
 		resp := kmsg.NewPtrOffsetCommitResponse()
-		resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) kmsg.OffsetCommitResponseTopic {
+		resp.Topics = response.AnswerAll(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) kmsg.OffsetCommitResponseTopic {
 			return offsetCommitError(t, err.Code)
 		})
 		return resp
 	case *kmsg.TxnOffsetCommitRequest:
 		resp := kmsg.NewPtrTxnOffsetCommitResponse()
-		resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) kmsg.TxnOffsetCommitResponseTopic {
+		resp.Topics = response.AnswerAll(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) kmsg.TxnOffsetCommitResponseTopic {
 			return txnOffsetCommitError(t, err.Code)
 		})
 		return resp
@@ -36,7 +36,7 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 		}
 		return resp
 	case *kmsg.AddPartitionsToTxnRequest:
-		if req.Version <= protocol.LastProducerVersion {
+		if req.Version <= response.LastProducerVersion {
 			return addPartitionsError(req, func(string, int32) *kerr.Error { return err })
 		}
 	case *kmsg.FetchRequest:
@@ -66,7 +66,7 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 		resp.ErrorCode, resp.Generation, resp.MemberID = err.Code, -1, ""
 		return resp
 	}
-	return protocol.WithCode(controller.RefusalText(req, err, Denial(err)), err)
+	return response.WithCode(controller.RefusalText(req, err, Denial(err)), err)
 }
 
 // clusterRefusal returns a CLUSTER_AUTHORIZATION_FAILED response. The message names the missing
@@ -89,7 +89,7 @@ func clusterRefusal(req kmsg.Request, op kmsg.ACLOperation) kmsg.Response {
 	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest, *kmsg.ElectLeadersRequest, *kmsg.AlterPartitionAssignmentsRequest,
 		*kmsg.ListPartitionReassignmentsRequest, *kmsg.AlterUserSCRAMCredentialsRequest, *kmsg.UpdateFeaturesRequest, *kmsg.UnregisterBrokerRequest,
 		*kmsg.UnregisterControllerRequest:
-		return protocol.WithCode(controller.RefusalText(req, err, text), err)
+		return response.WithCode(controller.RefusalText(req, err, text), err)
 	}
 	return refusal(req, err)
 }
@@ -110,10 +110,10 @@ func Denial(err *kerr.Error) string {
 
 func refuseFetch(req *kmsg.FetchRequest, err *kerr.Error) kmsg.Response {
 	resp := kmsg.NewPtrFetchResponse()
-	resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.FetchRequestTopic) kmsg.FetchResponseTopic {
+	resp.Topics = response.AnswerAll(req.Topics, func(t *kmsg.FetchRequestTopic) kmsg.FetchResponseTopic {
 		out := kmsg.NewFetchResponseTopic()
 		out.Topic = t.Topic
-		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.FetchRequestTopicPartition) kmsg.FetchResponseTopicPartition {
+		out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.FetchRequestTopicPartition) kmsg.FetchResponseTopicPartition {
 			partition := kmsg.NewFetchResponseTopicPartition()
 			partition.Partition = p.Partition
 			partition.ErrorCode = err.Code
@@ -127,13 +127,13 @@ func refuseFetch(req *kmsg.FetchRequest, err *kerr.Error) kmsg.Response {
 
 func refuseMarkers(req *kmsg.WriteTxnMarkersRequest, err *kerr.Error) kmsg.Response {
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
-	resp.Markers = protocol.AnswerAll(req.Markers, func(m *kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
+	resp.Markers = response.AnswerAll(req.Markers, func(m *kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
 		out := kmsg.NewWriteTxnMarkersResponseMarker()
 		out.ProducerID = m.ProducerID
-		out.Topics = protocol.AnswerAll(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {
+		out.Topics = response.AnswerAll(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {
 			topic := kmsg.NewWriteTxnMarkersResponseMarkerTopic()
 			topic.Topic = t.Topic
-			topic.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.WriteTxnMarkersResponseMarkerTopicPartition {
+			topic.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.WriteTxnMarkersResponseMarkerTopicPartition {
 				return kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: *p, ErrorCode: err.Code}
 			})
 			return topic
@@ -146,10 +146,10 @@ func refuseMarkers(req *kmsg.WriteTxnMarkersRequest, err *kerr.Error) kmsg.Respo
 func refuseMoves(req *kmsg.AlterReplicaLogDirsRequest, err *kerr.Error) kmsg.Response {
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	for _, d := range req.Dirs {
-		resp.Topics = append(resp.Topics, protocol.AnswerAll(d.Topics, func(t *kmsg.AlterReplicaLogDirsRequestDirTopic) kmsg.AlterReplicaLogDirsResponseTopic {
+		resp.Topics = append(resp.Topics, response.AnswerAll(d.Topics, func(t *kmsg.AlterReplicaLogDirsRequestDirTopic) kmsg.AlterReplicaLogDirsResponseTopic {
 			out := kmsg.NewAlterReplicaLogDirsResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.AlterReplicaLogDirsResponseTopicPartition {
+			out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.AlterReplicaLogDirsResponseTopicPartition {
 				return kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: *p, ErrorCode: err.Code}
 			})
 			return out

@@ -33,7 +33,7 @@ func CheckedByHandler(kmsg.ACLOperation, kmsg.ACLResourceType) Rule { return Eve
 // OnCluster needs an operation on the cluster.
 func OnCluster(op kmsg.ACLOperation) Rule {
 	return func(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-		if c.mustAskAgain(req) {
+		if c.mustRetry(req) {
 			return refusal(req, kerr.NotController), nil
 		}
 		if c.MayCluster(op) {
@@ -43,10 +43,10 @@ func OnCluster(op kmsg.ACLOperation) Rule {
 	}
 }
 
-// mustAskAgain reports whether a broker's request has reached a controller that has not loaded its
+// mustRetry reports whether a broker's request has reached a controller that has not loaded its
 // ACLs yet. That happens because the first controller of a cluster is announced before it has
 // applied any metadata. The broker must get a retriable error, since it treats a denial as final.
-func (c Caller) mustAskAgain(req kmsg.Request) bool {
+func (c Caller) mustRetry(req kmsg.Request) bool {
 	switch kmsg.Key(req.Key()) {
 	case kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Envelope:
 		return c.Authorizer != nil && c.Authorizer.Index() == nil && !c.SeesCluster(toAct)
@@ -122,9 +122,9 @@ func OnTransactional(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Resp
 	return refusal(req, kerr.TransactionalIDAuthorizationFailed), nil
 }
 
-// Both returns a rule that applies several rules in order, and stops at the first refusal. Only the
+// All returns a rule that applies several rules in order, and stops at the first refusal. Only the
 // last rule may return an amend function.
-func Both(rules ...Rule) Rule {
+func All(rules ...Rule) Rule {
 	return func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response)) {
 		for _, r := range rules {
 			refusal, amend = r(c, req)

@@ -1,7 +1,7 @@
 package authorize
 
 import (
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,21 +37,21 @@ func OnTopics(op kmsg.ACLOperation) Rule {
 	}
 }
 
-var noTopic = kerr.TopicAuthorizationFailed.Code
+var topicDenied = kerr.TopicAuthorizationFailed.Code
 
 func listOffsetsOf(req *kmsg.ListOffsetsRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return may(t.Topic) })
+	kept, denied := response.Split(req.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.ListOffsetsResponse)
-		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
+		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
 			out := kmsg.NewListOffsetsResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
-				return protocol.ListOffsetsError(p.Partition, noTopic)
+			out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
+				return response.ListOffsetsError(p.Partition, topicDenied)
 			})
 			return out
 		})...)
@@ -60,7 +60,7 @@ func listOffsetsOf(req *kmsg.ListOffsetsRequest, may func(string) bool) func(kms
 
 func (c *Caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
 	byID := req.Version >= 10
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool {
+	kept, denied := response.Split(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool {
 		name := c.Node.TopicName(byID, t.Topic, t.TopicID)
 		return byID && name == "" || may(name)
 	})
@@ -70,8 +70,8 @@ func (c *Caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) 
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetCommitResponse)
-		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.OffsetCommitRequestTopic) kmsg.OffsetCommitResponseTopic {
-			return offsetCommitError(t, noTopic)
+		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.OffsetCommitRequestTopic) kmsg.OffsetCommitResponseTopic {
+			return offsetCommitError(t, topicDenied)
 		})...)
 	}
 }
@@ -79,7 +79,7 @@ func (c *Caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) 
 func offsetCommitError(t *kmsg.OffsetCommitRequestTopic, code int16) kmsg.OffsetCommitResponseTopic {
 	out := kmsg.NewOffsetCommitResponseTopic()
 	out.Topic, out.TopicID = t.Topic, t.TopicID
-	out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.OffsetCommitRequestTopicPartition) kmsg.OffsetCommitResponseTopicPartition {
+	out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.OffsetCommitRequestTopicPartition) kmsg.OffsetCommitResponseTopicPartition {
 		return kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
 	})
 	return out
@@ -87,7 +87,7 @@ func offsetCommitError(t *kmsg.OffsetCommitRequestTopic, code int16) kmsg.Offset
 
 func (c *Caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
 	byID := req.Version >= 6
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
+	kept, denied := response.Split(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
 		name := c.Node.TopicName(byID, t.Topic, t.TopicID)
 		return byID && name == "" || may(name)
 	})
@@ -97,8 +97,8 @@ func (c *Caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(st
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.TxnOffsetCommitResponse)
-		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.TxnOffsetCommitRequestTopic) kmsg.TxnOffsetCommitResponseTopic {
-			return txnOffsetCommitError(t, noTopic)
+		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.TxnOffsetCommitRequestTopic) kmsg.TxnOffsetCommitResponseTopic {
+			return txnOffsetCommitError(t, topicDenied)
 		})...)
 	}
 }
@@ -106,14 +106,14 @@ func (c *Caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(st
 func txnOffsetCommitError(t *kmsg.TxnOffsetCommitRequestTopic, code int16) kmsg.TxnOffsetCommitResponseTopic {
 	out := kmsg.NewTxnOffsetCommitResponseTopic()
 	out.Topic, out.TopicID = t.Topic, t.TopicID
-	out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.TxnOffsetCommitRequestTopicPartition) kmsg.TxnOffsetCommitResponseTopicPartition {
+	out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.TxnOffsetCommitRequestTopicPartition) kmsg.TxnOffsetCommitResponseTopicPartition {
 		return kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
 	})
 	return out
 }
 
 func offsetDeleteOf(req *kmsg.OffsetDeleteRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return may(t.Topic) })
+	kept, denied := response.Split(req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
@@ -123,11 +123,11 @@ func offsetDeleteOf(req *kmsg.OffsetDeleteRequest, may func(string) bool) func(k
 		if r.ErrorCode != 0 { // an error for the whole group lists no topics
 			return
 		}
-		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.OffsetDeleteRequestTopic) kmsg.OffsetDeleteResponseTopic {
+		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.OffsetDeleteRequestTopic) kmsg.OffsetDeleteResponseTopic {
 			out := kmsg.NewOffsetDeleteResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.OffsetDeleteRequestTopicPartition) kmsg.OffsetDeleteResponseTopicPartition {
-				return kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: noTopic}
+			out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.OffsetDeleteRequestTopicPartition) kmsg.OffsetDeleteResponseTopicPartition {
+				return kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: topicDenied}
 			})
 			return out
 		})...)
@@ -135,18 +135,18 @@ func offsetDeleteOf(req *kmsg.OffsetDeleteRequest, may func(string) bool) func(k
 }
 
 func deleteRecordsOf(req *kmsg.DeleteRecordsRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) bool { return may(t.Topic) })
+	kept, denied := response.Split(req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.DeleteRecordsResponse)
-		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.DeleteRecordsRequestTopic) kmsg.DeleteRecordsResponseTopic {
+		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.DeleteRecordsRequestTopic) kmsg.DeleteRecordsResponseTopic {
 			out := kmsg.NewDeleteRecordsResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.DeleteRecordsRequestTopicPartition) kmsg.DeleteRecordsResponseTopicPartition {
-				return kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: -1, ErrorCode: noTopic}
+			out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.DeleteRecordsRequestTopicPartition) kmsg.DeleteRecordsResponseTopicPartition {
+				return kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: -1, ErrorCode: topicDenied}
 			})
 			return out
 		})...)
@@ -154,18 +154,18 @@ func deleteRecordsOf(req *kmsg.DeleteRecordsRequest, may func(string) bool) func
 }
 
 func describeProducersOf(req *kmsg.DescribeProducersRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool { return may(t.Topic) })
+	kept, denied := response.Split(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.DescribeProducersResponse)
-		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
+		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
 			out := kmsg.NewDescribeProducersResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
-				return kmsg.DescribeProducersResponseTopicPartition{Partition: *p, ErrorCode: noTopic, ErrorMessage: new(Denial(kerr.TopicAuthorizationFailed))}
+			out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
+				return kmsg.DescribeProducersResponseTopicPartition{Partition: *p, ErrorCode: topicDenied, ErrorMessage: new(Denial(kerr.TopicAuthorizationFailed))}
 			})
 			return out
 		})...)
@@ -173,18 +173,18 @@ func describeProducersOf(req *kmsg.DescribeProducersRequest, may func(string) bo
 }
 
 func offsetForLeaderEpochOf(req *kmsg.OffsetForLeaderEpochRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool { return may(t.Topic) })
+	kept, denied := response.Split(req.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetForLeaderEpochResponse)
-		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
+		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
 			out := kmsg.NewOffsetForLeaderEpochResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
-				return kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, ErrorCode: noTopic, LeaderEpoch: -1, EndOffset: -1}
+			out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
+				return kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, ErrorCode: topicDenied, LeaderEpoch: -1, EndOffset: -1}
 			})
 			return out
 		})...)
@@ -192,7 +192,7 @@ func offsetForLeaderEpochOf(req *kmsg.OffsetForLeaderEpochRequest, may func(stri
 }
 
 func createPartitionsOf(req *kmsg.CreatePartitionsRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := protocol.Split(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) bool { return may(t.Topic) })
+	kept, denied := response.Split(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
@@ -201,7 +201,7 @@ func createPartitionsOf(req *kmsg.CreatePartitionsRequest, may func(string) bool
 		r := resp.(*kmsg.CreatePartitionsResponse)
 		for _, t := range denied {
 			out := kmsg.NewCreatePartitionsResponseTopic()
-			out.Topic, out.ErrorCode = t.Topic, noTopic
+			out.Topic, out.ErrorCode = t.Topic, topicDenied
 			r.Topics = append(r.Topics, out)
 		}
 	}

@@ -3,7 +3,7 @@ package authorize
 import (
 	"slices"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,7 +14,7 @@ import (
 // brokers and need ClusterAction.
 func OnAddedPartitions(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.AddPartitionsToTxnRequest)
-	if req.Version > protocol.LastProducerVersion {
+	if req.Version > response.LastProducerVersion {
 		return OnCluster(toAct)(c, r)
 	}
 	if !c.May(toWrite, transactionals, req.TransactionalID) {
@@ -43,10 +43,10 @@ func OnAddedPartitions(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Resp
 
 func addPartitionsError(req *kmsg.AddPartitionsToTxnRequest, of func(topic string, partition int32) *kerr.Error) kmsg.Response {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
-	resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.AddPartitionsToTxnRequestTopic) kmsg.AddPartitionsToTxnResponseTopic {
+	resp.Topics = response.AnswerAll(req.Topics, func(t *kmsg.AddPartitionsToTxnRequestTopic) kmsg.AddPartitionsToTxnResponseTopic {
 		out := kmsg.NewAddPartitionsToTxnResponseTopic()
 		out.Topic = t.Topic
-		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.AddPartitionsToTxnResponseTopicPartition {
+		out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.AddPartitionsToTxnResponseTopicPartition {
 			return kmsg.AddPartitionsToTxnResponseTopicPartition{Partition: *p, ErrorCode: of(t.Topic, *p).Code}
 		})
 		return out
@@ -57,7 +57,7 @@ func addPartitionsError(req *kmsg.AddPartitionsToTxnRequest, of func(topic strin
 // OnTransactions needs Describe on each transactional id. The answer leaves out the topics that the client may not describe.
 func OnTransactions(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.DescribeTransactionsRequest)
-	kept, denied := protocol.Split(req.TransactionalIDs, func(id *string) bool { return c.May(toDescribe, transactionals, *id) })
+	kept, denied := response.Split(req.TransactionalIDs, func(id *string) bool { return c.May(toDescribe, transactionals, *id) })
 	req.TransactionalIDs = kept
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.DescribeTransactionsResponse)

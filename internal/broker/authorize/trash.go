@@ -1,7 +1,7 @@
 package authorize
 
 import (
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,13 +13,13 @@ func isFromTrash(t *kmsg.CreateTopicsRequestTopic) bool {
 	return found
 }
 
-// OnOldTopics requires Delete on the cluster or on each topic of a DeleteTopics request. Purging a
+// OnDeletedTopics requires Delete on the cluster or on each topic of a DeleteTopics request. Purging a
 // topic from the trash requires Alter on the cluster instead, so that Delete alone cannot destroy
 // data beyond recovery.
-func OnOldTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+func OnDeletedTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.DeleteTopicsRequest)
 	var purges []kmsg.DeleteTopicsRequestTopic
-	req.Topics, purges = protocol.Split(req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool { return !trash.IsPurge(t) })
+	req.Topics, purges = response.Split(req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool { return !trash.IsPurge(t) })
 	amend := onLiveTopics(c, req)
 	if len(purges) == 0 || c.MayCluster(toAlter) {
 		req.Topics = append(req.Topics, purges...)

@@ -24,7 +24,7 @@ func (g guardedController) Request(_ context.Context, req kmsg.Request) (kmsg.Re
 		_, amend = OnNewTopics(g.caller, req)
 		resp.(*kmsg.CreateTopicsResponse).Topics = make([]kmsg.CreateTopicsResponseTopic, len(create.Topics))
 	} else {
-		_, amend = OnOldTopics(g.caller, req)
+		_, amend = OnDeletedTopics(g.caller, req)
 	}
 	if amend != nil {
 		amend(resp)

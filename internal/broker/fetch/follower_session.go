@@ -1,6 +1,9 @@
 package fetch
 
-import "gregor/internal/protocol/wire"
+import (
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/wire"
+)
 
 // followerPartition is the additional state of a partition in a follower's session.
 type followerPartition struct {
@@ -23,7 +26,7 @@ func (s *session) isFollower() bool { return s.followerID != noFollower }
 // with too few replicas in sync no new record would ever correct that. Kafka reports all positions
 // of a session with each request. Here it suffices to do so after a position was lowered, because a
 // late request never raises a position: see [replica.ErrOldConnection].
-func (c *Call) reportAgainElsewhere(keys []partitionKey) {
+func (c *Call) reportAgainElsewhere(keys []ident.PartitionKey) {
 	for _, s := range c.service.sessions.ofFollower(c.follower.ID) {
 		if s == c.session {
 			continue

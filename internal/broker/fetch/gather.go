@@ -5,28 +5,18 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// partitionKey identifies a partition by topic id or name, whichever the client uses.
-type partitionKey struct {
-	topic     string
-	id        [16]byte
-	partition int32
-}
-
-func keyOf(version int16, topic string, id [16]byte, partition int32) partitionKey {
+func keyOf(version int16, topic string, id [16]byte, partition int32) ident.PartitionKey {
 	if version >= versionTopicIDs {
-		return partitionKey{id: id, partition: partition}
+		return ident.PartitionKey{TopicID: id, Partition: partition}
 	}
-	return partitionKey{topic: topic, partition: partition}
-}
-
-func (k *partitionKey) sameTopic(other *partitionKey) bool {
-	return k.topic == other.topic && k.id == other.id
+	return ident.PartitionKey{Topic: topic, Partition: partition}
 }
 
 // position contains the fetch offset and the other parameters that a request sends for one
@@ -42,7 +32,7 @@ type position struct {
 
 // eachPosition calls f for each partition that a request names. The topic name in the key points
 // into the request's buffer, so f must clone it to keep it.
-func eachPosition(body *kmsg.FetchRequest, f func(partitionKey, position)) {
+func eachPosition(body *kmsg.FetchRequest, f func(ident.PartitionKey, position)) {
 	for i := range body.Topics {
 		topic := &body.Topics[i]
 		for j := range topic.Partitions {
@@ -62,7 +52,7 @@ func eachPosition(body *kmsg.FetchRequest, f func(partitionKey, position)) {
 // part is one partition of a request. Keep the struct small: a request without a session may have
 // thousands of parts.
 type part struct {
-	key        partitionKey
+	key        ident.PartitionKey
 	replica    *replica.Partition // nil if the partition is unknown
 	err        error              // why the partition is not read: it is unknown or denied, or the remote tier has failed
 	options    replica.ReadOptions
@@ -100,15 +90,15 @@ func (c *Call) gather(body *kmsg.FetchRequest) {
 	}
 	c.reserveParts(count)
 	if count <= 1 {
-		eachPosition(body, func(key partitionKey, at position) { c.add(key, at, nil) })
+		eachPosition(body, func(key ident.PartitionKey, at position) { c.add(key, at, nil) })
 		return
 	}
 	if c.pooled.places == nil {
-		c.pooled.places = make(map[partitionKey]int, cap(c.parts))
+		c.pooled.places = make(map[ident.PartitionKey]int, cap(c.parts))
 	}
 	places := c.pooled.places
 	// If a partition is named twice, the last entry counts, as in Kafka.
-	eachPosition(body, func(key partitionKey, at position) {
+	eachPosition(body, func(key ident.PartitionKey, at position) {
 		last := len(c.parts)
 		c.add(key, at, nil)
 		place, repeated := places[key]
@@ -128,7 +118,7 @@ func (c *Call) gather(body *kmsg.FetchRequest) {
 }
 
 // add appends a partition to c.parts.
-func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) *part {
+func (c *Call) add(key ident.PartitionKey, at position, inSession *sessionPartition) *part {
 	c.parts = append(c.parts, part{key: key, inSession: inSession})
 	p := &c.parts[len(c.parts)-1]
 	p.options = replica.ReadOptions{
@@ -156,9 +146,9 @@ func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) *
 	// poll.
 	switch {
 	case p.replica != nil && !c.byID():
-		p.key.topic = p.replica.Topic()
+		p.key.Topic = p.replica.Topic()
 	case inSession == nil:
-		p.key.topic = strings.Clone(key.topic)
+		p.key.Topic = strings.Clone(key.Topic)
 	}
 	return p
 }
@@ -183,14 +173,14 @@ func (c *Call) authorize() {
 // partition if both belong to the same topic.
 func (c *Call) mayRead(p, previous *part) bool {
 	switch {
-	case previous != nil && previous.key.sameTopic(&p.key) && (previous.err == nil || previous.denied()):
+	case previous != nil && previous.key.SameTopic(&p.key) && (previous.err == nil || previous.denied()):
 		return !previous.denied()
 	case p.replica != nil:
 		// Authorize by the name of the replica that will be read. MayRead lets an unknown topic id
 		// pass, and a new replica may exist before the broker's image contains its id.
-		return c.request.MayRead(false, p.replica.Topic(), p.key.id)
+		return c.request.MayRead(false, p.replica.Topic(), p.key.TopicID)
 	}
-	return c.request.MayRead(c.byID(), p.key.topic, p.key.id)
+	return c.request.MayRead(c.byID(), p.key.Topic, p.key.TopicID)
 }
 
 // moveUnknownLast moves the unknown partitions to the end, where Kafka answers them.

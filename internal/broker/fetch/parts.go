@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"sync"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 )
 
@@ -13,7 +14,7 @@ type partsMemory struct {
 	parts   []part
 	answers []wire.FetchPartition
 	topics  []wire.FetchTopic
-	places  map[partitionKey]int // each partition's index in parts; allocated on first use by gather
+	places  map[ident.PartitionKey]int // each partition's index in parts; allocated on first use by gather
 }
 
 // partsPools pools partsMemory by size class: index i is for up to 1<<i partitions. The classes

@@ -3,7 +3,8 @@ package fetch
 import (
 	"errors"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
@@ -21,7 +22,7 @@ type readResult struct {
 	pending []log.Pending         // downloads of remote records that are in progress
 	failed  int                   // partitions for which the remote tier has failed
 
-	movedBack []partitionKey // partitions in which a follower has reported a lower position than before
+	movedBack []ident.PartitionKey // partitions in which a follower has reported a lower position than before
 }
 
 func (r *readResult) awaitsTier() bool { return len(r.pending) > 0 || r.failed > 0 }
@@ -32,7 +33,7 @@ func (c *Call) read() readResult {
 	for i := range c.parts {
 		p := &c.parts[i]
 		answer := &found.answers[i]
-		*answer = emptyAnswer(p.key.partition)
+		*answer = emptyAnswer(p.key.Partition)
 		switch {
 		case p.err == nil:
 			c.readPart(p, answer, &found)
@@ -126,10 +127,10 @@ func (c *Call) fill(answer *wire.FetchPartition, result *replica.ReadResult, fir
 
 // fail puts the code of an error into the answer.
 func (c *Call) fail(p *part, answer *wire.FetchPartition, err error) {
-	kafkaError, _ := protocol.KafkaError(err)
+	kafkaError, _ := response.KafkaError(err)
 	switch {
 	case kafkaError == kerr.UnknownServerError:
-		c.service.Logger.Error("request failed", "request", "Fetch", "topic", p.key.topic, "partition", p.key.partition, "error", err.Error())
+		c.service.Logger.Error("request failed", "request", "Fetch", "topic", p.key.Topic, "partition", p.key.Partition, "error", err.Error())
 	case kafkaError == kerr.KafkaStorageError && c.version < versionStorageError:
 		// Older clients do not know this error, and would not look for another leader.
 		kafkaError = kerr.NotLeaderForPartition

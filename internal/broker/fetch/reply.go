@@ -3,6 +3,7 @@ package fetch
 import (
 	"strings"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -132,7 +133,7 @@ func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) b
 	if c.pooled != nil {
 		topics = c.pooled.topics[:0]
 	}
-	var last *partitionKey
+	var last *ident.PartitionKey
 	kept := 0
 	start := 0 // the index in answers at which the current topic begins
 	for i := range answers {
@@ -140,8 +141,8 @@ func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) b
 			continue
 		}
 		key := &c.parts[i].key
-		if last == nil || !last.sameTopic(key) {
-			topics = append(topics, wire.FetchTopic{Topic: key.topic, TopicID: key.id})
+		if last == nil || !last.SameTopic(key) {
+			topics = append(topics, wire.FetchTopic{Topic: key.Topic, TopicID: key.TopicID})
 			start = kept
 		}
 		last = key

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/replica"
 )
@@ -115,11 +115,11 @@ func New(o Options) *Service {
 }
 
 // partition looks up the local replica of a partition, by topic id or by name.
-func (s *Service) partition(byID bool, key partitionKey) (*replica.Partition, error) {
+func (s *Service) partition(byID bool, key ident.PartitionKey) (*replica.Partition, error) {
 	if byID {
-		return s.Replicas.PartitionByID(metadata.UUID(key.id), key.partition)
+		return s.Replicas.PartitionByID(key.TopicID, key.Partition)
 	}
-	return s.Replicas.Partition(key.topic, key.partition)
+	return s.Replicas.Partition(key.Topic, key.Partition)
 }
 
 // SessionState describes a session at one moment.

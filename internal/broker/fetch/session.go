@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/replica"
 
@@ -33,7 +34,7 @@ type session struct {
 	requestNo  int        // the number of the last request
 	view       view       // the request-wide parameters of the last request
 	closed     bool
-	partitions map[partitionKey]*sessionPartition
+	partitions map[ident.PartitionKey]*sessionPartition
 	lastTurn   int64
 	served     int // how many partitions had records in the last response
 
@@ -54,7 +55,7 @@ type view struct {
 // sessionPartition is a partition of a session: what the client asked for, and what the last response said.
 type sessionPartition struct {
 	session *session
-	key     partitionKey
+	key     ident.PartitionKey
 	turn    int64
 
 	position
@@ -76,7 +77,7 @@ type sessionPartition struct {
 }
 
 func newSession(byID bool, followerID int32) *session {
-	return &session{byID: byID, followerID: followerID, epoch: 1, partitions: make(map[partitionKey]*sessionPartition)}
+	return &session{byID: byID, followerID: followerID, epoch: 1, partitions: make(map[ident.PartitionKey]*sessionPartition)}
 }
 
 // joinSession finds the session of a request and updates it, or notes that the response may create one.
@@ -170,10 +171,10 @@ func nextEpoch(epoch int32) int32 {
 }
 
 // setPosition stores the position that a request sends for a partition, which may be new. The caller holds s.mu.
-func (s *session) setPosition(key partitionKey, at position) {
+func (s *session) setPosition(key ident.PartitionKey, at position) {
 	p := s.partitions[key]
 	if p == nil {
-		key.topic = strings.Clone(key.topic)
+		key.Topic = strings.Clone(key.Topic)
 		p = s.add(key)
 	}
 	p.position = at
@@ -184,7 +185,7 @@ func (s *session) setPosition(key partitionKey, at position) {
 }
 
 // add adds a partition, which the next request reads.
-func (s *session) add(key partitionKey) *sessionPartition {
+func (s *session) add(key ident.PartitionKey) *sessionPartition {
 	p := &sessionPartition{session: s, key: key}
 	s.partitions[key] = p
 	s.size.Add(1)
@@ -199,7 +200,7 @@ func (s *session) moveLast(p *sessionPartition) {
 	p.turn = s.lastTurn
 }
 
-func (s *session) remove(key partitionKey) {
+func (s *session) remove(key ident.PartitionKey) {
 	p := s.partitions[key]
 	if p == nil {
 		return

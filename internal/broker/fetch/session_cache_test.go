@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -18,7 +20,7 @@ func TestFetchSessionEviction(t *testing.T) {
 	create := func(partitions int32) int32 {
 		s := newSession(false, noFollower)
 		for i := range partitions {
-			s.add(partitionKey{topic: "t", partition: i})
+			s.add(ident.PartitionKey{Topic: "t", Partition: i})
 		}
 		return c.create(false, int(partitions), func() *session { return s })
 	}

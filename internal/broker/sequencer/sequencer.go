@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/broker/protocol"
+	"gregor/internal/broker/response"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
@@ -29,12 +29,12 @@ type Partition interface {
 type Sequencer struct {
 	topic string
 	find  func(topicID metadata.UUID) (Partition, error)
-	turns *turns
+	turns turns
 }
 
 // New returns a Sequencer that appends only to the topic of this name. find returns partition 0 of a topic.
 func New(topic string, find func(topicID metadata.UUID) (Partition, error)) *Sequencer {
-	return &Sequencer{topic: topic, find: find, turns: newTurns()}
+	return &Sequencer{topic: topic, find: find}
 }
 
 // Serve answers a request. It blocks for up to Timeout.
@@ -109,7 +109,7 @@ func codeOf(err error) *kerr.Error {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return kerr.RequestTimedOut
 	}
-	code, _ := protocol.KafkaError(err)
+	code, _ := response.KafkaError(err)
 	if code == kerr.FencedLeaderEpoch {
 		return kerr.NotLeaderForPartition
 	}

@@ -40,21 +40,21 @@ type Push struct {
 
 type instance struct {
 	Push
-	order
-	orderFrom   int   // the Receiver.version that demand was computed from, plus one; 0 if not computed yet
-	askedMs     int64 // the time of the last accepted GetTelemetrySubscriptions
-	heardMs     int64
-	mayPush     bool // the next push may come early, because clients randomize the time of their first push
-	mustAsk     bool // the client must fetch its subscription again, and is not throttled for that
-	terminating bool
+	demand
+	demandVersion int   // the Receiver.version that demand was computed from, plus one; 0 if not computed yet
+	askedMs       int64 // the time of the last accepted GetTelemetrySubscriptions
+	lastSeenMs    int64
+	mayPush       bool // the next push may come early, because clients randomize the time of their first push
+	mustAsk       bool // the client must fetch its subscription again, and is not throttled for that
+	terminating   bool
 }
 
 func (in *instance) size() int {
 	return 1024 + len(in.ID) + len(in.Software) + len(in.Version) + len(in.Principal) + cap(in.Metrics)
 }
 
-func (in *instance) isGone(nowMs int64) bool {
-	return nowMs-in.heardMs > max(60_000, 3*int64(in.intervalMs))
+func (in *instance) isExpired(nowMs int64) bool {
+	return nowMs-in.lastSeenMs > max(60_000, 3*int64(in.intervalMs))
 }
 
 // Subscribe replaces the subscriptions. A client learns of the change with its next request.
@@ -78,15 +78,15 @@ func (r *Receiver) HasSubscriptions() bool {
 func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
 	r.mu.Lock()
 	in := r.instance(c, nowMs)
-	for in.orderFrom != r.version+1 {
+	for in.demandVersion != r.version+1 {
 		client, subscriptions, version := in.Client, r.subscriptions, r.version
 		r.mu.Unlock()
-		o := orderFor(&client, subscriptions)
+		o := demandFor(&client, subscriptions)
 		r.mu.Lock()
 		in = r.instance(c, nowMs) // the client may have been evicted while r.mu was unlocked
-		in.orderFrom = version + 1
+		in.demandVersion = version + 1
 		if o.id != in.id {
-			in.order = o
+			in.demand = o
 			in.mayPush = true
 			in.mustAsk = true
 		}
@@ -98,7 +98,7 @@ func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
 // unknown client, which may have obtained its subscription from another broker. The caller holds
 // r.mu.
 func (r *Receiver) instance(c Client, nowMs int64) *instance {
-	for e := r.byAge.Front(); e != nil && (r.bytes > maxKeptBytes || e.Value.(*instance).isGone(nowMs)); e = r.byAge.Front() {
+	for e := r.byAge.Front(); e != nil && (r.bytes > maxKeptBytes || e.Value.(*instance).isExpired(nowMs)); e = r.byAge.Front() {
 		old := r.byAge.Remove(e).(*instance)
 		r.bytes -= old.size()
 		delete(r.instances, old.Instance)
@@ -114,7 +114,7 @@ func (r *Receiver) instance(c Client, nowMs int64) *instance {
 	e := r.instances[c.Instance]
 	r.byAge.MoveToBack(e)
 	in := e.Value.(*instance)
-	in.heardMs = nowMs
+	in.lastSeenMs = nowMs
 	return in
 }
 
@@ -184,7 +184,7 @@ func (r *Receiver) Latest(nowMs int64) (all []Push) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for e := r.byAge.Front(); e != nil; e = e.Next() {
-		if in := e.Value.(*instance); len(in.Metrics) > 0 && !in.isGone(nowMs) {
+		if in := e.Value.(*instance); len(in.Metrics) > 0 && !in.isExpired(nowMs) {
 			all = append(all, in.Push)
 		}
 	}

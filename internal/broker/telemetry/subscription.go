@@ -76,14 +76,14 @@ const defaultIntervalMs = 300_000
 
 // demand is the union of all subscriptions that match one client. Every broker computes the same id
 // for it.
-type order struct {
+type demand struct {
 	id         int32
 	metrics    []string
 	intervalMs int32
 }
 
-func orderFor(c *Client, all []Subscription) order {
-	o := order{intervalMs: defaultIntervalMs}
+func demandFor(c *Client, all []Subscription) demand {
+	o := demand{intervalMs: defaultIntervalMs}
 	for _, s := range all {
 		if s.matches(c) {
 			o.metrics, o.intervalMs = append(o.metrics, s.metrics...), min(o.intervalMs, s.intervalMs)

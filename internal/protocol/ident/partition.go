@@ -34,6 +34,19 @@ func (p TopicIDPartition) Compare(q TopicIDPartition) int {
 	return cmp.Or(bytes.Compare(p.TopicID[:], q.TopicID[:]), cmp.Compare(p.Partition, q.Partition))
 }
 
+// PartitionKey identifies a partition as a Produce or Fetch request does: by topic name in older
+// versions, and by topic id in newer versions. The unused field is zero.
+type PartitionKey struct {
+	Topic     string
+	TopicID   UUID
+	Partition int32
+}
+
+// SameTopic reports whether two keys refer to the same topic.
+func (k *PartitionKey) SameTopic(other *PartitionKey) bool {
+	return k.Topic == other.Topic && k.TopicID == other.TopicID
+}
+
 // SortedPartitions returns the keys of a map in the order of [TopicPartition.Compare].
 func SortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
 	keys := slices.AppendSeq(make([]TopicPartition, 0, len(m)), maps.Keys(m))

@@ -15,6 +15,8 @@ const (
 	Latest = -1
 	// Earliest selects the log start offset.
 	Earliest = -2
+	// MaxTimestamp selects the local record with the highest timestamp (KIP-734).
+	MaxTimestamp = -3
 	// EarliestLocal selects the first offset on the broker's own disk (KIP-405).
 	EarliestLocal = -4
 	// LatestTiered selects the last offset in remote storage (KIP-1005).

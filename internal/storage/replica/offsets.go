@@ -5,10 +5,6 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// MaxTimestamp is the ListOffsets timestamp that selects the local record with the highest
-// timestamp (KIP-734). Package request defines the other special timestamps.
-const MaxTimestamp int64 = -3
-
 // Isolation limits which records an offset lookup sees.
 type Isolation int8
 
@@ -84,7 +80,7 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 		return noOffset, p.errorf(ErrOffsetNotAvailable)
 	case timestamp == request.Latest:
 		return OffsetInfo{limit, -1, ld.epoch}, nil
-	case timestamp == MaxTimestamp:
+	case timestamp == request.MaxTimestamp:
 		found.Offset, found.Timestamp, found.LeaderEpoch, err = l.MaxTimestampOffset()
 	case timestamp < 0:
 		return noOffset, nil

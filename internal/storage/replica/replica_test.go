@@ -362,7 +362,7 @@ func TestNewLeaderHoldsBackOffsets(t *testing.T) {
 			t.Errorf("%d before the followers fetched: %+v, %v", timestamp, got, err)
 		}
 	}
-	for _, timestamp := range []int64{101, 201, MaxTimestamp} {
+	for _, timestamp := range []int64{101, 201, request.MaxTimestamp} {
 		_, err := p.ListOffset(timestamp, ReadUncommitted, NoEpoch)
 		wantErr(t, fmt.Sprint(timestamp, " before the followers fetched"), err, ErrOffsetNotAvailable)
 	}

@@ -91,7 +91,7 @@ func TestOffsetLookupsCoverTheRemoteTier(t *testing.T) {
 	want("the local start", request.EarliestLocal, 4, 0)
 	want("the last copied offset", request.LatestTiered, 5, 0)
 	want("the first offset to copy", request.EarliestPendingUpload, 6, 1)
-	want("the largest timestamp", MaxTimestamp, 8, 1)
+	want("the largest timestamp", request.MaxTimestamp, 8, 1)
 	want("a remote time", w.timeOf(1), 1, 0)
 	want("a local time", w.timeOf(7), 7, 1)
 	want("a time after all records", w.timeOf(9), -1, -1)

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
+	"gregor/internal/base/properties"
 	"gregor/internal/zookeeper/proto"
 )
 
@@ -113,11 +115,7 @@ func ParseConnectString(s string) (servers []string, chroot string, err error) {
 			}
 		}
 	}
-	for _, h := range strings.Split(hosts, ",") {
-		h = strings.TrimSpace(h)
-		if h == "" {
-			continue
-		}
+	for _, h := range properties.List(hosts) {
 		if _, _, err := net.SplitHostPort(h); err != nil {
 			h = net.JoinHostPort(strings.Trim(h, "[]"), "2181")
 		}
@@ -243,7 +241,7 @@ func (c *Client) Failure() error {
 }
 
 // shouldReconnect reports whether the session is still open and Close has not been called.
-func (c *Client) goesOn() bool {
+func (c *Client) shouldReconnect() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.state <= Connected && !c.closing
@@ -268,11 +266,11 @@ func (c *Client) run(ctx context.Context) {
 		if err == nil {
 			tried = -1
 			c.read(ctx, conn)
-			if c.goesOn() && ctx.Err() == nil {
+			if c.shouldReconnect() && ctx.Err() == nil {
 				c.event(Event{State: Connecting, Kind: "None"})
 			}
 		}
-		if ctx.Err() != nil || !c.goesOn() {
+		if ctx.Err() != nil || !c.shouldReconnect() {
 			c.end(Closed)
 			return
 		}
@@ -281,10 +279,7 @@ func (c *Client) run(ctx context.Context) {
 			c.failAll(proto.ConnectionLoss)
 			c.mu.Unlock()
 		}
-		select {
-		case <-time.After(reconnectPause):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, reconnectPause)
 	}
 }
 
@@ -298,14 +293,14 @@ func (c *Client) connect(ctx context.Context, server string) (net.Conn, error) {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
-	if err := c.shakeHands(conn); err != nil {
+	if err := c.handshake(conn); err != nil {
 		_ = conn.Close()
 		return nil, err
 	}
 	return conn, nil
 }
 
-func (c *Client) shakeHands(conn net.Conn) error {
+func (c *Client) handshake(conn net.Conn) error {
 	_ = conn.SetDeadline(time.Now().Add(min(c.timeout, 10*time.Second)))
 	hello := proto.ConnectRequest{LastZxidSeen: c.lastZxid, TimeoutMs: int32(c.timeout.Milliseconds()), SessionID: c.session, Password: c.password, HasReadOnly: true}
 	frame := hello.Append(make([]byte, 4))
@@ -368,7 +363,7 @@ func (c *Client) read(ctx context.Context, conn net.Conn) {
 		_ = conn.SetReadDeadline(time.Now().Add(c.timeout * 2 / 3))
 		body, err := readFrame(conn)
 		if err == nil {
-			err = c.take(body)
+			err = c.handleMessage(body)
 		}
 		if err != nil {
 			break
@@ -405,7 +400,7 @@ func (c *Client) ping(ctx context.Context) {
 }
 
 // handleMessage handles one reply or watch event from the server.
-func (c *Client) take(body []byte) error {
+func (c *Client) handleMessage(body []byte) error {
 	d := proto.NewDecoder(body)
 	h := d.ReplyHeader()
 	if err := d.Err(); err != nil {

@@ -34,7 +34,7 @@ func (d *Decoder) multi(op Op) *MultiRequest {
 		}
 		r := d.part(h.op)
 		if c, ok := r.(*CreateRequest); ok && d.err == nil {
-			c.settleType(d)
+			c.normalizeType(d)
 		}
 		m.Ops = append(m.Ops, r)
 	}
@@ -43,7 +43,7 @@ func (d *Decoder) multi(op Op) *MultiRequest {
 
 // normalizeType sets the type of a create inside a multi as ZooKeeper's Op.Create does. The mode
 // determines the operation, regardless of the header. Unknown flags make the whole multi malformed.
-func (r *CreateRequest) settleType(d *Decoder) {
+func (r *CreateRequest) normalizeType(d *Decoder) {
 	switch r.Flags {
 	case ModePersistent, ModeEphemeral, ModePersistentSequential, ModeEphemeralSequential:
 		if r.Type != OpCreate2 {

@@ -134,7 +134,7 @@ func (e *entryReader) at(pos int64) (txn []byte, n int64, why string, err error)
 
 // findValidEntry searches byte by byte for a valid entry at or after from, and returns its position
 // and zxid.
-func (e *entryReader) following(from int64) (at, zxid int64, ok bool, err error) {
+func (e *entryReader) findValidEntry(from int64) (at, zxid int64, ok bool, err error) {
 	const step = 1 << 18
 	for pos := from; pos < e.size; {
 		chunk, err := e.r.bytes(pos, min(step, e.size-pos))
@@ -168,7 +168,7 @@ const sectorBytes = 512
 // of its preallocation. In the first sector only the bytes at and after from count, because older
 // transactions may precede them. Up to four zero bytes prove nothing, since every entry starts with
 // four zeros.
-func (e *entryReader) missing(from, to int64) (bool, error) {
+func (e *entryReader) hasUnwrittenSector(from, to int64) (bool, error) {
 	for from < to {
 		end := min((from/sectorBytes+1)*sectorBytes, e.size)
 		b, err := e.r.bytes(from, end-from)

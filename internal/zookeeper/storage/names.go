@@ -18,8 +18,8 @@ const (
 	gzSuffix       = ".gz"
 )
 
-// named is a file with a zxid in its name.
-type named struct {
+// zxidFile is a file with a zxid in its name.
+type zxidFile struct {
 	path string
 	zxid int64
 }
@@ -35,12 +35,12 @@ func snapshotName(zxid int64, gzip bool) string {
 }
 
 // list returns the files with a prefix, sorted by zxid. It ignores files with other names.
-func list(fsys vfs.FS, dir, prefix string) ([]named, error) {
+func list(fsys vfs.FS, dir, prefix string) ([]zxidFile, error) {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	var files []named
+	var files []zxidFile
 	for _, e := range entries {
 		rest, ok := strings.CutPrefix(e.Name(), prefix)
 		if !ok || e.IsDir() {
@@ -48,9 +48,9 @@ func list(fsys vfs.FS, dir, prefix string) ([]named, error) {
 		}
 		hex, _, _ := strings.Cut(rest, ".")
 		if zxid, err := strconv.ParseInt(hex, 16, 64); err == nil && zxid >= 0 {
-			files = append(files, named{filepath.Join(dir, e.Name()), zxid})
+			files = append(files, zxidFile{filepath.Join(dir, e.Name()), zxid})
 		}
 	}
-	slices.SortFunc(files, func(a, b named) int { return cmp.Compare(a.zxid, b.zxid) })
+	slices.SortFunc(files, func(a, b zxidFile) int { return cmp.Compare(a.zxid, b.zxid) })
 	return files, nil
 }

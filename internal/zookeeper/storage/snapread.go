@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash"
 	"hash/adler32"
 	"io"
 	"strings"
@@ -35,8 +36,7 @@ const maxStringBytes = maxTxnBytes
 // snapReader reads a snapshot as a stream.
 type snapReader struct {
 	r     *bufio.Reader
-	sums  interface{ Sum32() uint32 }
-	hash  io.Writer
+	sums  hash.Hash32
 	buf   []byte
 	nodes int
 }
@@ -68,8 +68,7 @@ func readSnapshot(fsys vfs.FS, path string, load Loader) (err error) {
 	case strings.HasSuffix(path, ".snappy"):
 		return errors.New("snapshots compressed with snappy are not supported; let ZooKeeper write one with another snapshot.compression.method")
 	}
-	sums := adler32.New()
-	r := &snapReader{r: bufio.NewReaderSize(src, snapshotBufferBytes), sums: sums, hash: sums}
+	r := &snapReader{r: bufio.NewReaderSize(src, snapshotBufferBytes), sums: adler32.New()}
 	if err := r.read(load); err != nil {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return fmt.Errorf("it ends after %d nodes", r.nodes)
@@ -107,7 +106,7 @@ func (r *snapReader) read(load Loader) error {
 	if err := r.tree(load); err != nil {
 		return err
 	}
-	if err := r.seal(); err != nil {
+	if err := r.verifyChecksum(); err != nil {
 		return err
 	}
 	return r.digest(load)
@@ -198,13 +197,13 @@ func (r *snapReader) digest(load Loader) error {
 		if _, err := r.string("digest"); err != nil { // a digest as text, in an old format that is not used any more
 			return err
 		}
-		return r.seal()
+		return r.verifyChecksum()
 	}
 	if b, err = r.bytes(8); err != nil {
 		return err
 	}
 	d.Value = proto.NewDecoder(b).Int64()
-	if err := r.seal(); err != nil {
+	if err := r.verifyChecksum(); err != nil {
 		return err
 	}
 	load.Digest(d)
@@ -212,7 +211,7 @@ func (r *snapReader) digest(load Loader) error {
 }
 
 // verifyChecksum reads a checksum and compares it with the checksum of all preceding data.
-func (r *snapReader) seal() error {
+func (r *snapReader) verifyChecksum() error {
 	have := uint64(r.sums.Sum32())
 	b, err := r.bytes(8)
 	if err != nil {
@@ -263,7 +262,7 @@ func (r *snapReader) bytes(n int) ([]byte, error) {
 			return nil, err
 		}
 	}
-	_, _ = r.hash.Write(r.buf)
+	_, _ = r.sums.Write(r.buf)
 	return r.buf, nil
 }
 

@@ -1,10 +1,11 @@
 package storage
 
 import (
+	"bufio"
 	"compress/gzip"
 	"encoding/binary"
+	"hash"
 	"hash/adler32"
-	"io"
 	"path/filepath"
 
 	"gregor/internal/base/vfs"
@@ -48,37 +49,26 @@ func AppendNode(b []byte, n *Node) []byte {
 
 // SnapshotWriter writes a snapshot. It becomes visible only when Finish has returned.
 type SnapshotWriter struct {
-	fs        vfs.FS
-	tmp, path string
-	wait      func(zxid int64) error
-	file      vfs.File
-	pos       int64
-	out       io.Writer // file, or zip on top of it
-	zip       *gzip.Writer
-	buf       []byte
-	sums      interface {
-		io.Writer
-		Sum32() uint32
-	}
+	wait func(zxid int64) error // blocks until the log is synced up to zxid
+	file *vfs.AtomicFile
+	zip  *gzip.Writer  // nil if the snapshot is not compressed
+	out  *bufio.Writer // writes to zip if that is set, and otherwise to file
+	sums hash.Hash32
 }
 
 const snapshotBufferBytes = 1 << 16
 
 // newSnapshot starts a snapshot of the tree after a zxid. It may include effects of later transactions.
 func newSnapshot(fsys vfs.FS, dir string, zxid int64, zip bool, wait func(int64) error) (*SnapshotWriter, error) {
-	name := snapshotName(zxid, zip)
-	w := &SnapshotWriter{fs: fsys, wait: wait, tmp: filepath.Join(dir, tmpPrefix+name), path: filepath.Join(dir, name), sums: adler32.New()}
-	f, err := fsys.Create(w.tmp)
+	file, err := vfs.CreateAtomic(fsys, filepath.Join(dir, snapshotName(zxid, zip)), vfs.AtomicOptions{Prefix: tmpPrefix})
 	if err != nil {
 		return nil, err
 	}
-	w.file = f
-	w.out = (*fileWriter)(w)
+	w := &SnapshotWriter{wait: wait, file: file, out: bufio.NewWriterSize(file, snapshotBufferBytes), sums: adler32.New()}
 	if zip {
-		w.zip = gzip.NewWriter(w.out)
-		w.out = w.zip
+		w.zip = gzip.NewWriter(file)
+		w.out.Reset(w.zip)
 	}
-	w.buf = make([]byte, 0, snapshotBufferBytes)
 	_, err = w.Write(appendFileHeader(nil, snapshotMagic, snapDatabase))
 	if err != nil {
 		w.Abort()
@@ -87,55 +77,26 @@ func newSnapshot(fsys vfs.FS, dir string, zxid int64, zip bool, wait func(int64)
 	return w, nil
 }
 
-// fileWriter appends to the file.
-type fileWriter SnapshotWriter
-
-func (w *fileWriter) Write(p []byte) (int, error) {
-	n, err := w.file.WriteAt(p, w.pos)
-	w.pos += int64(n)
-	return n, err
-}
-
 // Write appends parts of the body in order: sessions, lists of ACLs, nodes.
 func (w *SnapshotWriter) Write(p []byte) (int, error) {
 	_, _ = w.sums.Write(p)
-	if len(w.buf)+len(p) > cap(w.buf) {
-		if err := w.flush(); err != nil {
-			return 0, err
-		}
-	}
-	if len(p) > cap(w.buf) {
-		return w.out.Write(p)
-	}
-	w.buf = append(w.buf, p...)
-	return len(p), nil
+	return w.out.Write(p)
 }
 
-func (w *SnapshotWriter) flush() error {
-	_, err := w.out.Write(w.buf)
-	w.buf = w.buf[:0]
-	return err
-}
-
-func (w *SnapshotWriter) seal() error {
+func (w *SnapshotWriter) writeChecksum() error {
 	b := binary.BigEndian.AppendUint64(nil, uint64(w.sums.Sum32()))
 	_, err := w.Write(proto.AppendString(b, "/"))
 	return err
 }
 
-// Finish writes the end and the digest, if there is one, and makes the snapshot durable. Nodes may include effects of
-// transactions up to last. Finish waits until these are on disk: otherwise a crash could leave effects of lost
-// transactions.
-func (w *SnapshotWriter) Finish(last int64, d *Digest) (err error) {
-	defer func() {
-		if err != nil {
-			w.Abort()
-		}
-	}()
+// Finish writes the end marker and the digest, unless d is nil, and publishes the snapshot durably.
+// last is the newest transaction whose effects the nodes may include.
+func (w *SnapshotWriter) Finish(last int64, d *Digest) error {
+	defer w.Abort()
 	if _, err := w.Write(proto.AppendString(nil, "/")); err != nil {
 		return err
 	}
-	if err := w.seal(); err != nil {
+	if err := w.writeChecksum(); err != nil {
 		return err
 	}
 	if d != nil {
@@ -145,11 +106,11 @@ func (w *SnapshotWriter) Finish(last int64, d *Digest) (err error) {
 		if _, err := w.Write(b); err != nil {
 			return err
 		}
-		if err := w.seal(); err != nil {
+		if err := w.writeChecksum(); err != nil {
 			return err
 		}
 	}
-	if err := w.flush(); err != nil {
+	if err := w.out.Flush(); err != nil {
 		return err
 	}
 	if w.zip != nil {
@@ -157,28 +118,12 @@ func (w *SnapshotWriter) Finish(last int64, d *Digest) (err error) {
 			return err
 		}
 	}
-	if err := w.file.Sync(); err != nil {
-		return err
-	}
-	if err := w.wait(last); err != nil {
-		return err
-	}
-	f := w.file
-	w.file = nil
-	if err := f.Close(); err != nil {
-		return err
-	}
-	if err := w.fs.Rename(w.tmp, w.path); err != nil {
-		return err
-	}
-	return w.fs.SyncDir(filepath.Dir(w.path))
+	// The log must be durable up to last before the snapshot gets its name. The snapshot may
+	// contain only a part of a transaction, such as one node of a multi, and relies on the replay
+	// to complete it. If a crash lost that transaction from the log, the partial effect would stay
+	// in the tree, and the zxid would be assigned again.
+	return w.file.CommitAfter(func() error { return w.wait(last) })
 }
 
 // Abort deletes an unfinished snapshot. After Finish it does nothing.
-func (w *SnapshotWriter) Abort() {
-	if w.file != nil {
-		_ = w.file.Close()
-		w.file = nil
-		_ = w.fs.Remove(w.tmp)
-	}
-}
+func (w *SnapshotWriter) Abort() { w.file.Abort() }

@@ -36,8 +36,8 @@ type Store struct {
 	logDir    string
 	locks     []io.Closer
 	w         *writer
-	last      int64 // zxid of the last loaded transaction
-	found     []end // ends of the logs that Load has read
+	last      int64    // zxid of the last loaded transaction
+	found     []logEnd // ends of the logs that Load has read
 	txnLoaded int
 }
 
@@ -141,7 +141,7 @@ func (s *Store) sweep() error {
 // the number of transactions. fresh says that the directory was empty: then the server must write a snapshot before
 // its first transaction, because ZooKeeper does not open logs without a snapshot.
 func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int, fresh bool, err error) {
-	if err := s.settleDirs(); err != nil {
+	if err := s.syncDirs(); err != nil {
 		return 0, 0, false, err
 	}
 	snapshots, err := list(s.o.FS, s.snapDir, snapshotPrefix)
@@ -171,7 +171,7 @@ func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int
 	// The loaded transactions must be durable before the writer starts. Suppose that the previous
 	// process was killed before it synced transaction 7, and this process read 7 from the page
 	// cache and acknowledged 8 in a new file. A power failure would then leave 8 without 7.
-	if err := s.settleLogs(); err != nil {
+	if err := s.syncLogs(); err != nil {
 		return 0, 0, false, err
 	}
 	s.w = newWriter(s.o.FS, s.logDir, s.o.PreAllocBytes, s.last, s.o.Durable, s.o.Failed)
@@ -180,14 +180,14 @@ func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int
 
 // loadSnapshot tries the snapshots, starting with the newest. If none is valid, the logs may still be complete from
 // the first transaction on.
-func (s *Store) loadSnapshot(snapshots []named, load Loader) (from int64, found bool, err error) {
+func (s *Store) loadSnapshot(snapshots []zxidFile, load Loader) (from int64, found bool, err error) {
 	var bad []error
 	for i := len(snapshots) - 1; i >= 0; i-- {
 		f := snapshots[i]
 		load.Begin(f.zxid)
 		err := readSnapshot(s.o.FS, f.path, load)
 		if err == nil {
-			return f.zxid, true, settleSnapshot(s.o.FS, f.path)
+			return f.zxid, true, syncSnapshot(s.o.FS, f.path)
 		}
 		bad = append(bad, err)
 		s.o.Logger.Warn("a snapshot is invalid; trying the previous one, which takes longer", "error", err.Error())
@@ -226,8 +226,8 @@ func (s *Store) loadLog(ctx context.Context, path string, last bool, load Loader
 	for {
 		txn, err := r.next()
 		if errors.Is(err, errTail) {
-			s.found = append(s.found, end{path: path, at: r.pos, size: size, last: lastBytes})
-			return s.tail(path, r, last, err)
+			s.found = append(s.found, logEnd{path: path, at: r.pos, size: size, last: lastBytes})
+			return s.checkTail(path, r, last, err)
 		}
 		if err != nil {
 			return fmt.Errorf("%s at byte %d: %w", path, r.pos, err)
@@ -264,12 +264,12 @@ func follows(zxid, last int64) bool {
 // checkTail examines a file after its last readable transaction. An incomplete write is acceptable.
 // If valid transactions follow, they may have been acknowledged, so checkTail returns ErrDamaged,
 // unless a power failure explains the gap.
-func (s *Store) tail(path string, r *entryReader, last bool, why error) error {
-	at, zxid, ok, err := r.following(r.pos + 1)
+func (s *Store) checkTail(path string, r *entryReader, last bool, why error) error {
+	at, zxid, ok, err := r.findValidEntry(r.pos + 1)
 	// Only the newest log can have a torn batch, because a log is synced before the next log is
 	// created.
 	if err == nil && ok && last {
-		ok, err = s.torn(path, r, at)
+		ok, err = s.gapIsDamage(path, r, at)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
@@ -287,12 +287,12 @@ func (s *Store) tail(path string, r *entryReader, last bool, why error) error {
 // transactions of the batch may be on disk without earlier transactions. Nothing of that batch was
 // acknowledged, so it can be dropped. Such a gap contains an unwritten sector, and no entry starts
 // more than batchBytes after it. Apache ZooKeeper ends a log at any gap.
-func (s *Store) torn(path string, r *entryReader, at int64) (damage bool, err error) {
-	missing, err := r.missing(r.pos, at)
+func (s *Store) gapIsDamage(path string, r *entryReader, at int64) (damage bool, err error) {
+	missing, err := r.hasUnwrittenSector(r.pos, at)
 	if err != nil || !missing {
 		return true, err
 	}
-	_, _, farther, err := r.following(r.pos + batchBytes)
+	_, _, farther, err := r.findValidEntry(r.pos + batchBytes)
 	if err == nil && !farther {
 		s.o.Logger.Warn("dropped transactions that were partly written before a power failure; none of them was acknowledged", "file", path, "byte", r.pos)
 	}

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"bytes"
+	"slices"
 
 	"gregor/internal/zookeeper/proto"
 )
@@ -86,10 +87,7 @@ func (t *Tree) apply(h proto.TxnHeader, txn proto.Txn) Result {
 
 func (t *Tree) multi(r *Result, h proto.TxnHeader, txn *proto.MultiTxn) {
 	r.Parts = make([]Result, 0, len(txn.Parts))
-	failed := false
-	for _, p := range txn.Parts {
-		failed = failed || p.Type == proto.OpError
-	}
+	failed := slices.ContainsFunc(txn.Parts, func(p proto.TxnPart) bool { return p.Type == proto.OpError })
 	for _, p := range txn.Parts {
 		part := h
 		part.Type = p.Type

@@ -127,7 +127,7 @@ func (o *Options) matches(id proto.ID, expr string) bool {
 // resolveACL converts a requested ACL to the ACL that is stored, like ZooKeeper's
 // PrepRequestProcessor.fixupACL. It removes duplicates, and replaces the scheme auth by the
 // client's identities. It returns InvalidACL for an empty list or an invalid entry.
-func (o *Options) settleACL(acl []proto.ACL, ids []proto.ID) ([]proto.ACL, proto.Code) {
+func (o *Options) resolveACL(acl []proto.ACL, ids []proto.ID) ([]proto.ACL, proto.Code) {
 	if len(acl) == 1 && acl[0].ID == (proto.ID{Scheme: "world", ID: "anyone"}) {
 		return acl, proto.OK // the usual case
 	}
@@ -185,8 +185,7 @@ func (o *Options) settleACL(acl []proto.ACL, ids []proto.ID) ([]proto.ACL, proto
 // validDigest reports whether expr has the form user:hash. Like Java's String.split, it ignores
 // trailing colons and accepts an empty user.
 func validDigest(expr string) bool {
-	user, hash, found := strings.Cut(strings.TrimRight(expr, ":"), ":")
-	_ = user
+	_, hash, found := strings.Cut(strings.TrimRight(expr, ":"), ":")
 	return found && hash != "" && !strings.Contains(hash, ":")
 }
 

@@ -50,7 +50,7 @@ func TestIPExpressions(t *testing.T) {
 		{"::1", "::1", false, false},
 	} {
 		acl := []proto.ACL{{Perms: proto.PermRead, ID: proto.ID{Scheme: "ip", ID: c.expr}}}
-		if _, code := new(Options).settleACL(acl, nil); (code == proto.OK) != c.valid {
+		if _, code := new(Options).resolveACL(acl, nil); (code == proto.OK) != c.valid {
 			t.Errorf("%q: %s", c.expr, code)
 		}
 		var o Options
@@ -92,15 +92,15 @@ func TestLogins(t *testing.T) {
 		{Scheme: "x509", ID: "CN=app, O=Example"}: proto.OK, {Scheme: "x509", ID: `CN=a\,b+UID=1,O="x,y"`}: proto.OK, {Scheme: "x509", ID: "app"}: proto.InvalidACL,
 		{Scheme: "x509", ID: `CN=a\`}: proto.OK, {Scheme: "x509", ID: "CN=a,b"}: proto.InvalidACL,
 	} {
-		if _, code := o.settleACL(acl(id.Scheme, id.ID), nil); code != want {
+		if _, code := o.resolveACL(acl(id.Scheme, id.ID), nil); code != want {
 			t.Errorf("%v: %v", id, code)
 		}
-		if _, code := new(Options).settleACL(acl(id.Scheme, id.ID), nil); code != proto.InvalidACL {
+		if _, code := new(Options).resolveACL(acl(id.Scheme, id.ID), nil); code != proto.InvalidACL {
 			t.Errorf("%v without a provider: %v", id, code)
 		}
 	}
 	// auth stands for every login of the client.
-	mine, code := o.settleACL(acl("auth", ""), append(o.Login([]proto.ID{IPID("::1")}, "ann"), o.Certificate(nil, "CN=a")...))
+	mine, code := o.resolveACL(acl("auth", ""), append(o.Login([]proto.ID{IPID("::1")}, "ann"), o.Certificate(nil, "CN=a")...))
 	if len(mine) != 2 || mine[0].ID.ID != "ann" || mine[1].ID.ID != "CN=a" || code != proto.OK {
 		t.Errorf("%v, %v", mine, code)
 	}
@@ -132,7 +132,7 @@ func TestLongACLDoesNotStallTheServer(t *testing.T) {
 		acl[i] = proto.ACL{Perms: int32(i), ID: proto.ID{Scheme: "world", ID: "anyone"}}
 	}
 	began := time.Now()
-	got, code := new(Options).settleACL(append(acl, acl[0]), nil)
+	got, code := new(Options).resolveACL(append(acl, acl[0]), nil)
 	if took := time.Since(began); code != proto.OK || len(got) != len(acl) || took > 5*time.Second {
 		t.Errorf("got %d entries and %v after %v, want %d entries and Ok within 5s", len(got), code, took, len(acl))
 	}

@@ -71,14 +71,14 @@ type view struct {
 	o Origin
 	// overlay contains the nodes that the preceding operations of a multi have changed, by path. It
 	// is nil outside a multi.
-	over map[string]state
+	overlay map[string]state
 }
 
 func (v *view) get(path string) (state, bool) {
 	if path == "/" {
 		path = ""
 	}
-	if s, ok := v.over[path]; ok {
+	if s, ok := v.overlay[path]; ok {
 		return s, !s.gone
 	}
 	n := v.t.find(path)
@@ -92,13 +92,13 @@ func (v *view) get(path string) (state, bool) {
 }
 
 func (v *view) set(path string, s state) {
-	if v.over == nil {
+	if v.overlay == nil {
 		return
 	}
 	if path == "/" {
 		path = ""
 	}
-	v.over[path] = s
+	v.overlay[path] = s
 }
 
 func (v *view) allowed(s state, perm int32) bool { return v.t.opts.Allowed(s.acl, perm, v.o.Auth) }
@@ -218,7 +218,7 @@ func (v *view) setACL(req *proto.SetACLRequest) (proto.Txn, proto.Code) {
 	if !ValidPath(req.Path) {
 		return nil, proto.BadArguments
 	}
-	acl, code := v.t.opts.settleACL(req.ACL, v.o.Auth)
+	acl, code := v.t.opts.resolveACL(req.ACL, v.o.Auth)
 	if code != proto.OK {
 		return nil, code
 	}
@@ -236,7 +236,7 @@ func (v *view) setACL(req *proto.SetACLRequest) (proto.Txn, proto.Code) {
 
 // multi decides the parts in order, each with the results of the earlier ones. It stops at the first part that fails.
 func (v *view) multi(req *proto.MultiRequest) (proto.Txn, proto.Code) {
-	v.over = map[string]state{}
+	v.overlay = map[string]state{}
 	m := &proto.MultiTxn{Parts: make([]proto.TxnPart, 0, len(req.Ops))}
 	failed := false
 	for _, op := range req.Ops {

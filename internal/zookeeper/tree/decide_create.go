@@ -37,7 +37,7 @@ func (v *view) create(req *proto.CreateRequest) (proto.Txn, proto.Code) {
 	if !hasParent(path) {
 		return nil, proto.BadArguments
 	}
-	acl, code := v.t.opts.settleACL(req.ACL, v.o.Auth)
+	acl, code := v.t.opts.resolveACL(req.ACL, v.o.Auth)
 	if code != proto.OK {
 		return nil, code
 	}

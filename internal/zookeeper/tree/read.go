@@ -2,6 +2,7 @@ package tree
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/zookeeper/proto"
@@ -75,13 +76,7 @@ func (t *Tree) read(ws *Watches, req proto.Request, c Reader) (proto.Reply, prot
 	case *proto.GetEphemeralsRequest:
 		paths := t.Ephemerals(c.Session)
 		if prefix := strings.TrimSpace(req.Prefix); prefix != "" && prefix != "/" {
-			kept := paths[:0]
-			for _, p := range paths {
-				if strings.HasPrefix(p, req.Prefix) {
-					kept = append(kept, p)
-				}
-			}
-			paths = kept
+			paths = slices.DeleteFunc(paths, func(p string) bool { return !strings.HasPrefix(p, req.Prefix) })
 		}
 		return &proto.ChildrenReply{Children: paths}, proto.OK
 	case *proto.CheckRequest:

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -120,14 +121,7 @@ func (t *Tree) Sessions(yield func(id int64, timeoutMs int32) bool) {
 func (t *Tree) Ephemerals(session int64) []string { return sortedPaths(t.ephemerals[session]) }
 
 // EphemeralOwners returns the sorted ids of sessions that own ephemeral nodes.
-func (t *Tree) EphemeralOwners() []int64 {
-	all := make([]int64, 0, len(t.ephemerals))
-	for id := range t.ephemerals {
-		all = append(all, id)
-	}
-	slices.Sort(all)
-	return all
-}
+func (t *Tree) EphemeralOwners() []int64 { return slices.Sorted(maps.Keys(t.ephemerals)) }
 
 // Orphans returns sessions that own ephemeral nodes but are not open. Like ZooKeeper (ZooKeeperServer.loadData), a
 // server must close them after loading. Logs of this server never have any.

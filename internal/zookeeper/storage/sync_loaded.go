@@ -11,14 +11,14 @@ import (
 // must be on disk first.
 
 // logEnd describes where the valid transactions of a log file end.
-type end struct {
+type logEnd struct {
 	path     string
 	at, size int64 // end of the last transaction, and size of the file
 	last     int64 // size of the last transaction
 }
 
 // syncDirs makes the directory entries of the snapshots and logs durable.
-func (s *Store) settleDirs() error {
+func (s *Store) syncDirs() error {
 	if err := s.o.FS.SyncDir(s.snapDir); err != nil || s.snapDir == s.logDir {
 		return err
 	}
@@ -27,7 +27,7 @@ func (s *Store) settleDirs() error {
 
 // syncSnapshot syncs a snapshot that was loaded, because Apache ZooKeeper does not sync its
 // snapshots.
-func settleSnapshot(fsys vfs.FS, path string) error {
+func syncSnapshot(fsys vfs.FS, path string) error {
 	f, err := fsys.Reopen(path)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func settleSnapshot(fsys vfs.FS, path string) error {
 
 // syncLogs truncates each loaded log after its last valid transaction, and makes the rest durable.
 // The removed bytes were never acknowledged.
-func (s *Store) settleLogs() error {
+func (s *Store) syncLogs() error {
 	for _, e := range s.found {
 		f, err := s.o.FS.Reopen(e.path)
 		if err != nil {
