@@ -9,24 +9,28 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// AppendGuarded appends batches as the partition's leader: it gives them the next offsets and the leader epoch, in place, and
-// writes them at once. records may be changed and is not kept. Batches of origin Client are checked fully; those made in this
-// process are trusted.
+// AppendGuarded appends batches as the partition's leader. It assigns the next offsets and the
+// leader epoch in place, and writes all batches with one system call. It may modify records, but
+// does not retain it. Batches of origin Client are fully validated; batches built in this process
+// are trusted.
 //
-// The first batch of a transaction needs the guard that StartVerification returned; 0 is enough for a transaction that is open.
+// The first batch of a transaction needs the guard that StartVerification returned. The zero guard
+// is enough if the transaction is already open.
 //
-// With flush.messages=1 readers see the batches once they are on disk. That is when it returns, or later if OnFlushed was called:
-// then AppendInfo.Pending is set.
+// With flush.messages=1, readers see the batches only once they are durable, and AppendGuarded
+// waits for that. If OnFlushed has been called, AppendGuarded returns early instead, and sets
+// AppendInfo.Pending.
 //
-// Errors: those of record.ValidateProduced, ErrTooLarge, ErrTooLargeForSegment, the producer errors (ErrOutOfOrderSequence,
-// ErrInvalidProducerEpoch, ...), ErrInvalidTxnState if the guard is no longer valid, ErrNoSpace, ErrDirOffline, ErrClosed. After
-// an error nothing was appended, except after ErrDirOffline, when that is not known.
+// Errors: those of record.ValidateProduced and of package producer, ErrTooLarge,
+// ErrTooLargeForSegment, ErrInvalidTxnState if the guard is no longer valid, ErrNoSpace,
+// ErrDirOffline, ErrClosed. After ErrDirOffline or a failed flush, the batches may be in the log.
+// After any other error, nothing was appended.
 func (l *Log) AppendGuarded(records []byte, leaderEpoch int32, origin Origin, guard producer.Guard) (AppendInfo, error) {
 	return l.appendLeader(records, leaderEpoch, origin, nil, producer.AppendOptions{Guard: guard})
 }
 
-// AppendAt is AppendGuarded for batches of a client that must get a certain offset. The error is ErrUnexpectedOffset if the log ends
-// elsewhere.
+// AppendAt is like AppendGuarded with origin Client, but returns ErrUnexpectedOffset unless the log
+// ends exactly at offset.
 func (l *Log) AppendAt(records []byte, leaderEpoch int32, offset int64) (AppendInfo, error) {
 	return l.appendLeader(records, leaderEpoch, Client, &offset, producer.AppendOptions{})
 }
@@ -57,6 +61,8 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at 
 		return AppendInfo{}, fmt.Errorf("%w: the batch is for offset %d, but the log ends at %d", ErrUnexpectedOffset, *at, end)
 	}
 	stamped := cfg.LogAppendTime
+	// Load the configuration again under mu, so that appends see changes of flush.messages in the
+	// order in which they are written.
 	cfg = l.config.Load()
 	info := AppendInfo{FirstOffset: l.next, LogAppendTimeMs: -1}
 	if dup, found := l.findDuplicate(records, origin); found {
@@ -82,8 +88,10 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at 
 	return l.finishLeader(info, cfg)
 }
 
-// RefuseUnlessDuplicate answers a client's batch that must not be appended. If the log has it already, the answer is that of the first
-// time: its producer must not be told that it failed. The errors of an invalid batch come before refusal.
+// RefuseUnlessDuplicate returns refusal for a client's batch that must not be appended. If the
+// batch is a retry of a batch in the log, it returns the original offsets instead, because the
+// producer must not be told that a stored batch has failed. A validation error takes precedence
+// over refusal.
 func (l *Log) RefuseUnlessDuplicate(batch []byte, refusal error) (AppendInfo, error) {
 	cfg := l.config.Load()
 	if _, err := l.prepare(batch, cfg, Client, l.now().UnixMilli()); err != nil {
@@ -108,9 +116,9 @@ func (l *Log) AppendFollower(records []byte) (AppendInfo, error) {
 	return l.AppendFetched(records, math.MaxInt32)
 }
 
-// AppendFetched is AppendFollower of a response from the leader of an epoch. It stops before the first batch of a newer epoch.
-// Such a batch can be in the response: a leader that is deposed while it sends truncates its log and appends the batches of its
-// successor.
+// AppendFetched is like AppendFollower, but stops before the first batch whose epoch is newer than
+// leaderEpoch. A fetch response can contain such a batch if the leader was deposed while sending:
+// it truncates its log, and appends its successor's batches to the file that is being sent.
 func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, error) {
 	if err := l.hasRoom(records, Replication); err != nil {
 		return AppendInfo{}, err
@@ -201,7 +209,8 @@ func (l *Log) findDuplicate(records []byte, origin Origin) (producer.Batch, bool
 	return l.producers.Duplicate(b)
 }
 
-// answerDuplicate returns the offsets of the first time, once those records are as durable as the caller expects.
+// answerDuplicate returns the original offsets of a repeated batch. The original append may still
+// be waiting for its flush, so the duplicate must wait for that flush too.
 func (l *Log) answerDuplicate(info AppendInfo, dup producer.Batch, cfg *Config) (AppendInfo, error) {
 	info.FirstOffset, info.LastOffset = dup.LastOffset-int64(dup.OffsetDelta), dup.LastOffset
 	info.MaxTimestampMs, info.Duplicate = dup.TimestampMs, true
@@ -211,7 +220,8 @@ func (l *Log) answerDuplicate(info AppendInfo, dup producer.Batch, cfg *Config) 
 	return l.finishLeader(info, cfg)
 }
 
-// finishLeader is finish, but does not wait for the disk if OnFlushed was called.
+// finishLeader is like finish, but with flush.messages=1 it only schedules the flush if OnFlushed
+// has been called.
 func (l *Log) finishLeader(info AppendInfo, cfg *Config) (AppendInfo, error) {
 	if cfg.FlushMessages != 1 || info.LastOffset < l.RecoveryPoint() || l.flush.onFlushed.Load() == nil {
 		return l.finish(info, cfg)
@@ -232,14 +242,23 @@ func (l *Log) finish(info AppendInfo, cfg *Config) (AppendInfo, error) {
 	return info, nil
 }
 
-// write appends batches that have their offsets. mu is held.
+// write appends batches whose offsets are already assigned. mu is held.
+//
+// The write to the segment file is the commit point. Every step that can fail with a retriable
+// error comes before it, and changes nothing that a reader or a retrying producer can observe.
+// After it, the state in memory must follow the file, or the log goes offline.
 func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.AppendOptions, nowMs int64) error {
 	if len(records) > cfg.SegmentBytes {
 		return fmt.Errorf("%w: %d bytes, segment.bytes is %d", ErrTooLargeForSegment, len(records), cfg.SegmentBytes)
 	}
+	// This only stages the producers' new state. If that state were stored and the write then
+	// failed, the producer's retry would be acknowledged as a duplicate of records that do not
+	// exist.
 	if err := l.checkBatches(records, info, t); err != nil {
 		return err
 	}
+	// The topic id must be durable before the first record can be. Otherwise a power failure could
+	// leave records without an id, and a later topic of the same name would adopt them.
 	if err := l.syncID(); err != nil {
 		return l.writeFailed(err)
 	}
@@ -263,13 +282,17 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 		_, err = f.WriteAt(records, position)
 	}
 	if err != nil {
-		// Part of a batch may be in the file. The next append overwrites it; after a crash it is a torn write.
+		// Part of the batches may be in the file. Readers cannot see these bytes, because the size
+		// is not published. If the truncation fails too, the next append overwrites them, and
+		// tooLong makes the next roll or Close cut off the rest.
 		f.Truncate(position)
 		s.zeroedTo, s.tooLong = 0, true
 		f.release()
 		return l.writeFailed(err)
 	}
 	f.release()
+	// Readers take no lock of the log, so everything that describes the new records is updated
+	// before they become visible: the leader epochs, the indexes and the aborted transactions.
 	l.assignEpochs(records)
 	s.written = position + int64(len(records))
 	if position == 0 {
@@ -291,25 +314,31 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 		l.Fail(err)
 		return l.Err()
 	}
+	// Publish the first unstable offset before the end offset. The high watermark can pass the new
+	// records as soon as they are visible, and a read_committed consumer would otherwise get the
+	// records of a transaction that this append has just opened.
 	l.publishTxns()
+	// With flush.messages=1 the flush publishes the records, so that no consumer or follower sees a
+	// record that a power failure could still take from this replica.
 	if cfg.FlushMessages > 1 {
 		l.publishWritten()
 	}
 	return nil
 }
 
-// publishWritten makes all written records visible. That includes records that waited for a flush when flush.messages=1 was
-// removed. They may lie in segments before the active one. mu is held.
+// publishWritten makes all written records visible. If flush.messages=1 has just been turned off,
+// that includes records that were waiting for a flush, possibly in sealed segments. mu is held.
 func (l *Log) publishWritten() {
 	list := *l.segments.Load()
 	for i := len(list) - 1; i >= 0 && list[i].size.Load() < list[i].written; i-- {
 		list[i].size.Store(list[i].written)
 	}
+	// The end offset comes last: a reader that sees it must find the bytes within the sizes.
 	l.end.Store(l.next)
 }
 
-// readyForAborted loads the transaction index before an append that aborts a transaction, so that indexAborted cannot fail
-// afterwards.
+// readyForAborted loads the transaction index if the pending append aborts a transaction, so that
+// indexAborted does not have to read a file after the batches are written.
 func (l *Log) readyForAborted(s *segment) error {
 	if !l.producers.AbortsPending() {
 		return nil
@@ -329,7 +358,8 @@ func (l *Log) indexAborted(s *segment, txn logfile.AbortedTxn) error {
 	return s.txn.add(l.fs, s.path(logfile.TxnIndexSuffix), s.base, txn)
 }
 
-// checkBatches checks the producers, and collects the offsets and timestamps. mu is held.
+// checkBatches validates the batches against the producer state, and stores their last offset,
+// largest timestamp and count in info. mu is held.
 func (l *Log) checkBatches(records []byte, info *AppendInfo, t producer.AppendOptions) error {
 	l.producers.Begin()
 	info.MaxTimestampMs = -1

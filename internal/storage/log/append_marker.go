@@ -7,14 +7,15 @@ import (
 
 // Marker ends a producer's transaction in this partition.
 type Marker struct {
-	ProducerID       int64
-	ProducerEpoch    int16 // with transactions version 2 one more than the transaction's
+	ProducerID int64
+	// ProducerEpoch is the transaction's epoch, or that epoch plus one with transaction version 2.
+	ProducerEpoch    int16
 	CoordinatorEpoch int32 // leader epoch of the coordinator's partition of __transaction_state
-	Commit           bool  // else abort
+	Commit           bool  // Commit is false for an abort marker.
 
-	// TransactionVersion is that of the transaction (KIP-890). With 2 and above the producer epoch must be above that of
-	// the transaction, so that a late batch of it is refused; a repeated marker, that finds no transaction open, is let
-	// through.
+	// TransactionVersion is the KIP-890 version of the transaction. From version 2 on,
+	// ProducerEpoch must be higher than the transaction's epoch, which fences late batches of the
+	// transaction. A repeated marker, which finds no open transaction, is accepted.
 	TransactionVersion int8
 }
 
@@ -28,10 +29,12 @@ func (l *Log) AppendMarker(m Marker, leaderEpoch int32) (AppendInfo, error) {
 	return l.appendLeader(b, leaderEpoch, Coordinator, nil, producer.AppendOptions{Guard: producer.Unverified, TransactionVersion: m.TransactionVersion})
 }
 
-// StartVerification begins the first append of a transaction. It returns 0 if the producer's transaction is already open in
-// this epoch, which needs no verification. Otherwise it returns the Guard to append with after the coordinator has agreed; all
-// callers get the same one until then. sequence is the first number of the batch, or -1. adds says that the coordinator is
-// asked to add the partition. Errors: ErrInvalidProducerEpoch, ErrClosed, ErrDirOffline.
+// StartVerification prepares the first append of a transaction. It returns the Guard to append with
+// once the coordinator has confirmed the transaction; concurrent callers get the same Guard. It
+// returns 0 if the transaction is already open in this epoch, and needs no verification.
+//
+// sequence is the batch's first sequence number, or -1. adds is true if the coordinator is asked to
+// add the partition to the transaction. Errors: ErrInvalidProducerEpoch, ErrClosed, ErrDirOffline.
 func (l *Log) StartVerification(producerID int64, epoch int16, sequence int32, adds bool) (producer.Guard, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

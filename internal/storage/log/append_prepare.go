@@ -17,7 +17,7 @@ func (l *Log) prepare(records []byte, cfg *Config, origin Origin, nowMs int64) (
 	if len(records) == 0 {
 		return nil, fmt.Errorf("%w: no batch to append", ErrInvalidRecord)
 	}
-	var rewritten []byte // nil as long as all batches keep their codec
+	var rewritten []byte // rewritten stays nil until a batch is recompressed.
 	for at := 0; at < len(records); {
 		b, _, err := record.Next(records[at:])
 		if err != nil {
@@ -85,8 +85,9 @@ func (c *Config) codec() record.Codec {
 	return codec
 }
 
-// hasRoom returns an error if the log's directory refuses batches of an origin. It takes markers: no segment with an open transaction
-// is copied or compacted, and a marker counts only when the followers have it.
+// hasRoom returns an error if the disk is too full for the batches. Transaction markers are always
+// accepted, on followers too, because they help to free space: a segment cannot be tiered or
+// compacted until the markers of its transactions are replicated.
 func (l *Log) hasRoom(batches []byte, origin Origin) error {
 	if l.o.Room == nil {
 		return nil

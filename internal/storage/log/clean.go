@@ -15,21 +15,24 @@ import (
 
 // This file decides which part of a log to compact, and compacts it.
 //
-// A log has a clean part, where each key occurs once, and a dirty part, which begins at compactedTo. A cleaning builds a
-// map of the keys in the dirty part, as many as fit, and copies the segments from the log's start to the end of the map without
-// the superseded records. It reads only sealed segments and holds no lock, so appends and reads continue. cleanSwap then
-// replaces the segments with the copies.
+// A log has a clean part, in which each key occurs once, and a dirty part, which begins at
+// Log.compactedTo. A compaction builds a map of as many keys of the dirty part as fit in memory. It
+// then copies the segments from the log start to the last mapped offset, leaving out superseded
+// records. It reads only sealed segments and holds no lock, so appends and reads continue. Finally,
+// cleanSwap replaces the segments with their copies.
 
-// Dirtiness says what a cleaning of a log would do.
+// Dirtiness describes the part of a log that can be compacted.
 type Dirtiness struct {
-	from, To  int64 // the dirty part that may be cleaned
-	clean     int64 // bytes before it
-	cleanable int64 // bytes in it
-	overdue   bool  // it has records older than max.compaction.lag.ms
+	// from and To bound the offsets of the dirty part that may be compacted. To is exclusive.
+	from, To  int64
+	clean     int64 // clean is the size in bytes of the compacted segments.
+	cleanable int64 // cleanable is the size in bytes of the dirty part.
+	overdue   bool  // overdue is true if a dirty record is older than max.compaction.lag.ms.
 
-	truncations int // of the log when it was looked at
+	truncations int // truncations is Log.truncations at the time of the measurement.
 }
 
+// Ratio returns the share of dirty bytes, for comparison with min.cleanable.dirty.ratio.
 func (d Dirtiness) Ratio() float64 {
 	if d.cleanable == 0 {
 		return 0
@@ -57,7 +60,8 @@ func (l Maintenance) Dirtiness(now time.Time) (Dirtiness, error) {
 	return dirt, err
 }
 
-// dirtiness measures the dirty part of the log. If the configuration has a lag, it reads the timestamps of the segments.
+// dirtiness measures the dirty part of the log. If a compaction lag is configured, it reads the
+// timestamps of the segments.
 func (l *Log) dirtiness(cfg *Config, now time.Time) (d Dirtiness, err error) {
 	l.mu.Lock()
 	list := *l.segments.Load()
@@ -69,8 +73,9 @@ func (l *Log) dirtiness(cfg *Config, now time.Time) (d Dirtiness, err error) {
 	}
 	d.from = max(d.from, list[0].base)
 	first := floor(list, d.from)
-	// Not cleaned are: the active segment, uncommitted records, records at or after the start of an open transaction, and
-	// records that are too young.
+	// Exclude the active segment, records younger than min.compaction.lag.ms, and everything from
+	// the last stable offset on. A record above that offset may still be truncated or aborted, so
+	// it must not supersede an older value of its key.
 	last := min(len(list)-1, max(floor(list, l.LastStableOffset()), first))
 	if lag := cfg.MinCompactionLagMs; lag > 0 {
 		for i := first; i < last; i++ {
@@ -100,7 +105,7 @@ func (l *Log) dirtiness(cfg *Config, now time.Time) (d Dirtiness, err error) {
 	return d, err
 }
 
-// olderThan reports whether a segment begins with a record from before a time.
+// olderThan reports whether the first batch of any segment in list has a timestamp before ms.
 func (l *Log) olderThan(list []*segment, ms int64) (bool, error) {
 	for _, s := range list {
 		ts, err := s.firstTimestamp()
@@ -114,7 +119,7 @@ func (l *Log) olderThan(list []*segment, ms int64) (bool, error) {
 	return false, nil
 }
 
-// firstTimestamp is the largest timestamp of a sealed segment's first batch; -1 if there is none.
+// firstTimestamp returns the largest timestamp of a sealed segment's first batch; -1 if there is none.
 func (s *segment) firstTimestamp() (int64, error) {
 	if s.size.Load() == 0 {
 		return -1, nil
@@ -133,33 +138,35 @@ func (s *segment) firstTimestamp() (int64, error) {
 	return b.MaxTimestamp(), nil
 }
 
-// CleanOptions are the limits of a cleaning.
+// CleanOptions limit the resources of one compaction.
 type CleanOptions struct {
-	MapBytes   int64 // for the offset map
+	MapBytes   int64 // MapBytes is the memory for the offset map.
 	LoadFactor float64
-	Chunk      int               // bytes that are written at once
-	Throttle   *cleaner.Throttle // nil: none
+	Chunk      int               // Chunk is the number of bytes to buffer before each write.
+	Throttle   *cleaner.Throttle // Throttle limits the I/O rate, and may be nil.
 }
 
-// CleanResult is the result of a cleaning.
+// CleanResult describes a finished compaction.
 type CleanResult struct {
-	From, To    int64 // the dirty part that is clean now
-	BytesBefore int64 // of the segments that were copied
+	From, To    int64 // From and To bound the offsets that were dirty and are now clean.
+	BytesBefore int64 // BytesBefore is the original size of the rewritten segments.
 	BytesAfter  int64
 	MapBytes    int64
 	cleaner.Stats
 }
 
 var (
-	// ErrCleanStopped: the log was truncated or closed during the cleaning. The groups that were finished stay compacted.
+	// ErrCleanStopped means that the log changed or was closed during a compaction. Segments that
+	// were already replaced stay compacted.
 	ErrCleanStopped = errors.New("log changed during its compaction")
 
-	// errMapTooSmall: the offset map has no room for the keys of one batch.
+	// errMapTooSmall means that the offset map has no room for the keys of one batch.
 	errMapTooSmall = errors.New("the offset map is too small for the keys of one batch; raise log.cleaner.dedupe.buffer.size")
 )
 
-// Clean compacts the log up to d.to, or as far as the keys fit the offset map. Errors: errCleanStopped, that of ctx,
-// ErrNoSpace, ErrDirOffline; ErrCorrupt if a segment cannot be read, which then stays as it is.
+// Clean compacts the log up to d.To, or as far as the keys fit into the offset map. It returns
+// ErrCorrupt for an unreadable segment, and leaves that segment unchanged. Other errors are
+// ErrCleanStopped, ErrNoSpace, ErrDirOffline and ctx.Err().
 func (l Maintenance) Clean(ctx context.Context, d Dirtiness, o CleanOptions) (CleanResult, error) {
 	c := cleaning{l: l.Log, ctx: ctx, o: o, cfg: l.config.Load(), now: l.now(), done: CleanResult{From: d.from, To: d.from}}
 	l.mu.Lock()
@@ -184,7 +191,7 @@ func (l Maintenance) Clean(ctx context.Context, d Dirtiness, o CleanOptions) (Cl
 	return c.done, err
 }
 
-// cleaning is one cleaning of a log.
+// cleaning holds the state of one call of Clean.
 type cleaning struct {
 	l           *Log
 	ctx         context.Context
@@ -195,7 +202,8 @@ type cleaning struct {
 	done        CleanResult
 }
 
-// stopped reports whether the log has changed, so that the data that was read may be wrong.
+// stopped reports whether the log has been truncated, closed or taken offline since the compaction
+// began. If so, the data that was read may be stale.
 func (c *cleaning) stopped() bool {
 	c.l.mu.Lock()
 	defer c.l.mu.Unlock()
@@ -203,8 +211,9 @@ func (c *cleaning) stopped() bool {
 }
 
 func (c *cleaning) run(d Dirtiness) error {
-	// The record that supersedes another one must be on disk before the other one is removed. The two may lie in different
-	// groups.
+	// A record may be removed only if the record that supersedes it is durable. The newer record
+	// may be in another segment, which the swap does not sync. Without this flush, a power failure
+	// could lose both values of the key.
 	if err := c.l.Flush(d.To); err != nil {
 		return err
 	}
@@ -230,7 +239,7 @@ func (c *cleaning) run(d Dirtiness) error {
 	return nil
 }
 
-// keys builds the map of the dirty part.
+// keys builds the offset map for the records in [from, to).
 func (c *cleaning) keys(from, to int64) (*cleaner.OffsetMap, error) {
 	keys := cleaner.NewOffsetMap(to-from, c.o.MapBytes, c.o.LoadFactor)
 	txns := cleaner.NewTransactions()
@@ -245,13 +254,13 @@ func (c *cleaning) keys(from, to int64) (*cleaner.OffsetMap, error) {
 		if full || err != nil {
 			return keys, err
 		}
-		keys.Cover(list[i+1].base - 1) // the segment may end before the next begins
+		keys.Cover(list[i+1].base - 1) // Cover any gap up to the next segment too.
 	}
 	return keys, nil
 }
 
-// addKeys adds the keys of a segment to the map. full says that the map has no more room; then it covers the batches before
-// that.
+// addKeys adds the keys of a segment to the map. If the map fills up, addKeys returns true, and the
+// map covers only the batches that were added completely.
 func (c *cleaning) addKeys(keys *cleaner.OffsetMap, txns *cleaner.Transactions, s *segment, from int64) (full bool, err error) {
 	err = c.walk(s, from, func(b record.Batch) error {
 		if b.IsControl() {
@@ -286,7 +295,8 @@ func abortedForCleaner(list []logfile.AbortedTxn) []cleaner.Aborted {
 	return out
 }
 
-// groups combines neighbouring segments below an offset that fit into one segment, so that small segments become large again.
+// groups divides the sealed segments below end into runs of neighbours that fit into one segment.
+// Each run is compacted into a single file, so that small segments do not accumulate.
 func (c *cleaning) groups(end int64) [][]*segment {
 	list := *c.l.segments.Load()
 	sealed := list[:len(list)-1]
@@ -324,14 +334,18 @@ func (s *segment) indexEntries() int64 {
 	return s.size.Load()/int64(max(s.interval, 1)) + 1
 }
 
-// CleanConditions is what an operator or a repair changes to let a compaction succeed.
+// CleanConditions is a comparable summary of the log. A compaction that failed because of the log's
+// content would fail again as long as this value stays the same.
 type CleanConditions struct {
-	start       int64 // offset
-	firstBase   int64 // of the first segment, which may be deleted long after the start has moved
+	start int64 // start is the log start offset.
+	// firstBase is the base offset of the first segment, which may be deleted long after the log
+	// start offset has passed it.
+	firstBase   int64
 	truncations int
 	repairs     int64
 }
 
+// CleanConditions returns the current conditions, for comparison with those of a failed compaction.
 func (l Maintenance) CleanConditions() CleanConditions {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -15,7 +15,8 @@ import (
 // throttleChunk is how many bytes the cleaner reads before it checks the rate limit and whether to stop.
 const throttleChunk = 64 << 10
 
-// walk calls do with each checked batch of a sealed segment that ends at or after an offset. An error of do ends it.
+// walk calls do with each batch of a sealed segment that ends at or after the offset from. It
+// verifies the checksums, and stops at the first error.
 func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) error {
 	f, position, err := s.acquireAt(from)
 	if err != nil {
@@ -51,7 +52,7 @@ func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) err
 	return c.waitForThrottle(unpaid)
 }
 
-// waitForThrottle waits until n more bytes are within the rate limit. Error: that of the context.
+// waitForThrottle waits until n more bytes are within the rate limit, or until the context ends.
 func (c *cleaning) waitForThrottle(n int) error { return c.o.Throttle.Wait(c.ctx, n) }
 
 // group copies a group of segments, and replaces the segments with the copy. If retention deleted one of them meanwhile, the
@@ -91,7 +92,7 @@ func (c *cleaning) group(group []*segment, f *cleaner.Filter) error {
 	return nil
 }
 
-// copy writes the records of a segment that are kept.
+// copy writes the records of s that the filter keeps to w.
 func (c *cleaning) copy(s *segment, f *cleaner.Filter, w *cleanWriter) error {
 	list := *c.l.segments.Load()
 	at := floor(list, s.base)
@@ -114,7 +115,7 @@ func (c *cleaning) copy(s *segment, f *cleaner.Filter, w *cleanWriter) error {
 	})
 }
 
-// errNotOfLog: retention deleted a segment before it was copied.
+// errNotOfLog means that retention deleted a segment before it was copied.
 var errNotOfLog = errors.New("segment was deleted during its compaction")
 
 // activeProducers returns the producers whose last batch must be kept.
@@ -134,7 +135,7 @@ type cleanWriter struct {
 	s   *segment
 	f   vfs.File
 	buf []byte
-	at  int64 // position of buf
+	at  int64 // at is the file position at which buf will be written.
 
 	source record.Batch // header of the last batch that was read
 	next   int64        // the offset after the last batch that was written
@@ -184,8 +185,8 @@ func (w *cleanWriter) flush() error {
 
 // finish syncs the segment and its indexes under their .cleaned names.
 //
-// The segment always reaches as far as the segments it replaces, if necessary with an empty batch. From that a start knows
-// which segments it replaces.
+// The new segment always ends at the same offset as the segments that it replaces, if necessary
+// with an empty batch. After a crash, recovery uses that offset to find the old segments to delete.
 func (w *cleanWriter) finish(aborted []cleaner.Aborted) error {
 	if len(w.source) > 0 && w.next < w.source.NextOffset() {
 		if err := w.add(w.source.Placeholder()); err != nil {
@@ -224,8 +225,8 @@ func (w *cleanWriter) finish(aborted []cleaner.Aborted) error {
 	return s.fs.SyncDir(s.dir)
 }
 
-// abandon removes the written files. Files that are already .swap are removed first: a start would use them if no .cleaned file
-// was beside them.
+// abandon removes the files that w has written. It removes any .swap files first, because recovery
+// would install them if it found no .cleaned file beside them.
 func (w *cleanWriter) abandon() {
 	if w.f != nil {
 		w.f.Close()

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// TestUndoneSwapGoesInOrder: what did not become .swap as a whole is removed before the .cleaned files, by which a start
-// knows that it does not count, are.
+// Recovery must remove the .swap files of an uncommitted swap before the .cleaned files, which are
+// the evidence that the swap is uncommitted.
 func TestUndoneSwapGoesInOrder(t *testing.T) {
 	f := newFixture(t)
 	f.append(f.open(), logtest.Batch("a"))

@@ -32,8 +32,8 @@ func compactNow(m *logtest.KeyedLog, l *Log, o CleanOptions) error {
 
 var smallMap = CleanOptions{MapBytes: 1 << 20, LoadFactor: 0.9, Chunk: 512}
 
-// TestCompactionModel does the same operations on a log that is compacted now and then, and on a slice. When it is
-// compacted, how large its segments are and where it was restarted must not be seen but in what is superseded.
+// The same operations run on a log that is sometimes compacted, and on a slice. Compaction, segment
+// sizes and restarts may affect only superseded records.
 func TestCompactionModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		f := newFixture(t)
@@ -232,7 +232,7 @@ func TestCompactionWaitsForItsTurn(t *testing.T) {
 	due(false, 4)
 	put()
 	l.SetHighWatermark(5)
-	due(false, 5) // half of it is not more than half of it
+	due(false, 5) // A dirty ratio of exactly 0.5 is not enough.
 	c.MaxCompactionLagMs = 50
 	due(false, 5)
 	f.clock.Ms += 51
@@ -248,8 +248,8 @@ func TestCompactionWaitsForItsTurn(t *testing.T) {
 	due(true, 5)
 }
 
-// TestCompactionOfTransactions: what was aborted goes at once, its marker when nothing is left and its horizon has
-// passed; of a producer that may still write the last batch stays, without records.
+// Compaction removes aborted records at once, and a marker once its records are gone and its delete
+// horizon has passed. The last batch of an active producer stays, without records.
 func TestCompactionOfTransactions(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.CleanupCompact, f.opts.Config.CleanupDelete, f.opts.Config.DeleteRetentionMs = true, false, 1000

@@ -6,33 +6,42 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// States of a segment that replaces others, which decide the names of its files.
+// A compacted segment passes through these states, which determine the suffixes of its files.
 const (
-	swapDone    int32 = iota // no suffix
-	swapCleaned              // .cleaned: being written
-	swapAll                  // .swap: valid instead of the segments that it replaces
-	swapIndexes              // .swap for the indexes only: the replaced segments are gone
+	swapDone    int32 = iota // The files have their final names.
+	swapCleaned              // The files are being written, and end in .cleaned.
+	swapAll                  // The files end in .swap, and supersede the old segments.
+	swapIndexes              // The old segments are gone, and only the indexes still end in .swap.
 )
 
-// cleanSwap puts a segment in the place of those it was made from. If done is false its files are not needed: some of the old segments
-// are no longer in the log. Error: errCleanStopped if the log was truncated or closed since.
+// cleanSwap replaces the old segments with their compacted copy s. If done is false, the copy was
+// not installed, for example because retention has deleted an old segment, and the caller must
+// remove its files. The error is ErrCleanStopped if the log was truncated since the compaction
+// began.
 //
-// A crash at any point leaves a directory that the next start, Apache Kafka's too, brings to the old state or to the new:
+// After a crash at any step, recovery (Apache Kafka's too) arrives at either the old or the new
+// state:
 //
-//  1. All files are there as .cleaned, on disk. A start removes them.
-//  2. They become .swap, the log last. As long as any is .cleaned a start removes all. From the last rename on they
-//     count. On disk before the next step.
-//  3. The old segments' files become .deleted. A start that finds the log's .swap removes old segments in its range. On
-//     disk before the next step: else the new segment could stand beside an old one.
-//  4. The log loses .swap. On disk before the next step: as long as the log is .swap, an index without it is an old one.
-//  5. The indexes lose .swap.
+//  1. All new files are durable as .cleaned. Recovery deletes them.
+//  2. They are renamed to .swap. While any .cleaned file remains, recovery deletes all new files,
+//     so the last rename is the commit point.
+//  3. The old files are renamed to .deleted. If recovery finds the .log.swap file, it deletes the
+//     old segments in that file's offset range.
+//  4. The .log.swap file gets its final name.
+//  5. The indexes get their final names.
 //
-// Appends go on meanwhile, since mu is held only to change the list. Nothing else can remove segments meanwhile, since structure is held.
+// A power failure can undo any subset of the renames since the last sync, so the directory is
+// synced after each step.
+//
+// Holding structure keeps retention and truncation out. Appends continue, because mu is held only
+// while the list of segments changes.
 func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool, err error) {
 	l.structure.Lock()
 	defer l.structure.Unlock()
 	l.mu.Lock()
 	err = l.usable()
+	// After a truncation, the copy may contain removed records, or may lack values that only a
+	// removed record had superseded.
 	if err == nil && l.truncations != truncations {
 		err = ErrCleanStopped
 	}
@@ -43,7 +52,8 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	}
 
 	suffixes := [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.LogSuffix}
-	hasTxnIndex := len(s.txn.list) > 0 // a sweep may release the list once the segment is in the log
+	// Read the transaction list now: a sweep may unload it once the segment is in the log.
+	hasTxnIndex := len(s.txn.list) > 0
 	rename := func(from, to int32, suffixes ...string) error {
 		for _, suffix := range suffixes {
 			if suffix == logfile.TxnIndexSuffix && !hasTxnIndex {
@@ -59,16 +69,20 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		return nil
 	}
 	if err := rename(swapCleaned, swapAll, suffixes[:]...); err != nil {
-		// Some files are .swap and the log is .cleaned. The next start removes them, and they do no harm until then.
+		// The .log file is renamed last, so it is still .cleaned, and the swap is not committed.
+		// The leftover files are harmless, and recovery deletes them.
 		return false, err
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return true, l.swapFailed(err)
 	}
 
+	// The commit is durable now. Had an old segment been deleted earlier, a power failure could
+	// keep that deletion and undo a rename to .swap. Recovery would discard the copy too, and the
+	// records would be lost.
 	l.mu.Lock()
 	list := *l.segments.Load()
-	at = indexOfAll(list, old) // the list may have grown
+	at = indexOfAll(list, old) // A roll may have replaced the list since the first lookup.
 	for _, o := range old {
 		o.retire()
 	}
@@ -85,13 +99,18 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	if err := l.removeSnapshotFiles(removed); err != nil {
 		return true, l.swapFailed(err)
 	}
+	// The deletions must be durable while the .log.swap file exists. Without that file, recovery
+	// would not delete an old segment that reappears, and two segments would overlap.
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return true, l.swapFailed(err)
 	}
+	// The .log file is renamed durably before the indexes. As long as recovery sees a .log.swap
+	// file, it treats indexes with final names as old ones, and deletes them.
 	for _, step := range []func() error{
 		func() error { return rename(swapAll, swapIndexes, logfile.LogSuffix) },
 		func() error { return rename(swapIndexes, swapDone, suffixes[:3]...) },
 	} {
+		// Readers build paths under s.mu, so they cannot open a name that is being changed.
 		s.mu.Lock()
 		err := step()
 		s.mu.Unlock()
@@ -112,7 +131,8 @@ func (l *Log) swapFailed(err error) error {
 	return l.Err()
 }
 
-// indexOfAll returns the index of consecutive segments in a list; -1 if one is missing or is the last of the list.
+// indexOfAll returns the index at which part occurs in list. It returns -1 if a segment of part is
+// missing, or is the active segment.
 func indexOfAll(list, part []*segment) int {
 	i := floor(list, part[0].base)
 	if i < 0 || i+len(part) >= len(list) || !slices.Equal(list[i:i+len(part)], part) {

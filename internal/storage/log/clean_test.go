@@ -8,7 +8,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// TestReadersKeepTheirSegment: what was replaced is read to its end by those who have it.
+// A slice stays readable after compaction has replaced its segment.
 func TestReadersKeepTheirSegment(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.CleanupCompact = true

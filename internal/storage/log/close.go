@@ -65,9 +65,11 @@ func (l *Log) sealForClose() error {
 	return err
 }
 
-// needsLastSnapshot reports whether a clean stop leaves a producer snapshot. It would save nothing in a log without producers that is
-// too short for an index entry: findEnd reads all its batches anyway, and sees that none has a producer. Apache Kafka takes a closed log
-// without snapshots for one without producers, and older versions read the records. mu is held.
+// needsLastSnapshot reports whether Close must write a producer snapshot. mu is held.
+//
+// The snapshot is skipped for a log that has no producers and is too short for an index entry,
+// because findEnd reads all of its batches anyway. This is compatible: Apache Kafka assumes that a
+// cleanly closed log without snapshots has no producers, and older releases read the records.
 func (l *Log) needsLastSnapshot() bool {
 	s := l.active()
 	s.mu.Lock()
@@ -76,8 +78,8 @@ func (l *Log) needsLastSnapshot() bool {
 	return !short || s.hasProducers || l.producers.Len() > 0 || len(l.snapshots) > 0
 }
 
-// needsFlush reports whether a flush has anything to do. It has nothing to do for a log that was opened or created but not written
-// to. mu is held.
+// needsFlush reports whether any part of the log is not durable yet. It is false for a log that was
+// opened or created, but never written to. mu is held.
 func (l *Log) needsFlush() bool {
 	f := &l.flush
 	for _, s := range *l.segments.Load() {
@@ -95,12 +97,13 @@ func (l *Log) retireAll() {
 	}
 }
 
-// MoveAway closes the log without a flush, and renames its directory. The caller syncs the directory above.
+// MoveAway closes the log without flushing it, and renames its directory. The caller must sync the
+// parent directory.
 func (l Maintenance) MoveAway(to string) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
-	// A running flush would not find the files, and would take the whole directory offline; or it would sync the files of a new
-	// log with the same name.
+	// Wait for a running flush, and refuse new ones. After the rename, a flush would fail on the
+	// missing files, or would sync the files of a new log with the same name.
 	l.flush.stop(fmt.Errorf("%w: %s", ErrClosed, l.dir))
 	l.mu.Lock()
 	defer l.mu.Unlock()

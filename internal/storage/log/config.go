@@ -2,15 +2,15 @@ package log
 
 import "math"
 
-// Config is the configuration of one partition's log: the topic's values, or else the broker's defaults. It is immutable;
-// SetConfig replaces it, perhaps during an append. So each operation loads it once. An append loads it twice: to check the
-// records, and with the log locked, to write them.
+// Config holds the topic's settings for one log, with the broker's defaults filled in. A Config is
+// immutable. SetConfig can replace it at any time, so each operation loads the pointer once. Only
+// an append loads it twice: to validate the batches, and again under the lock to write them.
 type Config struct {
 	SegmentBytes       int   // segment.bytes: a segment is rolled before it would grow beyond this
 	SegmentMs          int64 // segment.ms
 	SegmentJitterMs    int64 // segment.jitter.ms: random reduction of SegmentMs, so that not all logs roll at once
 	SegmentIndexBytes  int   // segment.index.bytes: size of an active segment's index files
-	IndexIntervalBytes int   // index.interval.bytes: at least so many bytes between two index entries
+	IndexIntervalBytes int   // index.interval.bytes: minimum distance between two index entries
 
 	RetentionBytes int64 // retention.bytes; -1 is no limit
 	RetentionMs    int64 // retention.ms; -1 is no limit
@@ -25,41 +25,44 @@ type Config struct {
 	MaxMessageBytes      int    // max.message.bytes: limit of one batch
 	MaxDecompressedBytes int    // max.decompressed.message.bytes: limit of one record in a compressed batch; 0: none
 	CompressionType      string // compression.type: "producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"
-	CompressionLevel     int    // compression.{gzip,lz4,zstd}.level of that type; 0 is its default
+	CompressionLevel     int    // compression.{gzip,lz4,zstd}.level; 0 selects the codec's default
 	LogAppendTime        bool   // message.timestamp.type is LogAppendTime
 	TimestampBeforeMaxMs int64  // message.timestamp.before.max.ms
 	TimestampAfterMaxMs  int64  // message.timestamp.after.max.ms
 
-	FlushMessages     int64 // flush.messages: fsync before an acknowledgement if so many records are not flushed
+	FlushMessages     int64 // flush.messages: number of unflushed records at which an append waits for fsync
 	FlushMs           int64 // flush.ms: longest time between two fsyncs
 	FileDeleteDelayMs int64 // file.delete.delay.ms
 	Preallocate       bool  // preallocate: a new segment file gets its full size at once
 
 	Tiering Tiering
-	// RemoteName is the name of the topic in the remote tier, if that is another one.
+	// RemoteName is the topic's name in the remote tier. It is empty unless it differs from the
+	// local name.
 	RemoteName string
 
-	// RestoredMs is when the topic has come back from the trash, and TrashedMs how long it was there. See RetentionMsAt.
+	// RestoredMs is the time at which the topic was restored from the trash, and TrashedMs is how
+	// long it was in the trash. See RetentionMsAt.
 	RestoredMs, TrashedMs int64
 
-	provisional bool // see Provisional
+	provisional bool // provisional suspends retention and compaction; see Provisional.
 }
 
-// Provisional returns a copy of c for a log whose topic's settings are not known for certain. Such a log can be read and
-// written, but the background work removes nothing from it: no segment by retention, no record by compaction, and no idle
-// producer.
+// Provisional returns a copy of c for a log whose topic settings are not known for certain. Such a
+// log can be read and written, but retention, compaction and producer expiry skip it.
 //
-// Every log that is loaded from disk begins like this, because its directory does not say how long its records must be kept.
-// Only SetConfig ends it. So a log keeps its records while the broker waits for the metadata, and for good if the metadata never
-// names it.
+// Every log that is loaded from disk starts with a provisional configuration, because its files do
+// not record the retention settings. Only SetConfig replaces it. So a log keeps its records while
+// the broker waits for the metadata, and forever if the metadata never mentions the log.
 func (c *Config) Provisional() *Config {
 	p := *c
 	p.provisional = true
 	return &p
 }
 
-// RetentionMsAt returns RetentionMs, or -1 in the time after a restore from the trash. Nobody could read the records there, so they get
-// that time again. It is at most RetentionMs, so that the log at most doubles.
+// RetentionMsAt returns RetentionMs, or -1 (no limit) during a grace period after the topic was
+// restored from the trash. Consumers could not read the topic in the trash, so the grace period
+// lasts as long as the topic was there. It is capped at RetentionMs, so that the log at most
+// doubles in size.
 func (c *Config) RetentionMsAt(nowMs int64) int64 {
 	if c.TrashedMs > 0 && nowMs-c.RestoredMs < min(c.TrashedMs, c.RetentionMs) {
 		return -1
@@ -70,9 +73,10 @@ func (c *Config) RetentionMsAt(nowMs int64) int64 {
 // IsProvisional reports whether c comes from Provisional.
 func (c *Config) IsProvisional() bool { return c.provisional }
 
-// ForFuture returns a copy of c for a future log, without retention by time or size. A future log does not learn of changed
-// settings while its move pauses, and records that it has deleted would be missing when it replaces the log. It still deletes the
-// segments below its start, which the mover takes from the log.
+// ForFuture returns a copy of c without retention by time or size, for the future log of a move
+// between directories. A future log gets no new settings while its move is paused, so it could
+// delete records that the current log keeps. It still deletes segments below its start offset,
+// which the move copies from the current log.
 func (c *Config) ForFuture() *Config {
 	f := *c
 	f.CleanupDelete = false
@@ -82,7 +86,7 @@ func (c *Config) ForFuture() *Config {
 	return &f
 }
 
-// DefaultConfig is Kafka's default for a topic.
+// DefaultConfig returns Apache Kafka's defaults for a topic.
 func DefaultConfig() *Config {
 	return &Config{
 		SegmentBytes:         1 << 30,
@@ -105,7 +109,8 @@ func DefaultConfig() *Config {
 	}
 }
 
-// segmentMs is segment.ms; for a compacted log at most max.compaction.lag.ms, because the active segment is not compacted.
+// segmentMs returns segment.ms. For a compacted log, the result is capped at max.compaction.lag.ms,
+// because the active segment is never compacted.
 func (c *Config) segmentMs() int64 {
 	if c.CleanupCompact && c.MaxCompactionLagMs > 0 {
 		return min(c.SegmentMs, c.MaxCompactionLagMs)

@@ -11,22 +11,28 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// ErrDamaged: records are damaged on disk (KAFKA_STORAGE_ERROR: clients ask again, another replica or after the repair;
-// CORRUPT_MESSAGE would stop a Java consumer). The error is a *Damage, which is also an ErrCorrupt.
+// ErrDamaged means that records on disk are damaged. The returned error is a *Damage, which also
+// matches ErrCorrupt. Clients get KAFKA_STORAGE_ERROR and retry, whereas CORRUPT_MESSAGE would stop
+// a Java consumer.
 var ErrDamaged = errors.New("damaged records")
 
-// Damage is a damaged range of a segment file. Reading there returns it as the error.
+// Damage describes a damaged range of a segment file. A read of that range returns the *Damage as
+// its error.
 type Damage struct {
-	Topic         string
-	Partition     int32
-	File          string
-	Position, End int64 // bytes; End is where the next intact batch begins, or the segment's end
-	Offset        int64 // the first damaged one
-	EndOffset     int64 // the first one after the range
+	Topic     string
+	Partition int32
+	File      string
+	// Position and End bound the damaged bytes. End is the start of the next intact batch, or the
+	// end of the segment.
+	Position, End int64
+	Offset        int64 // Offset is the first damaged offset.
+	EndOffset     int64 // EndOffset is the first offset after the damaged range.
 	Cause         error
 
-	segment int64 // its base offset
-	top     int64 // all offsets of the segment are lower; MaxInt64 for the last segment of a log that is not open
+	segment int64 // segment is the base offset of the damaged segment.
+	// top is above all offsets of the segment. It is MaxInt64 for the last segment of a log that
+	// could not be opened.
+	top int64
 }
 
 // Tail reports whether nothing intact follows the range in the whole log.
@@ -40,44 +46,47 @@ func (d *Damage) Error() string {
 	return fmt.Sprintf("%v: %v: topic %s partition %d: %s: position %d to %d, offset %d %s: %v", ErrDamaged, ErrCorrupt, d.Topic, d.Partition, d.File, d.Position, d.End, d.Offset, last, d.Cause)
 }
 
-// Unwrap makes it an ErrDamaged and an ErrCorrupt.
+// Unwrap makes the error match both ErrDamaged and ErrCorrupt.
 func (d *Damage) Unwrap() []error { return []error{ErrDamaged, ErrCorrupt} }
 
-// errReadAgain: the read found new damage or a wrong index, which is now noted or rebuilt. The caller reads again.
+// errReadAgain tells the caller to repeat a read, because new damage was recorded, an index was
+// rebuilt, or the log changed during the read.
 var errReadAgain = errors.New("look again")
 
-// inspection checks the batches of a segment in order: the checksum, and by comparison with the neighbours the fields that the
-// checksum does not cover.
+// inspection verifies consecutive batches of a segment. The checksum of a batch does not cover its
+// base offset or leader epoch, so these are compared with the neighbouring batches.
 type inspection struct {
 	w      *record.Scanner
-	s      *segment // learns of transactional records; may be nil
-	base   int64    // of the segment
-	size   int64    // its batches end here
-	top    int64    // all offsets of the segment are lower
-	epochs *epochs  // nil: not known
+	s      *segment // s, unless nil, is marked when a transactional batch is found.
+	base   int64    // base is the base offset of the segment.
+	size   int64    // size is the position at which the batches end.
+	top    int64    // top is above all valid offsets of the segment.
+	epochs *epochs  // epochs is nil if the log's leader epochs cannot be trusted.
 	next   int64    // the lowest offset that the next batch may have; -1: unknown
 
 	trustedTo int64           // the checksums of the batches before this position are known to be right
-	headers   *record.Scanner // reads their headers, in smaller chunks than w
+	headers   *record.Scanner // headers reads the batch headers below trustedTo, in smaller chunks than w.
 
-	before    int64 // position of the last batch
-	beforeEnd int64 // the offset that was expected there
-	gap       bool  // offsets are missing before it
-	epoch     int32 // of the last batch; -1: unknown
-	earlier   int32 // of the batch before that
+	before    int64 // before is the position of the previous batch, or -1.
+	beforeEnd int64 // beforeEnd is the offset that was expected for the previous batch.
+	gap       bool  // gap is true if offsets were skipped before the previous batch.
+	epoch     int32 // epoch is the leader epoch of the previous batch, or -1.
+	earlier   int32 // earlier is the leader epoch two batches back, or -1.
 }
 
-// run checks the batches from a position up to another one. It returns where it stopped: if bad is set, at the bad batch, with
-// the offset that was expected there.
+// run verifies the batches between the positions from and to. It calls throttle, unless nil, after
+// each batch. It returns the position at which it stopped, and the offset that it expected there.
+// If the batch at that position is invalid, bad is the reason. err is an error of reading or of
+// throttle.
 func (n *inspection) run(from, to int64, throttle func(int) error) (reached, offset int64, bad, err error) {
 	n.reset()
 	return n.advance(from, to, throttle)
 }
 
-// reset forgets the last batches.
+// reset forgets the previous batches, so that a check can start at another position.
 func (n *inspection) reset() { n.before, n.epoch, n.earlier = -1, -1, -1 }
 
-// advance is run for batches that follow those of the last call.
+// advance is like run, but continues after the batches of the previous call.
 func (n *inspection) advance(from, to int64, throttle func(int) error) (reached, offset int64, bad, err error) {
 	pos := from
 	for pos < to {
@@ -110,7 +119,8 @@ func (n *inspection) advance(from, to int64, throttle func(int) error) (reached,
 		}
 	}
 	if n.gap && pos < n.size {
-		// The checksum does not cover its base offset. The next batch shows whether that is right.
+		// The last batch skipped offsets, which may be due to compaction or to a damaged base
+		// offset. It is damaged if it overlaps the next batch.
 		if b, _, err := n.w.Header(pos, n.size); err == nil && b.BaseOffset() < n.next {
 			return n.before, n.beforeEnd, errBatchBefore, nil
 		}
@@ -129,13 +139,14 @@ func (n *inspection) batchAt(pos int64) (record.Batch, int64, error) {
 	return n.w.Check(pos, n.size)
 }
 
-// errEpochBefore: the leader epoch of the previous batch is wrong.
+// errEpochBefore means that the leader epoch of the previous batch is wrong.
 var errEpochBefore = fmt.Errorf("%w: the batch's leader epoch is above that of the next", record.ErrCorrupt)
 
-// errBatchBefore: the offset of the previous batch is wrong.
+// errBatchBefore means that the offset of the previous batch is wrong.
 var errBatchBefore = fmt.Errorf("%w: the batch's offsets overlap those of the next", record.ErrCorrupt)
 
-// follows compares what is not part of a batch's checksum with the batches before.
+// follows checks the base offset and the leader epoch of b, which its checksum does not cover,
+// against the previous batches.
 func (n *inspection) follows(b record.Batch) error {
 	first, last := b.BaseOffset(), b.LastOffset()
 	switch {
@@ -144,8 +155,9 @@ func (n *inspection) follows(b record.Batch) error {
 	case n.next >= 0 && first < n.next, first < n.base, b.LastOffsetDelta() < 0, last >= n.top:
 		return fmt.Errorf("%w: offsets %d to %d, expected from %d to below %d", record.ErrCorrupt, first, last, max(n.next, n.base), n.top)
 	}
-	// The checksum does not cover the epoch either. An epoch is wrong if it differs from the checkpoint and does not fit the
-	// neighbours. Without the checkpoint, the neighbours show which of them is wrong.
+	// A leader epoch counts as damaged only if it differs from the checkpoint and is also out of
+	// order. Without a checkpoint, the two previous epochs show whether this batch or the previous
+	// batch is the outlier.
 	switch e := b.LeaderEpoch(); {
 	case n.epochs == nil && e >= 0 && e < n.epoch && e >= n.earlier:
 		return errEpochBefore
@@ -174,14 +186,18 @@ func (l *Log) topOf(s *segment) (int64, error) {
 	return l.next, nil
 }
 
-// inspect prepares a check of a segment's batches. next is the lowest offset that the first one may have.
+// inspect prepares the verification of a segment. next is the lowest valid offset for the first
+// batch.
 func (l *Log) inspect(s *segment, f vfs.File, size, top, next int64) *inspection {
 	return &inspection{w: record.NewScanner(f, logfile.ScanChunk), s: s, base: s.base, size: size, top: top, epochs: l.epochs, next: next}
 }
 
-// findDamage checks the batches from lo to size, and notes the first damage. lo must be the start of a batch whose offset is at
-// least first. If the records are intact, the indexes are wrong, and it rebuilds them. The caller has taken seen before the other
-// arguments. Error: errReadAgain, or an error of reading.
+// findDamage determines why a read failed. It verifies the batches from position lo to size, and
+// records the first new damage. If there is none, the indexes must be wrong, and it rebuilds them.
+// It returns errReadAgain in both cases.
+//
+// lo must be the start of a batch whose offset is at least first. The caller must have read seen
+// before it computed the other arguments.
 func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first int64) error {
 	top, err := l.topOf(s)
 	if err != nil {
@@ -211,7 +227,8 @@ func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first 
 	}
 }
 
-// damagedAt notes new damage. pos is the position of the first bad batch. Error: as for findDamage.
+// damagedAt records and reports a damaged range that begins with the invalid batch at pos. On
+// success it returns errReadAgain.
 func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, offset int64, cause error) error {
 	d := &Damage{Topic: l.o.Topic, Partition: l.o.Partition, File: s.path(logfile.LogSuffix), Position: pos, Offset: offset, Cause: cause, segment: s.base, top: top}
 	var err error
@@ -230,8 +247,9 @@ func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, o
 	return errReadAgain
 }
 
-// nextIntact finds the next batch after a damaged one: at the end that the damaged batch claims, if a batch begins there,
-// otherwise by a search.
+// nextIntact returns the position and base offset of the first intact batch after the damaged batch
+// at pos, or size and top if there is none. It first tries the length in the damaged header, and
+// then searches byte by byte.
 func nextIntact(f io.ReaderAt, pos, size, offset, base, top int64) (end, endOffset int64, err error) {
 	head := make([]byte, record.LogOverhead)
 	if k, _ := f.ReadAt(head, pos); k == len(head) {
@@ -257,7 +275,7 @@ func nextIntact(f io.ReaderAt, pos, size, offset, base, top int64) (end, endOffs
 	}
 }
 
-// sizeOr0 is the size in a batch's header, or 0 if it is invalid.
+// sizeOr0 returns the size in a batch's header, or 0 if it is invalid.
 func sizeOr0(head []byte) int64 {
 	n, err := record.SizeOf(head)
 	if err != nil || n < record.HeaderSize {
@@ -266,7 +284,8 @@ func sizeOr0(head []byte) int64 {
 	return n
 }
 
-// rebuildIndexes rebuilds the indexes of a segment.
+// rebuildIndexes rebuilds the indexes of a segment from its batches. On success it returns
+// errReadAgain.
 func (l *Log) rebuildIndexes(s *segment) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -277,7 +296,7 @@ func (l *Log) rebuildIndexes(s *segment) error {
 	}
 	l.slog.Warn("rebuilding an index that does not match its segment", "file", s.path(logfile.IndexSuffix))
 	s.loaded = false
-	l.totals.Store(nil) // the largest timestamp may have been wrong
+	l.totals.Store(nil) // The cached totals may contain a timestamp from the wrong index.
 	if err := s.rebuild(); err != nil {
 		return err
 	}
@@ -303,7 +322,7 @@ func (l *Log) Damages() (all []Damage) {
 	return all
 }
 
-// DamageOf returns the damaged range in an error of a log or a read; false if it has none.
+// DamageOf returns the *Damage that err wraps, and whether there is one.
 func DamageOf(err error) (Damage, bool) {
 	if d, ok := errors.AsType[*Damage](err); ok {
 		return *d, true

@@ -9,11 +9,12 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// leader-epoch-checkpoint repeats the leader epochs of the batches, without a checksum. If it is missing or damaged, it is
-// rebuilt from the batches. If it can be read, it is compared with the end of the log when the log is opened. The first time
-// that somebody asks for an epoch before the last one, it is also compared with the batches around the start of each epoch.
+// leader-epoch-checkpoint duplicates the leader epochs of the batches, and has no checksum. If the
+// file is missing or cannot be parsed, it is rebuilt from the batches. Otherwise Open compares it
+// with the last batch. The first query for an older epoch also compares it with the batches around
+// the start of each epoch.
 
-// openEpochs reads the leader epochs of a log. lost says that the file is missing or damaged.
+// openEpochs reads leader-epoch-checkpoint. lost is true if the file is missing, empty or damaged.
 func (l *Log) openEpochs() (lost bool, err error) {
 	l.epochs, err = loadEpochs(l.fs, l.dir)
 	if errors.Is(err, ErrCorrupt) {
@@ -24,8 +25,8 @@ func (l *Log) openEpochs() (lost bool, err error) {
 	return err == nil && len(l.epochs.entries()) == 0, err
 }
 
-// lastWritten is the last batch that was read while the log was opened. The epoch is -1 if there is none, or if the batch has
-// none.
+// lastWritten identifies the last batch that Open has read. epoch is -1 if no batch was read, or if
+// the batch has no leader epoch.
 type lastWritten struct {
 	offset int64
 	epoch  int32
@@ -34,7 +35,8 @@ type lastWritten struct {
 // recoverEpochs rebuilds the leader epochs from the records if they are lost or do not match the last batch.
 func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error {
 	fits := last.epoch < 0 || l.epochs.forOffset(last.offset) == last.epoch
-	// The epochs of remote segments are compared with these, so with tiered storage they must be complete at once.
+	// The rebuild cannot be put off with tiered storage, because remote segments are validated
+	// against the log's epochs.
 	mayWait := last.epoch < 0 && list[len(list)-1].size.Load() > 0 && !l.remote.possible.Load()
 	if fits && (!lost || l.next == list[0].base || mayWait) {
 		return nil
@@ -46,12 +48,12 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 	if err != nil {
 		return l.locate(list, math.MaxInt64, err)
 	}
-	l.epochs.publish(found) // the next flush writes them
+	l.epochs.publish(found) // The next flush writes the file.
 	return nil
 }
 
-// epochsOf reads the leader epochs from the batches below an offset, without those that end before the log start. The
-// epochs of the remote part stay as they are.
+// epochsOf rebuilds the leader epochs from the batches below end. It omits epochs that end before
+// the log start offset, and keeps the known epochs of the remote part.
 func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, err error) {
 	if l.remote.possible.Load() {
 		found = before(l.epochs.entries(), list[0].base)
@@ -68,9 +70,13 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, 
 	return epochsFrom(found, l.start.Load()), nil
 }
 
-// startAfter returns the log start for a checkpointed one. Each move of the start is stored in the leader epochs before the
-// checkpoint. So a checkpoint that is higher than the first epoch's start is damaged, and would delete records. Or it has
-// overtaken saveFollowedStart; then the leader tells the start again.
+// startAfter returns the log start offset, given its checkpointed value and the base offset of the
+// first segment.
+//
+// The checkpoint has no checksum, and a value that is too high would delete records. A new start
+// offset is written to the leader epochs before it is checkpointed, so a checkpoint above the first
+// epoch's start is not trusted. On a follower, a valid checkpoint can get ahead of
+// SaveFollowedStart, but the leader then sends the start offset again.
 func (l *Log) startAfter(checkpointed, base int64) int64 {
 	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].Start && checkpointed > base {
 		start := max(known[0].Start, base)
@@ -94,7 +100,7 @@ func (l *Log) compareEpochs() error {
 		if err != nil {
 			return err
 		}
-		deleted := i == 0 && e.Start <= l.start.Load() // the batches before it
+		deleted := i == 0 && e.Start <= l.start.Load() // Batches below the log start need not match.
 		fit = fit && (before < e.Epoch || deleted) && (at < 0 || at >= e.Epoch)
 	}
 	if fit {
@@ -113,7 +119,8 @@ func (l *Log) compareEpochs() error {
 	if err != nil {
 		return err
 	}
-	if latest := l.epochs.entries(); len(latest) > 0 && latest[len(latest)-1].Start >= l.next { // a new epoch without records
+	// Keep a final epoch that has no records yet.
+	if latest := l.epochs.entries(); len(latest) > 0 && latest[len(latest)-1].Start >= l.next {
 		found = withEpoch(found, latest[len(latest)-1].Epoch, latest[len(latest)-1].Start)
 	}
 	l.slog.Warn("leader epochs do not match the records; rebuilding them", "dir", l.dir, "epochs", fmt.Sprint(known), "records", fmt.Sprint(found))
@@ -124,8 +131,8 @@ func (l *Log) compareEpochs() error {
 	return nil
 }
 
-// epochsAround returns the epoch of the last batch that begins before an offset, and of the first one that begins at or after
-// it; -1 if there is none.
+// epochsAround returns the leader epochs of the last batch that begins before offset, and of the
+// first batch that begins at or after it. Each is -1 if there is no such batch below end.
 func epochsAround(list []*segment, offset, end int64) (before, at int32, err error) {
 	before, at = -1, -1
 	for i := max(floor(list, offset-1), 0); i < len(list) && at < 0 && err == nil; i++ {

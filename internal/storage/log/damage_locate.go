@@ -9,7 +9,7 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// locatedError is an error of the recovery, with the damaged range that caused it.
+// locatedError is a recovery error together with the damaged range that caused it.
 type locatedError struct {
 	error
 	damage *Damage
@@ -63,8 +63,8 @@ func (l *Log) firstDamage(s *segment, top int64) (*Damage, error) {
 	return d, err
 }
 
-// RepairClosedFile writes another replica's batches over a damaged range of a log that is not open, see Log.Repair. If nothing
-// intact follows the range, it truncates the file instead.
+// RepairClosedFile is like Log.Repair, but works on the file of a log that is not open. If no
+// intact batch follows the damage, it truncates the file instead.
 func RepairClosedFile(fsys vfs.FS, d Damage, records []byte) (more bool, err error) {
 	f, err := fsys.Reopen(d.File)
 	if err != nil {

@@ -14,20 +14,24 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A start does not read old segments, so it would forget their damage until a consumer or the scrub reads them. Therefore the
-// directory of a damaged log has a file with the base offsets of the damaged segments, one on each line.
+// Open does not read old segments, so a restart would forget their damage until a consumer or the
+// scrub reads them. To avoid that, a damaged log keeps a file with the base offsets of its damaged
+// segments, one per line. After a restart these segments are called suspects.
 //
-// The file is only a hint. Meanwhile the operator may have restored a segment, or Apache Kafka may have compacted it. So the next
-// process reads those segments again, and only what it finds there is refused to readers and repaired. For the same reason the
-// file needs no sync: if it is lost, the scrub finds the damage again.
+// The file is only a hint, because the operator may have restored a segment, or Apache Kafka may
+// have compacted it. The next process verifies the suspects again, and acts only on the damage that
+// it finds itself. The file needs no sync: if it is lost, the scrub finds the damage again.
 
-// damageState is what a log knows of its damage, besides the ranges in its segments.
+// damageState is the log-wide state of damage detection. The damaged ranges are stored in the
+// segments.
 type damageState struct {
-	found    atomic.Bool             // this process has found damage, which may be gone by now
-	suspects atomic.Pointer[[]int64] // segments that an earlier process found damaged, and this one has not read; nil: none
-	repairs  atomic.Int64            // ranges
-	rewrites atomic.Int64            // finished truncations and repairs; see damage_verify.go
-	written  []int64                 // what the file says; Log.mu guards it
+	found atomic.Bool // found is true once this process has found damage, even after its repair.
+	// suspects holds the base offsets of the segments in which an earlier process found damage. It
+	// is nil once this process has verified them.
+	suspects atomic.Pointer[[]int64]
+	repairs  atomic.Int64 // repairs counts the repaired ranges.
+	rewrites atomic.Int64 // finished truncations and repairs; see damage_verify.go
+	written  []int64      // written is the content of the file of damaged segments. Log.mu guards it.
 }
 
 // loadSuspects reads the file of damaged segments. names are the files in the log's directory.
@@ -47,11 +51,12 @@ func (l *Log) loadSuspects(names []fs.DirEntry) error {
 		}
 	}
 	l.damage.suspects.Store(&bases)
-	l.damage.written = []int64{-1} // equals no list of segments, so the file is replaced or removed
+	l.damage.written = []int64{-1} // No real list equals this, so RememberDamage will rewrite the file.
 	return nil
 }
 
-// suspectSegments returns the segments that were damaged before the start, and have not been read since.
+// suspectSegments returns the segments in which an earlier process found damage, unless this
+// process has verified them.
 func (l *Log) suspectSegments() (list []*segment) {
 	bases := l.damage.suspects.Load()
 	if bases == nil {
@@ -67,7 +72,8 @@ func (l *Log) suspectSegments() (list []*segment) {
 
 // RememberDamage brings the file of damaged segments up to date.
 func (l Maintenance) RememberDamage() {
-	if l.o.Damaged == nil { // only the logs of Dirs are read again
+	// Only package logdirs, which sets this callback, rechecks the segments after a restart.
+	if l.o.Damaged == nil {
 		return
 	}
 	l.mu.Lock()
@@ -106,7 +112,7 @@ func writeDamagedFile(fsys vfs.FS, path string, bases []int64) error {
 	return vfs.ReplaceFile(fsys, path, text, vfs.Unsynced)
 }
 
-// clearSuspects is called when all suspect segments have been read.
+// clearSuspects forgets the suspect segments. The caller must have verified all of them.
 func (l *Log) clearSuspects() {
 	if l.damage.suspects.Swap(nil) != nil {
 		l.Maintenance().RememberDamage()

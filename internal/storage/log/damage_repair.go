@@ -10,13 +10,18 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// ErrNoFit: the batches are not those that the damaged range held.
+// ErrNoFit means that another replica's batches do not match the damaged or missing range that they
+// should fill.
 var ErrNoFit = errors.New("the batches do not fit the damaged range")
 
-// Repair overwrites a damaged range with the batches of another replica from d.Offset on. Replicas that were not compacted have
-// the same bytes. The batches must fill the range exactly: up to the next intact batch, which must be the same too, or to the
-// segment's end. more says that the batches end inside the range: the caller then calls again with all of them and more. When
-// more is false and the error nil, the range is on disk and served.
+// Repair overwrites a damaged range with another replica's batches, which start at d.Offset. This
+// works because replicas store identical bytes unless they were compacted. The batches must fill
+// the range exactly, up to the end of the segment, or up to an intact batch that records also
+// contains.
+//
+// If records ends inside the range, Repair writes nothing and returns more=true; the caller must
+// call again with a longer prefix. If it returns false and nil, the repair is durable, or the
+// damage no longer exists.
 //
 // Errors: ErrNoFit, ErrNoSpace, ErrDirOffline, ErrClosed.
 func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
@@ -31,7 +36,7 @@ func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
 		return false, err
 	}
 	if i < 0 || list[i].base != d.segment {
-		return false, nil // its segment was deleted
+		return false, nil // The damaged segment has been deleted.
 	}
 	s := list[i]
 	s.mu.Lock()
@@ -67,8 +72,8 @@ func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
 	return false, nil
 }
 
-// fill returns how many bytes of the batches fill the damaged range at a position; -1 if they end inside it. More batches, or a
-// part of one, may follow.
+// fill returns the length of the prefix of records that fills the damaged range at pos, or -1 if
+// records is too short. records may end with a partial batch.
 func (n *inspection) fill(pos int64, records []byte) (int64, error) {
 	at := pos
 	for rest := records; at < n.size; {
@@ -111,7 +116,8 @@ func writeRange(f vfs.File, b []byte, pos int64) error {
 	return f.Sync()
 }
 
-// repaired removes the damage of a range from the list.
+// repaired forgets the damage between two positions of a segment, and rebuilds indexes that had
+// skipped it.
 func (l *Log) repaired(s *segment, from, to int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -31,7 +31,8 @@ func (l Maintenance) RecheckSuspects(ctx context.Context) error {
 	return err
 }
 
-// scrubSegments checks all batches of some segments, and notes their damage. throttle is called for each batch, and may end the work.
+// scrubSegments verifies all batches of the given segments, and records their damage. It calls
+// throttle with the size of each batch, and stops if throttle returns an error.
 func (l *Log) scrubSegments(list []*segment, throttle func(int) error) error {
 	if err := l.Err(); err != nil {
 		return err
@@ -81,7 +82,9 @@ func (l *Log) scrubSegment(s *segment, throttle func(int) error) error {
 		}
 		if known := s.trust.around(reached); known != nil {
 			lo, first = known.End, known.EndOffset
-		} else if n.before >= 0 { // the log has changed, so the batch is read again, with the one before it
+		} else if n.before >= 0 {
+			// The log changed during the read, so no damage was recorded. Read again from the
+			// previous batch.
 			lo, first = n.before, n.beforeEnd
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"gregor/test/kit"
 )
 
-// damagedLog is a log of several segments on a disk in memory that was closed and opened again, so that nothing of it was
+// damagedLog returns a log of several segments on a disk in memory that was closed and opened again, so that nothing of it was
 // checked by the process.
 func damagedLog(t *testing.T, n int, damage func(fs vfs.FS, path string)) *Log {
 	t.Helper()
@@ -85,8 +85,8 @@ func readAll(t *testing.T, l *Log, maxBytes int) (got map[int64]string, damages 
 	return got, damages
 }
 
-// TestDamageIsNotServed flips a bit at every place of a segment's batches, with reads of every size before and behind it:
-// all that is whole is served, nothing else is, and the bytes of another replica repair it.
+// The test flips a bit at every position of a segment, and reads with every size around it. Exactly
+// the intact batches must be served, and another replica's bytes must repair the rest.
 func TestDamageIsNotServed(t *testing.T) {
 	const n = 60
 	whole := damagedLog(t, n, func(vfs.FS, string) {})

@@ -7,21 +7,26 @@ import (
 	"sync/atomic"
 )
 
-// verifiedRanges records which bytes of a segment are known to be intact. Batches that this process wrote, or that a recovery read, were
-// checked then. Other batches are checked before the first reader gets them, so that a flipped bit is never served. All bytes
-// at and after position from are trusted, so a reader at the log's end only compares one number.
+// verifiedRanges records which bytes of a segment are known to be intact. Batches that this process
+// has written or recovered are trusted. All other batches are verified before their first read, so
+// that a flipped bit is never served. A reader near the end of the log only has to compare its
+// position with the field from.
 type verifiedRanges struct {
 	from atomic.Int64 // bytes at and after this position are trusted
-	// transactional: the segment has, or may have, transactional records among those that were checked or written.
+	// transactional is true once a transactional batch has been written to the segment, or found in
+	// it.
 	transactional atomic.Bool
-	spans         []span    // checked ranges below from; ascending, not adjacent; guarded by the segment's mu
-	damaged       []*Damage // damaged ranges, ascending; guarded by the segment's mu
-	holes         bool      // the indexes were built without the damaged batches; guarded by the segment's mu
+	// spans lists the verified ranges below from, sorted and merged. segment.mu guards it.
+	spans   []span
+	damaged []*Damage // damaged ranges, ascending; guarded by the segment's mu
+	holes   bool      // the indexes were built without the damaged batches; guarded by the segment's mu
 
-	published atomic.Pointer[[]*Damage] // a copy of damaged for those who must not wait for mu, which is held to read an index
+	// published is a copy of damaged that can be read without segment.mu, which may be held during
+	// disk I/O.
+	published atomic.Pointer[[]*Damage]
 }
 
-// publish is called after each change of damaged. mu is held.
+// publish copies damaged to published. It must follow each change of damaged. segment.mu is held.
 func (t *verifiedRanges) publish() {
 	if len(t.damaged) == 0 {
 		t.published.Store(nil)
@@ -33,7 +38,8 @@ func (t *verifiedRanges) publish() {
 // span is a range of positions.
 type span struct{ from, to int64 }
 
-// trustedTo returns where the trusted bytes end that begin at a position: at that position if there are none, at MaxInt64 if all are.
+// trustedTo returns the end of the trusted bytes that begin at position from. It returns from if
+// that byte is not trusted, and MaxInt64 if the rest of the segment is trusted.
 func (s *segment) trustedTo(from int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,7 +55,8 @@ func (s *segment) trustedTo(from int64) int64 {
 	return to
 }
 
-// markVerified adds a range to the checked ones. When all bytes are checked, the list is not needed any more.
+// markVerified records that the bytes in [from, to) are intact. Once the whole segment is verified,
+// it drops the list of spans.
 func (s *segment) markVerified(from, to int64) {
 	own := s.trust.from.Load()
 	to = min(to, own)
@@ -69,7 +76,7 @@ func (s *segment) markVerified(from, to int64) {
 	at, _ := slices.BinarySearchFunc(t.spans, from, func(p span, from int64) int { return cmp.Compare(p.from, from) })
 	t.spans = slices.Insert(t.spans, at, span{from, to})
 	if len(t.spans) > maxSpans {
-		t.spans = slices.Delete(t.spans, 1, 2) // it is checked again with the next read
+		t.spans = slices.Delete(t.spans, 1, 2) // The dropped range is verified again when it is next read.
 	}
 	if from == 0 && to >= t.from.Load() {
 		t.spans = nil
@@ -77,21 +84,23 @@ func (s *segment) markVerified(from, to int64) {
 	}
 }
 
-// maxSpans limits the list when readers read at random positions.
+// maxSpans limits the number of verified ranges per segment, which grows with random reads.
 const maxSpans = 64
 
-// forgetChecked forgets the checked ranges of a segment that nobody read for long: the next read comes from the disk. mu is
-// held.
+// forgetChecked marks an idle segment as unverified, because its next read will probably come from
+// the disk instead of the page cache. mu is held.
 func (s *segment) forgetChecked() {
 	s.trust.spans = nil
 	s.trust.from.Store(s.size.Load())
 }
 
-// cut updates the ranges after the segment was truncated at a position, where the log now ends at an offset. mu is held.
+// cut shortens the ranges after the segment was truncated at position. offset is the new log end
+// offset. segment.mu is held.
 func (t *verifiedRanges) cut(position, offset int64) {
 	t.from.Store(min(t.from.Load(), position))
 	t.damaged = slices.DeleteFunc(t.damaged, func(d *Damage) bool { return d.Position >= position })
-	for i, d := range t.damaged { // the next records must not fall into a damaged range
+	// Shorten the damaged ranges, so that they do not cover the records appended next.
+	for i, d := range t.damaged {
 		shorter := *d
 		shorter.End = min(d.End, position)
 		shorter.EndOffset = min(d.EndOffset, offset)
@@ -104,8 +113,9 @@ func (t *verifiedRanges) cut(position, offset int64) {
 	}
 }
 
-// window returns the range between damaged ones that holds an offset, and the first offset of that range. bad is set if the
-// offset lies in a damaged range. mu is held.
+// window returns the byte range [lo, hi) without known damage that contains offset, and the first
+// offset of that range. If offset itself is damaged, it returns that damage as bad. segment.mu is
+// held.
 func (t *verifiedRanges) window(base, offset, size int64) (lo, hi, first int64, bad *Damage) {
 	first = base
 	for _, d := range t.damaged {

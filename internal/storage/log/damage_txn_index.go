@@ -16,13 +16,16 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// A transaction index repeats, without a checksum, what the markers in the segment say. If it is wrong, consumers of committed
-// records get aborted ones. So only a verified index is used: one that this process has written, or that has a saved checksum
-// (file_txn_checksums.go), or that was compared with the batches of its segment. Logs without transactions skip that.
+// A transaction index duplicates the abort markers of its segment, and has no checksum. A wrong
+// index would give aborted records to read_committed consumers, so an index is used only once it is
+// verified: this process has written it, it matches a saved checksum (see
+// segment_txn_checksums.go), or it has been compared with the batches. Logs without transactions
+// skip the verification.
 
 var errUnverified = errors.New("the transaction index is not verified")
 
-// verifiedAborted is aborted, but returns errUnverified if the index must be compared with the batches first.
+// verifiedAborted is like aborted, but returns errUnverified if the index must first be compared
+// with the batches.
 func (s *segment) verifiedAborted(dst []logfile.AbortedTxn, from, to int64, transactional bool) (_ []logfile.AbortedTxn, done bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -37,8 +40,9 @@ func (s *segment) verifiedAborted(dst []logfile.AbortedTxn, from, to int64, tran
 	return dst, done, nil
 }
 
-// verifyTxnsIfWorthwhile notes how many bytes a reader has searched because the index of a segment is not verified. When that adds up
-// to a quarter of what the verification reads, it is started in the background.
+// verifyTxnsIfWorthwhile counts the bytes that readers have scanned for markers because the
+// transaction index of s is unverified. When they add up to a quarter of the segment, it verifies
+// the index in the background.
 func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
 	if s.searchedBytes.Add(searchedBytes) < s.size.Load()/4 || l.o.InTurn == nil || s.verifyQueued.Swap(true) {
 		return
@@ -55,11 +59,12 @@ func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
 	})
 }
 
-// verifyTxns compares the index of the i-th segment with the batches, and rebuilds it if they differ. While a part of the
-// segment is damaged, that is the error: the file may be lost or stale, and a missing entry would make aborted records visible.
+// verifyTxns compares the transaction index of list[i] with the batches, and rebuilds the index if
+// they differ. If the segment is damaged, it returns the *Damage and leaves the index unverified:
+// the damage could hide an abort marker that the index lacks too.
 func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 	s := list[i]
-	s.verifying.Lock() // one goroutine does it, the others wait
+	s.verifying.Lock() // Concurrent callers wait for the first verification.
 	defer s.verifying.Unlock()
 	s.mu.Lock()
 	verified := s.loadTxns() == nil && s.txn.verified
@@ -70,7 +75,7 @@ func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 	l.mu.Lock()
 	truncations, snapshots := l.truncations, slices.Clone(l.snapshots)
 	l.mu.Unlock()
-	end := l.end.Load() // later appends update the index in memory
+	end := l.end.Load() // Appends from now on add their own index entries.
 	if i+1 < len(list) {
 		end = min(end, list[i+1].base)
 	}
@@ -96,7 +101,8 @@ func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 	return nil
 }
 
-// acceptTxnsWith lets the index count as verified if it can be read, and has the markers of some aborted transactions.
+// acceptTxnsWith marks the transaction index as verified if it is readable and covers all of txns.
+// It reports whether it did so.
 func (s *segment) acceptTxnsWith(txns []logfile.AbortedTxn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,8 +123,9 @@ func compareMarker(txn logfile.AbortedTxn, offset int64) int {
 	return cmp.Compare(txn.LastOffset, offset)
 }
 
-// txnsOf finds the aborted transactions whose markers lie in the last of some segments, below an offset. With errRemoteProducersLost
-// it returns what the local batches say.
+// txnsOf replays the batches to find the transactions that were aborted in the last segment of
+// list, below the offset end. With errRemoteProducersLost, the result is still returned, but is
+// based on the local batches alone.
 func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots []int64) (txns []logfile.AbortedTxn, err error) {
 	s := list[len(list)-1]
 	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
@@ -142,8 +149,9 @@ func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots 
 	return txns, err
 }
 
-// walkChecked is walkBatches up to the end of a segment, but also checks the offsets, which no checksum covers. A damaged one must
-// not hide a marker. It notes the damage that it meets, and returns it. mu is not held.
+// walkChecked is like walkBatches, but reads to the end of the segment, and also validates the base
+// offsets, because a damaged offset could hide a marker. It records and returns any damage that it
+// finds. The caller must not hold mu.
 func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
 	size := s.size.Load()
 	top, err := l.topOf(s)
@@ -185,8 +193,9 @@ func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *rec
 	return nil
 }
 
-// damageFrom checks a segment in which a walk has met a bad batch, so that it is repaired. It returns the first damage at or after a
-// position. Without any, the walk began at a wrong index entry, or the log has changed, and it returns cause.
+// damageFrom scrubs a segment in which an invalid batch was found, and returns the first damage
+// that ends after position. If there is none, an index entry was wrong or the log has changed, and
+// damageFrom returns cause.
 func (l *Log) damageFrom(s *segment, position int64, cause error) error {
 	if err := l.scrubSegment(s, nil); err != nil {
 		return err
@@ -199,12 +208,14 @@ func (l *Log) damageFrom(s *segment, position int64, cause error) error {
 	return cause
 }
 
-// errRemoteProducersLost: only a snapshot knows the transactions that began in the remote part. An index that is rebuilt without it
-// would lack their aborts, and consumers would get their records.
+// errRemoteProducersLost means that no producer snapshot covers the remote part, so the
+// transactions that began there are unknown. A transaction index rebuilt in this state would lack
+// their aborts, and consumers would get the aborted records.
 var errRemoteProducersLost = errors.New("no producer snapshot has the state after the remote records")
 
-// producersAtOrBefore returns the state in the last intact snapshot at or below an offset, and the offset of that state. Without
-// such a snapshot it is the empty state at first. If the log has a remote part, that state comes with errRemoteProducersLost.
+// producersAtOrBefore loads the newest intact producer snapshot at or below offset, and returns it
+// with its offset. Without such a snapshot, it returns an empty table and the offset first,
+// together with errRemoteProducersLost if the log has a remote part.
 func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producer.Table, int64, error) {
 	ps := new(producer.Table)
 	for _, at := range slices.Backward(snapshots) {
@@ -227,7 +238,8 @@ func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*prod
 	return ps, first, nil
 }
 
-// replaceTxns replaces the entries below an offset if they differ from the transactions that were found. mu is held.
+// replaceTxns makes txns the entries of the transaction index below the offset end, and marks the
+// index as verified. It rewrites the file only if the entries differ. mu is held.
 func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -241,7 +253,8 @@ func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) erro
 		return err
 	}
 	n, _ := slices.BinarySearchFunc(x.list, end, compareMarker)
-	// Entries from end on were appended while the batches were read, and are kept. One beyond the end of the segment is damage.
+	// Keep the entries at or above end, which were appended during the verification. An entry
+	// beyond the end of the segment can only be damage, so drop it.
 	segmentEnd := l.next
 	list := *l.segments.Load()
 	if i := floor(list, s.base); i+1 < len(list) {
@@ -260,7 +273,8 @@ func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) erro
 	return x.replace(l.fs, path)
 }
 
-// replace writes the whole file. If the disk is full, it is written later, as in add.
+// replace rewrites the whole index file. After a temporary error it returns nil, and leaves the
+// write to the next add or sync.
 func (x *txnIndex) replace(fsys vfs.FS, path string) error {
 	x.unwritten = 0
 	if len(x.list) == 0 {

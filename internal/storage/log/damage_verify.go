@@ -8,23 +8,26 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Readers and the scrub hold no lock while they read, so a bad batch may be one that was changed under them. A size, an index entry
-// or buffered bytes from before the change do not fit the file after it. Published bytes change in three ways:
+// Readers and the scrub hold no lock, so a batch may look invalid only because the file changed
+// during the read: a size, an index entry or a buffer from before the change no longer matches.
+// Published bytes change in three ways:
 //
-//   - Retention, compaction and Close take the whole segment away. It is then marked as gone.
-//   - A truncation holds Log.mu throughout, and raises the revision at its end.
-//   - A repair raises the revision with the segment's mutex held, at the moment when it forgets the damage.
+//   - Retention, compaction and Close remove the whole segment, and mark it as gone.
+//   - A truncation holds Log.mu throughout, and increments the revision when it ends.
+//   - A repair increments the revision under segment.mu, at the moment when it forgets the damage.
 //
-// A reader takes the revision before anything else, and believes a failure only if the revision is the same under Log.mu. No
-// truncation runs at that moment, and one that overlapped the read would have ended since. Counting truncations at their beginning
-// would miss the one that runs when the read begins.
+// A reader loads the revision first, and treats a failure as damage only if the revision is still
+// the same under Log.mu. No truncation is running at that moment, so any truncation that overlapped
+// the read has ended and has changed the revision. Incrementing at the beginning instead would miss
+// a truncation that was already running when the read began.
 
 // revision counts the finished truncations and repairs of a log.
 type revision int64
 
 func (l *Log) revision() revision { return revision(l.damage.rewrites.Load()) }
 
-// rewrittenSince waits for a running truncation, and reports whether records may have changed since a revision was taken.
+// rewrittenSince waits for a running truncation, and reports whether the log has been truncated or
+// repaired since the revision seen.
 func (l *Log) rewrittenSince(seen revision) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -37,7 +40,9 @@ func (l *Log) addDamage(s *segment, d *Damage, seen revision) error {
 	defer l.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.gone || l.usable() != nil { // a truncation that has failed leaves offsets that do not fit the file
+	// A failed truncation takes the log offline, and can leave offsets that do not match the file.
+	// That is not damage.
+	if s.gone || l.usable() != nil {
 		return errGone
 	}
 	if l.revision() != seen || s.trust.at(d.Position) != nil {
@@ -50,8 +55,9 @@ func (l *Log) addDamage(s *segment, d *Damage, seen revision) error {
 	return nil
 }
 
-// VerifyDamage reads the damaged ranges again, and serves those that are intact. A read may have returned wrong bytes only once, or
-// the operator may have restored the file. Of a range that is still damaged, only the first bad batch is read.
+// VerifyDamage reads the damaged ranges again, and serves those that turn out to be intact: the
+// disk may have returned wrong bytes only once, or the operator may have restored the file. It
+// stops reading a range at its first invalid batch.
 func (l *Log) VerifyDamage() {
 	if len(l.Damages()) == 0 {
 		return
@@ -69,8 +75,9 @@ func (l *Log) VerifyDamage() {
 	}
 }
 
-// checkRange returns nil if intact batches fill a damaged range exactly. The offsets of the range and the leader epochs of the log
-// stand in for the neighbours, which a first check compares the batches with.
+// checkRange returns nil if intact batches exactly fill the damaged range. It does not read the
+// neighbouring batches, so it checks offsets against the bounds of d, and epochs against the log's
+// leader epochs.
 func (l *Log) checkRange(s *segment, d *Damage) error {
 	s.mu.Lock()
 	f, err := s.acquireUnused()

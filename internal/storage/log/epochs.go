@@ -12,22 +12,22 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// epochs is the list of a log's leader epochs (KIP-101), which is stored in leader-epoch-checkpoint. The log's mutex guards
-// changes; readers need no lock.
+// epochs is the list of a log's leader epochs (KIP-101), which is stored in
+// leader-epoch-checkpoint. Log.mu guards changes; readers need no lock.
 //
-// A new epoch is stored in memory only, so an election writes nothing to the disk. The file gets the entry before the recovery
-// point passes a record of the epoch: records after that point are read after a crash, and contain their epochs. A truncation
-// removes entries from the file at once.
+// A new epoch is added in memory only, so an election causes no disk write. This is safe because a
+// flush saves the file before it advances the recovery point, and recovery reads the epochs of all
+// later batches. A truncation updates the file immediately.
 type epochs struct {
 	fs   vfs.FS
 	path string
-	list atomic.Pointer[[]logfile.EpochStart] // never changed in place
+	list atomic.Pointer[[]logfile.EpochStart] // The slice is replaced, and never modified.
 
 	compared atomic.Bool // the entries match the records, see compareEpochs
-	followed atomic.Bool // the file may lack the start that FollowStart has set
-	overdue  atomic.Bool // trySaveEpochs has failed; changed with writing held
+	followed atomic.Bool // followed is true if FollowStart has changed the list since it was saved.
+	overdue  atomic.Bool // overdue is true if the last trySaveEpochs failed. writing guards changes.
 
-	writing sync.Mutex           // guards what follows, and the file; taken after the log's mutex
+	writing sync.Mutex           // writing guards saved and the file. It is taken after Log.mu.
 	saved   []logfile.EpochStart // the entries in the file
 }
 
@@ -54,7 +54,7 @@ func loadEpochs(fsys vfs.FS, dir string) (*epochs, error) {
 
 func (c *epochs) entries() []logfile.EpochStart { return *c.list.Load() }
 
-// store replaces the list, first in the file.
+// store writes list to the file, and then publishes it in memory.
 func (c *epochs) store(list []logfile.EpochStart) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
@@ -84,8 +84,10 @@ func (c *epochs) write(list []logfile.EpochStart) error {
 	return nil
 }
 
-// writeFile needs no temporary file while syncs are delayed and there are no entries to lose. A rename without a sync does not help
-// in a power failure, and a kill leaves the file whole or empty, which means no entries.
+// writeFile writes the checkpoint, normally by atomic replacement. It skips the temporary file if
+// fsyncs are being deferred, the old file has no entries, and the content is tiny. A rename without
+// an fsync would not protect against a power failure anyway, and a kill leaves the file either
+// complete or empty, as before.
 func (c *epochs) writeFile(content []byte) error {
 	if len(c.saved) > 0 || len(content) > sectorBytes || !logio.SyncsLater(c.fs) {
 		return vfs.ReplaceFile(c.fs, c.path, content, vfs.Synced)
@@ -93,8 +95,8 @@ func (c *epochs) writeFile(content []byte) error {
 	return vfs.WriteFile(c.fs, c.path, content, vfs.Synced)
 }
 
-// needsSave reports whether the file lacks an entry for records below the log's end. An entry at the end itself, of an epoch
-// without records, is ignored when the file is read.
+// needsSave reports whether the file differs from memory in the entries that start below end. An
+// epoch that starts at the log end has no records, and Open would ignore it.
 func (c *epochs) needsSave(end int64) bool {
 	c.writing.Lock()
 	defer c.writing.Unlock()
@@ -119,8 +121,8 @@ func (c *epochs) latest() int32 {
 	return list[len(list)-1].Epoch
 }
 
-// withEpoch returns the list with an epoch that starts at an offset. It removes entries that contradict this: later epochs, and
-// entries that start at or after the offset.
+// withEpoch returns list extended by an epoch that begins at start, without modifying list. It
+// drops the entries that contradict this: newer epochs, and entries that begin at or after start.
 func withEpoch(list []logfile.EpochStart, epoch int32, start int64) []logfile.EpochStart {
 	if epoch < 0 {
 		return list
@@ -136,15 +138,16 @@ func withEpoch(list []logfile.EpochStart, epoch int32, start int64) []logfile.Ep
 	return append(keep[:n], logfile.EpochStart{Epoch: epoch, Start: start})
 }
 
-// assign stores that the record at an offset has an epoch.
+// assign records, in memory only, that epoch begins at or before the offset start.
 func (c *epochs) assign(epoch int32, start int64) {
 	if list := c.entries(); len(list) == 0 || list[len(list)-1].Epoch != epoch || list[len(list)-1].Start > start {
 		c.publish(withEpoch(list, epoch, start))
 	}
 }
 
-// found stores the epoch of a batch that the recovery has read. The file may contradict it: it can still have entries of epochs
-// without records, which were removed from memory only, while another leader continued in an older epoch.
+// found records the epoch of a batch that recovery has read. The batch overrides the file, which
+// may still list a newer epoch that never got records, and that was dropped only in memory when
+// this replica fetched batches of an older epoch.
 func (c *epochs) found(epoch int32, offset int64) {
 	if epoch < 0 {
 		return
@@ -164,17 +167,19 @@ func (c *epochs) truncateFromEnd(end int64) error {
 	return c.store(before(c.entries(), end))
 }
 
-// forgetFromEnd is truncateFromEnd in memory only. It is used when a log is opened, because an epoch without records may have
-// left an entry at the log's end. The next start removes the same entries again if the file was not written meanwhile.
+// forgetFromEnd is like truncateFromEnd, but does not write the file. Open uses it to drop a final
+// epoch without records. If the file is not written later, the next Open drops the same entries
+// again.
 func (c *epochs) forgetFromEnd(end int64) {
 	if list := c.entries(); len(list) > 0 && list[len(list)-1].Start >= end {
 		c.publish(before(list, end))
 	}
 }
 
-// truncateFromStart removes the epochs that end at or before the log's new start. The epoch that contains the start now begins
-// there. It changes memory only: the next write updates the file, and extra entries are removed again when the file is read. So
-// retention does not wait for the disk while appends wait for it, and it works on a full disk.
+// truncateFromStart removes the epochs that end at or before the new log start offset, and makes
+// the first remaining epoch begin there. It changes only memory, so it does not block appends on
+// disk I/O, and works on a full disk. If the file is not saved later, Open removes the same entries
+// again.
 func (c *epochs) truncateFromStart(start int64) { c.publish(epochsFrom(c.entries(), start)) }
 
 // epochsFrom returns the entries for the records from an offset on.
@@ -191,7 +196,7 @@ func epochsFrom(list []logfile.EpochStart, start int64) []logfile.EpochStart {
 // forOffset returns the epoch of an offset; -1 if it is before the first epoch.
 func (c *epochs) forOffset(offset int64) int32 { return epochAt(c.entries(), offset) }
 
-// epochAt is forOffset for a list.
+// epochAt returns the epoch that contains offset, or -1 if offset precedes the first entry.
 func epochAt(list []logfile.EpochStart, offset int64) int32 {
 	i := sort.Search(len(list), func(i int) bool { return list[i].Start > offset })
 	if i == 0 {
@@ -200,9 +205,10 @@ func epochAt(list []logfile.EpochStart, offset int64) int32 {
 	return list[i-1].Epoch
 }
 
-// endOffset answers OffsetForLeaderEpoch. It returns the largest epoch that is not above the given one, and where the next
-// epoch starts; for the latest epoch that is the end of the log. For an epoch before the first it returns that epoch and the
-// first start, for one after the latest -1, -1.
+// endOffset answers OffsetForLeaderEpoch. It returns the largest known epoch that is at most epoch,
+// and the offset at which that epoch ends, which is logEnd for the latest epoch. If epoch precedes
+// all known epochs, it returns epoch and the start of the first known epoch. If epoch is newer than
+// all of them, it returns -1, -1.
 func (c *epochs) endOffset(epoch int32, logEnd int64) (int32, int64) {
 	list := c.entries()
 	n := len(list)
@@ -239,7 +245,8 @@ func (l *Log) trySaveEpochs() error {
 	return nil
 }
 
-// saveOverdueEpochs ends each check of the retention. structure is held.
+// saveOverdueEpochs retries a write of the leader epochs that trySaveEpochs has postponed. It runs
+// after each retention check. Log.structure is held.
 func (l *Log) saveOverdueEpochs() error {
 	if !l.epochs.overdue.Load() || l.checkUsable() != nil {
 		return nil

@@ -2,7 +2,7 @@ package log
 
 import "gregor/internal/storage/log/producer"
 
-// AppendLeader is AppendGuarded of batches that need no verification.
+// AppendLeader is like AppendGuarded, but skips the verification of transactions.
 func (l *Log) AppendLeader(records []byte, leaderEpoch int32, origin Origin) (AppendInfo, error) {
 	return l.AppendGuarded(records, leaderEpoch, origin, producer.Unverified)
 }

@@ -13,13 +13,22 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// flusher is the state of a log's group commit. One goroutine syncs; the others wait, and the next sync serves all of them.
+// flusher implements group commit for one log. One goroutine syncs at a time. Other callers wait,
+// and the next sync serves all of them.
+//
+// A flush has three phases. Log.flushRound records the work under Log.mu, flushRound.sync does the
+// I/O without that lock, so that appends continue, and flushRound.publish advances the offsets
+// under Log.mu again. The invariant is point <= synced <= Log.next.
 type flusher struct {
-	point        atomic.Int64 // the recovery point: records below it are on disk, and are not read after a crash
-	synced       atomic.Int64 // records below it are on disk; above the recovery point while a full disk has no space for the epochs
+	// point is the recovery point. The records below it are durable, together with their leader
+	// epochs and the indexes of the segments that end at or below it.
+	point atomic.Int64
+	// synced is the offset below which the records are durable. It is ahead of point while the
+	// leader epochs cannot be saved, as on a full disk.
+	synced       atomic.Int64
 	lastMs       atomic.Int64 // when the last flush ended
 	dirty        atomic.Bool  // files were created or removed since the last sync of the directory
-	neverFlushed atomic.Bool  // the log's directory itself may not be on disk
+	neverFlushed atomic.Bool  // neverFlushed is true while the log's own directory may not be durable.
 	// syncID is the result of Options.NoteID, or nil once it has succeeded. Log.mu guards it.
 	syncID  func() error
 	mu      sync.Mutex
@@ -27,11 +36,11 @@ type flusher struct {
 	running bool
 	err     error // why the log can no longer be flushed
 
-	removal atomic.Pointer[chan struct{}] // see flush_removal.go
+	removal atomic.Pointer[chan struct{}] // removal is set while retention deletes unsynced segments.
 
-	onFlushed atomic.Pointer[func()] // see OnFlushed
-	pending   int64                  // log end after the appends that are Pending; guarded by mu
-	flushing  bool                   // a goroutine flushes up to pending
+	onFlushed atomic.Pointer[func()] // onFlushed is the callback of OnFlushed, or nil.
+	pending   int64                  // pending is the end offset of the last Pending append. mu guards it.
+	flushing  bool                   // flushing is true while flushPending runs.
 	gathering
 }
 
@@ -40,7 +49,7 @@ func (f *flusher) init() {
 	f.enough = make(chan struct{}, 1)
 }
 
-// reset sets both offsets: the log is on disk up to there.
+// reset declares that the log is durable exactly up to offset.
 func (f *flusher) reset(offset int64) {
 	f.point.Store(offset)
 	f.synced.Store(offset)
@@ -72,16 +81,19 @@ func (f *flusher) lower(end int64) {
 	f.synced.Store(min(f.synced.Load(), end))
 }
 
-// truncated lowers pending: the appends are gone.
+// truncated lowers pending after a truncation, so that nobody waits for the flush of removed
+// records.
 func (f *flusher) truncated(end int64) {
 	f.mu.Lock()
 	f.pending = min(f.pending, end)
 	f.mu.Unlock()
 }
 
-// Flush returns when all records below an offset are on disk. Concurrent calls share one fsync. Errors: ErrDirOffline: after a
-// failed fsync the log is offline, because nobody knows what is on disk. After a temporary error, such as ErrTooManyFiles,
-// nothing is lost and the next flush may succeed.
+// Flush returns when all records below upTo are durable. Concurrent calls share one fsync.
+//
+// A failed fsync takes the log offline (ErrDirOffline), because the content of the disk is then
+// unknown. After a temporary error such as ErrTooManyFiles, nothing is lost, and the next flush may
+// succeed.
 func (l *Log) Flush(upTo int64) error {
 	f := &l.flush
 	f.mu.Lock()
@@ -97,6 +109,8 @@ func (l *Log) Flush(upTo int64) error {
 		if !f.running {
 			break
 		}
+		// The running flush may have begun before the caller's records were written, so its end
+		// proves nothing. Check the offset again afterwards.
 		f.cond.Wait()
 	}
 	f.running = true
@@ -114,12 +128,14 @@ func (l *Log) Flush(upTo int64) error {
 	return err
 }
 
-// OnFlushed sets a function, after which appends of the leader with flush.messages=1 do not wait for the disk. A goroutine of
-// the log calls f after each flush for them, when readers see their records. So one caller can have many appends in flight,
-// which share a flush.
+// OnFlushed makes the leader's appends asynchronous with flush.messages=1: they return with
+// AppendInfo.Pending set, instead of waiting for the disk. A goroutine of the log calls f after
+// each flush of such appends, when their records are visible. This lets one caller have many
+// appends in flight that share a flush.
 func (l *Log) OnFlushed(f func()) { l.flush.onFlushed.Store(&f) }
 
-// flushSoon starts a flush up to an offset in a goroutine. Appends that come meanwhile share the next flush.
+// flushSoon starts a background flush up to upTo, unless one is running. Appends that arrive during
+// a flush share the next flush.
 func (l *Log) flushSoon(upTo int64) error {
 	f := &l.flush
 	f.mu.Lock()
@@ -157,18 +173,21 @@ func (l *Log) flushPending() {
 		if err == nil {
 			(*f.onFlushed.Load())()
 		} else if logio.Retriable(err) {
-			l.Fail(err) // clients wait, and another replica may lead
+			// The retries are used up, and clients are waiting. Go offline, so that another replica
+			// can lead.
+			l.Fail(err)
 		}
 	}
 }
 
-// flushAcknowledged is Flush for records that a client waits for: it repeats temporary errors for a while.
+// flushAcknowledged is like Flush, but retries temporary errors for a few seconds, because a client
+// is waiting for the records.
 func (l *Log) flushAcknowledged(upTo int64) error {
 	return logio.RetryBriefly(func() error { return l.Flush(upTo) })
 }
 
-// FlushPending waits until the leader's Pending appends are on disk, or can no longer get there. The caller prevents new ones
-// meanwhile. It does not wait for the function of OnFlushed.
+// FlushPending waits until all Pending appends are durable, or the log has failed. The caller must
+// prevent new appends meanwhile. FlushPending does not wait for the OnFlushed callback.
 func (l *Log) FlushPending() {
 	f := &l.flush
 	f.mu.Lock()
@@ -187,24 +206,27 @@ func (f *flusher) awaitIdle() {
 	}
 }
 
-// errFlushAgain: the log was truncated or rolled during the sync. The synced data may be gone, or the indexes of a segment that
-// was active then are not synced, as the recovery point would claim.
+// errFlushAgain means that the log was truncated or rolled during a flush, which must therefore be
+// repeated. See flushRound.publish.
 var errFlushAgain = errors.New("changed during a flush")
 
-// FlushIfDue flushes if the last flush is longer ago than flush.ms.
+// FlushIfDue flushes the log if flush.ms has elapsed since the last flush.
 func (l Maintenance) FlushIfDue(now time.Time) error {
 	ms := l.config.Load().FlushMs
 	if ms == math.MaxInt64 || l.EndOffset() <= l.RecoveryPoint() {
 		return nil
 	}
-	if ageMs := now.UnixMilli() - l.flush.lastMs.Load(); ageMs >= 0 && ageMs < ms { // below 0 the clock was set back
+	// A negative age means that the clock was set back. Flush in that case too.
+	if ageMs := now.UnixMilli() - l.flush.lastMs.Load(); ageMs >= 0 && ageMs < ms {
 		return nil
 	}
 	return l.Flush(l.EndOffset())
 }
 
-// FlushRecovered syncs recovered records if the topic's configuration requires a flush before acknowledgements. Otherwise they
-// would count as acknowledged, and a power failure could lose them. It is called when the topic's configuration is known.
+// FlushRecovered flushes the recovered records if flush.messages requires it. After a kill, records
+// that were still waiting for their fsync are visible, and could be committed although a power
+// failure can still lose them. Call FlushRecovered as soon as the log has its topic's
+// configuration.
 func (l *Log) FlushRecovered() error {
 	n := l.config.Load().FlushMessages
 	if end := l.EndOffset(); n != math.MaxInt64 && end-l.RecoveryPoint() >= n {
@@ -213,8 +235,8 @@ func (l *Log) FlushRecovered() error {
 	return nil
 }
 
-// flushTo syncs the segments with records below an offset, raises the recovery point, and makes the records visible. closing
-// also syncs the indexes of the active segment.
+// flushTo syncs the segments with records below upTo, advances the recovery point, and makes the
+// records visible. If closing is true, it also syncs the indexes of the active segment.
 func (l *Log) flushTo(upTo int64, closing bool) error {
 	r := l.flushRound(upTo, closing)
 	saved, err := r.sync(l)
@@ -224,12 +246,16 @@ func (l *Log) flushTo(upTo int64, closing bool) error {
 	return r.publish(l, saved)
 }
 
-// syncNames syncs the names of the log's files, and for a new log the name of its directory.
+// syncNames syncs the log's directory. For a log that was never flushed, it also syncs
+// partition.metadata and the parent directory.
 func (l *Log) syncNames() (err error) {
+	// Clear the flag before the sync. A file that is created during the sync sets it again, whereas
+	// clearing it afterwards would lose that update.
 	l.flush.dirty.Store(false)
 	neverFlushed := l.flush.neverFlushed.Swap(false)
 	defer func() {
-		if err != nil { // the next flush must do it
+		// Restore the flags, so that the next flush retries.
+		if err != nil {
 			l.flush.dirty.Store(true)
 			l.flush.neverFlushed.Store(neverFlushed)
 		}
@@ -257,8 +283,9 @@ func (l *Log) syncID() error {
 	return err
 }
 
-// syncFailed takes the log offline after a failed fsync, see syncError. If the fsync could not start, for example without a
-// free descriptor, the next flush does it.
+// syncFailed handles an error of a flush. A failed fsync takes the log offline: the kernel may have
+// dropped the unwritten pages, and a second fsync would succeed without them. If the fsync could
+// not even start, for example without a free descriptor, the log stays in use.
 func (l *Log) syncFailed(err error) error {
 	if logio.Retriable(err) {
 		return l.writeFailed(err)

@@ -7,24 +7,24 @@ import (
 	"gregor/internal/base/wake"
 )
 
-// gathering lets more appends share a flush. Clients that wait for an answer send their next requests together, right after a
-// flush. Without a rule, the first of these appends would start the next flush, and the others would wait for the one after it.
-// So groups would stay small, though an fsync costs the same for every size.
+// gathering delays a flush briefly, so that more appends share it. Clients that were answered by
+// one flush send their next requests at about the same time. Without a delay, the first of these
+// appends would start a flush alone, and the others would wait for a second fsync.
 //
-// So a flush waits until as many appends have come as the last flush served, if that has just ended, but not longer than the
-// last one took. If appends come at a steady rate, enough have come by then, and nothing waits. A single client does not wait
-// either.
+// So a flush that closely follows another waits until as many appends have arrived as the previous
+// flush served, but at most as long as that flush took. Neither a steady stream of appends nor a
+// single client is delayed.
 type gathering struct {
 	arrived int           // appends since the last flush began; guarded by the flusher's mu
 	served  int           // appends that the last flush served; guarded by the flusher's mu
-	wanted  int           // enough gets a signal after so many; guarded by the flusher's mu
-	enough  chan struct{} // of capacity 1
+	wanted  int           // wanted is the value of arrived that signals enough; guarded by flusher.mu.
+	enough  chan struct{} // enough wakes gather. Its capacity is 1.
 
 	ended time.Time     // end of the last flush; used by the flushing goroutine only
-	took  time.Duration // its duration, at most gatherLimit; used by the flushing goroutine only
+	took  time.Duration // took is the last flush's duration, capped at gatherLimit; flushing goroutine only.
 }
 
-// gatherLimit is the longest wait, for slow disks.
+// gatherLimit caps the delay of a flush, which would otherwise be long on a slow disk.
 const gatherLimit = time.Millisecond
 
 // arrive counts an append. The flusher's mu is held.
@@ -58,7 +58,7 @@ func (f *flusher) gather() {
 	f.mu.Lock()
 	g.wanted = 0
 	select {
-	case <-g.enough: // it came at the same time as the timer
+	case <-g.enough: // Drain a signal that raced with the timer.
 	default:
 	}
 	f.mu.Unlock()

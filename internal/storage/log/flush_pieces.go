@@ -8,8 +8,10 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// syncInPieces writes the rolled segments below an offset to the disk without holding up other syncs, see vfs.Piecewise. It moves no
-// recovery point: the Flush after it does, and finds little to write. It holds no lock, so a flush that a client waits for can overtake it.
+// syncInPieces writes back the sealed segments below upTo in small pieces, so that they do not
+// stall other syncs on the disk; see vfs.Piecewise. It does not advance the recovery point; the
+// Flush that follows does, and has little left to write. It holds no lock of the log, so a flush
+// that a client waits for can overtake it.
 func (l *Log) syncInPieces(ctx context.Context, upTo int64) error {
 	list := *l.segments.Load()
 	for i := max(floor(list, l.RecoveryPoint()), 0); i+1 < len(list) && list[i].base < upTo; i++ {
@@ -22,7 +24,8 @@ func (l *Log) syncInPieces(ctx context.Context, upTo int64) error {
 	return nil
 }
 
-// syncInPieces syncs all pieces but the last, as long as that is wanted and the segment is not deleted.
+// syncInPieces writes back all pieces of the file except the last. It stops early if wanted returns
+// false or the segment is deleted.
 func (s *segment) syncInPieces(wanted func() bool) error {
 	for position := int64(0); position+vfs.PieceBytes < s.size.Load() && wanted(); position += vfs.PieceBytes {
 		if more, err := s.syncPiece(position); !more {
@@ -32,7 +35,8 @@ func (s *segment) syncInPieces(wanted func() bool) error {
 	return nil
 }
 
-// syncPiece keeps the segment's file open meanwhile, so that a flush at the same time learns of an error too.
+// syncPiece writes back one piece. It keeps the segment's own descriptor open meanwhile, so that
+// the kernel reports a write error to a concurrent flush too.
 func (s *segment) syncPiece(position int64) (more bool, err error) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()
@@ -40,14 +44,15 @@ func (s *segment) syncPiece(position int64) (more bool, err error) {
 	f, err := s.acquireUnused()
 	s.mu.Unlock()
 	if err != nil {
-		return false, nil // the flush deals with that
+		return false, nil // The following flush meets the same error, and handles it.
 	}
 	defer f.release()
 	err = vfs.InPieces(s.fs).SyncPiece(s.path(logfile.LogSuffix), position)
 	return err == nil, err
 }
 
-// removeInPieces removes the files of a deleted segment. It waits for syncPiece, because a file that is open would be freed at once.
+// removeInPieces removes the files of a deleted segment gradually. It waits for syncPiece, because
+// a file that is still open cannot be shrunk in steps, and would be freed all at once.
 func (s *segment) removeInPieces(paths []string) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()

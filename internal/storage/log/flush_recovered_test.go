@@ -7,8 +7,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// What a process that was killed had written and not flushed is read again after its restart, and acknowledged to a
-// producer that repeats it. With flush.messages=1 it must then survive the loss of power, too.
+// After a kill, unflushed records are recovered, and a retry of them is acknowledged. With
+// flush.messages=1 they must then survive a power failure too.
 func TestFlushRecovered(t *testing.T) {
 	f := newFixture(t)
 	mem := f.fs.(*vfstest.Mem)

@@ -2,14 +2,17 @@ package log
 
 import "slices"
 
-// Retention takes segments from the list first, and renames their files later, so that appends need not wait. A flush in between does
-// not sync these segments, but says that everything below an offset is on disk. A power failure would bring one of them back torn:
-// below the recovery point that is damage, and above it the flushed records after it would be cut off.
+// Retention removes segments from the list first, and renames their files later, so that appends
+// need not wait. A flush in between would skip these segments, yet declare everything below its
+// offset durable. A power failure could then bring back a torn segment. Below the recovery point,
+// recovery would report it as damage; above, it would cut off the flushed records that follow.
 //
-// So if one of them is not synced, flushes wait for the renames, and then sync the directory. A flush looks after it has synced its
-// segments, because retention may have closed one of those meanwhile.
+// So while an unsynced segment is being removed, a flush waits for the renames, and then syncs the
+// directory. The flush checks this after syncing its own segments, because retention may have
+// closed one of them meanwhile.
 
-// beginRemoval is called when segments leave the list. The log's structure and mutex are held.
+// beginRemoval makes flushes wait if any of the segments is unsynced. It must be called when the
+// segments leave the list. Log.structure and Log.mu are held.
 func (f *flusher) beginRemoval(segments []*segment) {
 	if slices.ContainsFunc(segments, isUnsynced) {
 		f.removal.Store(new(make(chan struct{})))
@@ -18,7 +21,8 @@ func (f *flusher) beginRemoval(segments []*segment) {
 
 func isUnsynced(s *segment) bool { return !s.flushed }
 
-// endRemoval is called when their files are renamed. The log's structure is still held.
+// endRemoval releases the flushes once the files of the removed segments are renamed. Log.structure
+// is held.
 func (f *flusher) endRemoval() {
 	if done := f.removal.Swap(nil); done != nil {
 		close(*done)

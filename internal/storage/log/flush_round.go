@@ -10,17 +10,17 @@ import (
 type flushRound struct {
 	list        []*segment
 	spans       []flushSpan
-	snapshots   []int64 // of producers, ascending
-	next        int64   // records below this offset are on disk afterwards
-	whole       bool    // it covers the whole log
-	truncations int     // truncations before it
+	snapshots   []int64 // snapshots holds the ascending offsets of the producer snapshots to sync.
+	next        int64   // next is the offset below which the round makes all records durable.
+	whole       bool    // whole is true if the round includes the active segment.
+	truncations int     // truncations is Log.truncations when the round began.
 }
 
 // flushSpan is the part of a segment that is synced.
 type flushSpan struct {
 	s      *segment
 	size   int64
-	sealed bool // its indexes, too
+	sealed bool // sealed is true if the indexes must be synced too.
 }
 
 func (sp flushSpan) sync() error {
@@ -30,18 +30,19 @@ func (sp flushSpan) sync() error {
 	return nil
 }
 
-// flushRound collects the segments with records below an offset. It skips the active segment if only older ones are needed,
-// because appends would wait for the disk.
+// flushRound plans a flush of the records below upTo. It leaves out the active segment if possible,
+// because syncing that file would slow down appends.
 func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := &flushRound{list: *l.segments.Load(), next: l.next, whole: true, truncations: l.truncations}
-	n := floor(r.list, upTo-1) + 1 // 0 if retention was faster
+	n := floor(r.list, upTo-1) + 1 // n is 0 if retention has already deleted these records.
 	empty := r.list[0].base == l.next
 	if n < len(r.list) && !empty && !closing {
 		r.next, r.list, r.whole = r.list[n].base, r.list[:n], false
 	}
-	// The segments before the one with the last flushed record are on disk with their indexes, see sealForRoll.
+	// Skip the segments below the recovery point, which are durable with their indexes; see
+	// sealForRoll.
 	for _, s := range r.list[max(floor(r.list, l.flush.point.Load()-1), 0):] {
 		sealed := closing || s != l.active()
 		if !s.flushed {
@@ -52,14 +53,16 @@ func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	return r
 }
 
-// sync writes the round to the disk. saved says whether the leader epochs were saved: on a full disk they may not fit, but the
-// records are on disk, contain their epochs, and are read after a crash. After a temporary error the next round repeats
-// everything.
+// sync does the I/O of the round. saved is false if the leader epochs could not be written, as on a
+// full disk. The records are durable even then, and recovery can read the epochs from them. After a
+// temporary error, the next round repeats all the work.
 func (r *flushRound) sync(l *Log) (saved bool, err error) {
 	if err := syncEach(r.spans, flushSpan.sync); err != nil {
 		return false, err
 	}
 	l.flush.awaitRemoval()
+	// Snapshots get their final names only after the records are synced, because recovery treats a
+	// snapshot as proof that no record below it was lost; see lostBefore.
 	if err := l.keepSnapshots(r.snapshots); err != nil {
 		return false, err
 	}
@@ -68,6 +71,8 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 	if !saved && logio.AsRetriable(l.writeFailed(err)) == nil {
 		return false, err
 	}
+	// Syncing a new segment's content does not make its name durable. The directory comes last, so
+	// that its sync also covers the renames above.
 	if l.flush.neverFlushed.Load() || l.flush.dirty.Load() {
 		return saved, l.syncNames()
 	}
@@ -78,6 +83,10 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 func (r *flushRound) publish(l *Log, saved bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// The sync ran without mu, so check that the plan still holds. After a truncation, the offsets
+	// below r.next may belong to new records that were never synced. After a roll, r.next may be
+	// the base offset of the new segment. Recovery would then skip the previous segment, whose
+	// indexes this round did not sync because it was still active.
 	if r.truncations != l.truncations || r.whole && r.list[len(r.list)-1] != l.active() {
 		return errFlushAgain
 	}
@@ -89,6 +98,7 @@ func (r *flushRound) publish(l *Log, saved bool) error {
 		if sp.sealed {
 			sp.s.flushed = true
 		}
+		// Publish the size from the plan. Bytes appended during the sync may not be durable.
 		if sp.size > sp.s.size.Load() {
 			sp.s.size.Store(sp.size)
 		}
@@ -97,6 +107,8 @@ func (r *flushRound) publish(l *Log, saved bool) error {
 		l.end.Store(r.next)
 	}
 	l.flush.synced.Store(max(r.next, l.flush.synced.Load()))
+	// Recovery does not read the epochs of segments below the recovery point, so the point may
+	// advance only if the epochs are in their file.
 	if saved {
 		l.flush.point.Store(max(r.next, l.flush.point.Load()))
 	}
@@ -106,13 +118,15 @@ func (r *flushRound) publish(l *Log, saved bool) error {
 	return nil
 }
 
-// A log with tiny segments can roll faster than one goroutine syncs their files. A disk syncs many files almost as fast as one.
+// A log with tiny segments can roll faster than one goroutine can sync the files. So a flush of at
+// least backlogSegments files runs backlogSyncs syncs concurrently, which takes a disk little
+// longer than one.
 const (
 	backlogSegments = 100
-	backlogSyncs    = 32 // at the same time
+	backlogSyncs    = 32
 )
 
-// syncEach syncs the files of a flush: in order, unless the flush has a backlog.
+// syncEach calls sync for each file: sequentially, or concurrently if there are many files.
 func syncEach[T any](files []T, sync func(T) error) (err error) {
 	if len(files) < backlogSegments {
 		for _, file := range files {

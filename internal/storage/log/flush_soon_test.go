@@ -13,7 +13,7 @@ import (
 	"gregor/test/kit"
 )
 
-// gated has fsyncs of segments wait for a gate.
+// gated makes each fsync of a segment wait for a channel.
 func (f *fixture) gated() (gate chan error) {
 	gate = make(chan error)
 	f.faulty().Hook = func(op vfs.Op, name string) error {
@@ -83,7 +83,6 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 	})
 }
 
-// What is cut off while it waits for the disk is not waited for any more.
 func TestPendingIsCutOff(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
@@ -107,7 +106,7 @@ func TestPendingIsCutOff(t *testing.T) {
 	})
 }
 
-// After an fsync that failed nobody waits for ever, and nothing more is taken.
+// After a failed fsync, pending appends stop waiting, and new appends are refused.
 func TestPendingWhenTheDiskFails(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)

@@ -14,27 +14,32 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// A follower fills the missing ranges of its log one after the other. It appends the leader's batches to a patch: a log of its own,
-// which gets indexes, leader epochs and aborted transactions like any other. When the patch is complete, its segments move into the log
-// (hole_install.go). Its directory is named like that of a deleted partition, so every start removes an unfinished one.
+// A follower refills the missing ranges of its log one at a time. It appends the leader's batches
+// to a patch: a temporary log, which builds indexes, leader epochs and aborted transactions like
+// any other. When the patch is complete, installPatch moves its segments into the log. The patch's
+// directory is named like a deleted partition, so a restart removes an unfinished patch.
 //
-// While a log has a hole, it is not compacted, and retention stops before the hole. So the neighbours of a range stay as they are.
+// While a log has a hole, it is not compacted, and retention stops before the hole. So the segments
+// next to a missing range do not change.
 
-// refill is the state of a log with a hole. Log.structure guards it.
+// refill tracks the progress of fetching removed segments from the leader. Log.structure guards it.
 type refill struct {
-	ranges   []Hole // ascending; each ends at the base of a segment
-	patch    *Log   // for the first range; nil until the leader has sent records
-	unsynced int    // bytes of the patch
+	ranges   []Hole // ranges lists the missing offsets in order. Each range ends at a segment's base.
+	patch    *Log   // patch fills ranges[0]. It is nil until the leader has sent records.
+	unsynced int    // unsynced counts the bytes appended to the patch since its last flush.
 
-	// After a patch has found no room, the next one waits for so many free bytes, or until that time.
+	// After a patch has filled the disk, the next attempt waits until wantFree bytes are free, or
+	// until retryAt.
 	wantFree int64
 	retryAt  time.Time
 }
 
-// patchRetryDelay limits that wait, because the free bytes do not show that a quota or the reserve has changed.
+// patchRetryDelay is the longest wait after a patch has filled the disk. A timeout is needed
+// because a changed quota or reserve does not show in the free bytes.
 const patchRetryDelay = 5 * time.Minute
 
-// patchSyncBytes is how much of a patch is synced at a time, because the fetcher's other partitions wait for that.
+// patchSyncBytes is the number of bytes after which a patch is flushed. It keeps each flush short,
+// because the fetcher's other partitions wait for it.
 const patchSyncBytes = 16 << 20
 
 // NextMissing returns the offset that FillHole needs next, and the leader epoch of the record before it, or -1. found is false if the
@@ -52,8 +57,9 @@ func (l *Log) NextMissing() (offset int64, lastEpoch int32, found bool) {
 	return h.From, l.EpochForOffset(h.From - 1), found
 }
 
-// FillHole takes whole batches that the leader of an epoch has sent for NextMissing. It ignores those after the missing range. Errors:
-// ErrNoFit if the leader has other records than this log had, and those of AppendFetched.
+// FillHole stores complete batches that were fetched at the offset NextMissing from the leader of
+// leaderEpoch. It ignores batches after the missing range. It returns ErrNoFit if the leader's
+// records differ from the records that this log had, and otherwise the errors of AppendFetched.
 func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -87,14 +93,15 @@ func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 	return err
 }
 
-// postponePatch gives the space of a patch that has found no room back to the other logs. The segments that the patch would replace
-// stay: they may be the last copy, because no patch survives a restart.
+// postponePatch discards a patch that has filled the disk, and delays the next attempt. It does not
+// make room by deleting the segments that the patch would replace: they may be the last copy, since
+// a patch does not survive a restart.
 func (l *Log) postponePatch() {
 	patch := l.refill.patch
 	if patch == nil || patch.Size() == 0 {
 		return
 	}
-	free, _, _ := l.fs.FreeBytes(l.dir) // if that is unknown, only the time ends the wait
+	free, _, _ := l.fs.FreeBytes(l.dir) // After an error, retryAt still ends the wait.
 	l.refill.wantFree = free + 2*patch.Size()
 	l.refill.retryAt = l.now().Add(patchRetryDelay)
 	l.discardPatch()
@@ -112,8 +119,10 @@ func (l *Log) checkRoomForPatch() error {
 	return fmt.Errorf("%w: the removed segments of %s do not fit on its disk; free some space, or move the replica", ErrNoSpace, l.dir)
 }
 
-// rangeToFetch returns the first missing range, together with the compacted segments after it. Those may have lost tombstones and
-// markers for records that the leader still has in the range: deleted keys and aborted records would come back.
+// rangeToFetch returns the first missing range, extended over the compacted segments that follow
+// it. Compaction may have removed tombstones and markers from these segments whose records the
+// leader still has in the missing range. Keeping the segments would bring back deleted keys and
+// aborted records.
 func (l *Log) rangeToFetch() (Hole, error) {
 	missing := l.refill.ranges[0]
 	list := *l.segments.Load()
@@ -128,11 +137,13 @@ func (l *Log) rangeToFetch() (Hole, error) {
 	return missing, nil
 }
 
-// batchesFor returns how many bytes of the batches belong into a range, and whether they reach its end.
+// batchesFor returns the length of the prefix of records that lies in the missing range, and
+// whether that prefix completes the range.
 //
-// An offset and a leader epoch identify a batch, so one with the epoch that this log remembers is the one that it had. The epochs before
-// the first segment are forgotten, and only have to be in order. If the records after the range are not the leader's, the next fetch
-// shows that as for any follower.
+// An offset and a leader epoch identify a batch, so a batch whose epoch matches this log's leader
+// epochs is the batch that was removed. The epochs before the first segment are no longer known, so
+// they only have to be in order. If the records after the range diverge from the leader's, the next
+// regular fetch detects that.
 func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes int, complete bool, err error) {
 	epochs := l.epochs.entries()
 	followsRemotePart := l.StartOffset() < missing.From && missing.From < l.LocalStartOffset()
@@ -143,7 +154,7 @@ func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes
 		}
 		known := epochAt(epochs, b.LastOffset())
 		switch {
-		case b.LeaderEpoch() > leaderEpoch: // see AppendFetched
+		case b.LeaderEpoch() > leaderEpoch: // The leader was deposed while it sent the response.
 			return bytes, false, nil
 		case b.BaseOffset() >= missing.To:
 			return bytes, true, nil
@@ -221,7 +232,7 @@ func (l *Log) appendToPatch(records []byte) error {
 	if errors.Is(err, ErrUnexpectedOffset) {
 		return fmt.Errorf("%w: %w", ErrNoFit, err)
 	}
-	patch.SetHighWatermark(patch.EndOffset()) // so that it forgets the transactions that have ended
+	patch.SetHighWatermark(patch.EndOffset()) // This lets the patch forget ended transactions.
 	l.refill.unsynced += len(records)
 	if err != nil || l.refill.unsynced < patchSyncBytes {
 		return err
@@ -230,7 +241,7 @@ func (l *Log) appendToPatch(records []byte) error {
 	return patch.Flush(patch.EndOffset())
 }
 
-// discardPatch removes the patch, if there is one. structure is held.
+// discardPatch removes the patch, if there is one. Log.structure is held.
 func (l *Log) discardPatch() {
 	if patch := l.refill.patch; patch != nil {
 		l.refill.patch = nil
@@ -240,10 +251,11 @@ func (l *Log) discardPatch() {
 }
 
 func (l *Log) removePatchDir(dir string) {
-	l.o.Later(0, func() { _ = l.fs.RemoveAll(dir) }) // else the next start removes it
+	l.o.Later(0, func() { _ = l.fs.RemoveAll(dir) }) // After an error, the next start removes it.
 }
 
-// SkipMissing gives up the missing records below an offset, which the leader has deleted. The log starts there, or later.
+// SkipMissing stops trying to fetch the missing records below leaderStart, which the leader has
+// deleted, and raises the log start offset to leaderStart.
 func (l *Log) SkipMissing(leaderStart int64) error {
 	if h, found := l.Hole(); !found || leaderStart <= h.From {
 		return nil
@@ -256,8 +268,10 @@ func (l *Log) SkipMissing(leaderStart int64) error {
 	return l.missNothingBelow(leaderStart)
 }
 
-// LeaveMissingToTier gives up the missing records below an offset, because the remote tier has all records below it. The local segments
-// before them go too: the local part of a log has no gaps. done is false if the log has no hole there, or no tiered storage.
+// LeaveMissingToTier stops trying to fetch the missing records below offset, because the remote
+// tier has all records below it. It also deletes the local segments before the missing range, so
+// that the local part stays contiguous. done is false if the log has no hole below offset, or
+// cannot rely on tiered storage.
 func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -265,7 +279,8 @@ func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	if err := l.checkUsable(); err != nil || !found || offset <= h.From || !l.remote.confirmed.Load() {
 		return false, err
 	}
-	// Only the first range: the leader has compared the records before that one with its own.
+	// Handle only the first range, because the leader has checked only the records before it for
+	// divergence.
 	next := l.refill.ranges[0].To
 	if _, err := l.readSnapshot(next); err != nil || l.StartOffset() > h.From {
 		return false, nil // the producers or the leader epochs of the remote part are unknown
@@ -283,7 +298,8 @@ func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	return true, l.missNothingBelow(min(offset, next))
 }
 
-// missNothingBelow shortens the hole. structure is held.
+// missNothingBelow removes the offsets below offset from the missing ranges, in memory and on disk.
+// Log.structure is held.
 func (l *Log) missNothingBelow(offset int64) error {
 	var ranges []Hole
 	for _, r := range l.refill.ranges {

@@ -9,10 +9,11 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// installPatch moves the segments of a complete patch into the log. structure is held.
+// installPatch moves the segments of a complete patch into the log. Log.structure is held.
 //
-// After a crash at any step the next start finds a hole from the same offset on, or a whole log. The list of missing segments names only
-// the first segment of the patch, and that one gets its name last. Each segment's indexes and leader epochs are on disk before it.
+// After a crash at any step, Open finds either a complete log, or a hole that begins at the same
+// offset. The hole file names only the patch's first segment, and that segment is moved last. Each
+// segment's indexes and leader epochs are durable before its records appear.
 func (l *Log) installPatch(missing Hole) error {
 	patch := l.refill.patch
 	if err := l.compareOpenTxns(patch, missing.To); err != nil {
@@ -48,8 +49,10 @@ func (l *Log) installPatch(missing Hole) error {
 	return l.writeFailed(l.trySaveRemoteNote())
 }
 
-// compareOpenTxns checks that the segments after a patch know of the transactions that are open at its end. They do not if a start has
-// rebuilt their indexes without the missing records, and then consumers would get aborted records.
+// compareOpenTxns returns ErrNoFit unless the log's producer snapshot at end contains every
+// transaction that is open at the end of the patch. If a recovery has rebuilt the later segments'
+// indexes without the missing records, these indexes lack aborts, and consumers would get aborted
+// records.
 func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 	entries, err := l.readSnapshot(end)
 	if logio.Retriable(err) {
@@ -66,7 +69,8 @@ func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 	return nil
 }
 
-// prepareForPatch stores the leader epochs of a patch, and that its records have not been compacted with the others.
+// prepareForPatch durably merges the patch's leader epochs into the log's, and marks the log as not
+// compacted from the offset from on.
 func (l *Log) prepareForPatch(patch *Log, from int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -99,10 +103,13 @@ func (l *Log) moveIn(s *segment) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	return l.fs.SyncDir(s.dir) // the removal of the patch must not find the file under its old name
+	// Sync the patch's directory too. If a power failure restored the old name, removing the patch
+	// could shrink the file that the log now uses.
+	return l.fs.SyncDir(s.dir)
 }
 
-// publishPatch lets readers see the segments that have moved in. They are verified before their first use, as after a start.
+// publishPatch adds the moved segments to the log's list. Like segments loaded by Open, they are
+// verified before their first read.
 func (l *Log) publishPatch(patch *Log, from int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

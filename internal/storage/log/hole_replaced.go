@@ -10,18 +10,20 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A patch also replaces the compacted segments after a missing range, see rangeToFetch. They may be the last copy: a leader that has lost
-// those records answers like one that has compacted them. So the segments are set aside. One is deleted only when the patch is
-// durably in the log, and has the offsets of all its batches.
+// A patch also replaces the compacted segments after a missing range; see rangeToFetch. These
+// segments may be the last copy of their records, because a follower cannot tell whether the leader
+// has compacted records or lost them. So the segments are set aside. A segment is deleted only when
+// the patch is durably installed, and contains all of the segment's offsets.
 
 // replacedSegments are the segments that were set aside for a patch.
 type replacedSegments struct {
 	aside  asideDir
 	count  int
-	copied []int64 // the bases of those whose batches the patch has
+	copied []int64 // copied holds the base offsets of the segments that the patch fully covers.
 }
 
-// setReplacedAside sets the segments between the first missing range and an offset aside. structure is held.
+// setReplacedAside sets aside the segments from the end of the first missing range up to the offset
+// end. Log.structure is held.
 func (l *Log) setReplacedAside(patch *Log, end int64) (r replacedSegments, err error) {
 	list := *l.segments.Load()
 	from, to := floor(list, l.refill.ranges[0].To), floor(list, end)
@@ -37,7 +39,7 @@ func (l *Log) setReplacedAside(patch *Log, end int64) (r replacedSegments, err e
 	return r, l.widenHole(r.aside, from, to)
 }
 
-// copiesAmong returns the bases of those segments of another log of which this log has all offsets.
+// copiesAmong returns the base offset of each segment in others whose offsets are all present in l.
 func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 	type run struct{ from, to int64 }
 	var runs []run
@@ -70,9 +72,12 @@ func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 	return bases, nil
 }
 
-// widenHole moves the segments with the indexes from from to below to into a new directory, and adds them to the first missing range.
+// widenHole moves the segments [from:to] of the list into aside, and adds their offsets to the
+// first missing range.
 func (l *Log) widenHole(aside asideDir, from, to int) error {
-	l.mu.Lock() // a review must not find the directory empty, see awaitTruncation
+	// Hold mu throughout, so that the cleanup of set-aside data does not remove the directory while
+	// it is still empty; see AwaitTruncation.
+	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := *l.segments.Load()
 	note := logfile.AsideNote{
@@ -93,7 +98,8 @@ func (l *Log) widenHole(aside asideDir, from, to int) error {
 	}
 	l.setSegments(slices.Concat(list[:from], list[to:]))
 	err := l.removeSnapshots(func(at int64) bool { return first.From < at && at < first.To })
-	for i := from; i < to && err == nil; i++ { // in order, so that a power failure leaves one range
+	// Move and sync one segment at a time, so that a power failure leaves a single missing range.
+	for i := from; i < to && err == nil; i++ {
 		err = aside.take(list[i : i+1])
 		if err == nil {
 			err = l.fs.SyncDir(l.dir)
@@ -102,7 +108,8 @@ func (l *Log) widenHole(aside asideDir, from, to int) error {
 	return l.patchFailed(err)
 }
 
-// removeCopied is called when the patch is in the log. After an error the segments only stay set aside.
+// removeCopied deletes the set-aside segments that the installed patch fully covers. It ignores
+// errors, which merely leave the segments set aside.
 func (r replacedSegments) removeCopied() {
 	if r.count == 0 {
 		return

@@ -20,51 +20,64 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// Log is the log of one partition. See Open.
+// Log is the log of one partition. Use Open to create one.
 //
-// Readers use atomics, which are set in this order: bytes in the file, size of the segment, end offset. A new segment is in the
-// list before the end offset moves into it.
+// Readers rely on atomics instead of locks. An append writes the bytes, then stores the segment's
+// size, and then the end offset. A new segment is added to the list before the end offset moves
+// into it. So every offset below the end offset can be read.
 //
-// Lock order: structure, then mu, then remote.noting or a segment's mu, then flush.mu. Retention and truncation hold mu.
+// The lock order is structure, mu, remote.noting or segment.mu, and finally flush.mu.
 type Log struct {
 	o    Options
 	fs   vfs.FS
-	dir  string // changes when the log is deleted
+	dir  string
 	slog *slog.Logger
 	now  func() time.Time
 	id   [16]byte
 
-	config        atomic.Pointer[Config]
-	segments      atomic.Pointer[[]*segment] // ascending, never empty, never changed in place
+	config atomic.Pointer[Config]
+	// segments is sorted by base offset, and never empty. The elements of a published slice never
+	// change.
+	segments      atomic.Pointer[[]*segment]
 	start         atomic.Int64
 	end           atomic.Int64
 	highWatermark atomic.Int64
-	unconfirmed   atomic.Int64                          // the records below it may be committed, whatever the high watermark says; see truncate_keep.go
-	unstable      atomic.Int64                          // first unstable offset, MaxInt64 if none
-	unreplicated  atomic.Pointer[producer.UnstableTxns] // nil unless the marker of an ended transaction may be above the high watermark
-	failed        atomic.Pointer[error]
-	onStartMoved  atomic.Pointer[func()] // see OnStartMoved
+	// unconfirmed is the offset below which records may be committed even if they are above the
+	// high watermark; see truncate_keep.go.
+	unconfirmed atomic.Int64
+	// unstable is the first offset of the oldest open or unreplicated transaction, or MaxInt64.
+	unstable atomic.Int64
+	// unreplicated replaces unstable while the marker of an ended transaction may be above the high
+	// watermark. Otherwise it is nil.
+	unreplicated atomic.Pointer[producer.UnstableTxns]
+	failed       atomic.Pointer[error]
+	onStartMoved atomic.Pointer[func()] // onStartMoved is the callback of OnStartMoved, or nil.
 
-	structure sync.Mutex // held to remove or replace segments; mu is also held for the change itself
+	// Log.structure is held while segments are removed or replaced, including the slow file operations.
+	// Appends and reads do not need it.
+	structure sync.Mutex
 
-	mu        sync.Mutex
-	next      int64 // offset after the last written record; end follows, with flush.messages=1 only after the fsync
+	// mu serializes appends, and is held for every change of the list of segments.
+	mu sync.Mutex
+	// next is the offset after the last written record. With flush.messages=1, end reaches it only
+	// after the fsync.
+	next      int64
 	epochs    *epochs
 	producers producer.Table
 	snapshots []int64 // offsets of the snapshot files, ascending
 	closed    bool
-	cut       bool // the start has removed a torn write or records after a gap, or has found a hole
-	recovered bool // by this start, and syncRecovered must sync it
+	cut       bool // cut is true if Open removed or missed records; see Status.LostRecords.
+	recovered bool // recovered is true while SyncRecovered has work to do.
 
-	unsyncedSnapshots []int64 // taken since the last flush, and still .tmp
-	truncations       int     // number of truncations, for running flushes
-	txnChecksums      int     // number of entries in their file; -1 if it must be written anew
+	unsyncedSnapshots []int64 // unsyncedSnapshots holds the offsets of the snapshots still named .tmp.
+	truncations       int     // truncations lets work that runs without mu detect a truncation.
+	txnChecksums      int     // txnChecksums counts the entries in gregor-txn-checksums; -1 forces a rewrite.
 
-	oldestSnapshots []int64 // the first two when the log was opened; see mayBePlaceholder
+	oldestSnapshots []int64 // oldestSnapshots are the first two snapshots at Open; see mayBePlaceholder.
 
 	totals atomic.Pointer[sealedTotals]
-	hole   atomic.Pointer[Hole] // see recover_removed.go
-	gap    atomic.Pointer[gap]  // at the end of the log, after a truncation
+	hole   atomic.Pointer[Hole] // hole is nil unless an operator has removed segments.
+	gap    atomic.Pointer[gap]  // gap is the empty range that a truncation left at the log end; see beforeGap.
 	flush  flusher
 	// compactedTo is the offset below which the log is compacted, or -1 if it never was.
 	compactedTo atomic.Int64
@@ -127,10 +140,10 @@ func (l *Log) Name() ident.TopicPartition {
 	return ident.TopicPartition{Topic: l.Topic(), Partition: l.o.Partition}
 }
 
-// Topic is the topic's name.
+// Topic returns the topic's name.
 func (l *Log) Topic() string { return l.o.Topic }
 
-// RemoteTopic is the name of the topic in the remote tier.
+// RemoteTopic returns the name of the topic in the remote tier.
 func (l *Log) RemoteTopic() string {
 	if name := l.Config().RemoteName; name != "" {
 		return name
@@ -138,14 +151,14 @@ func (l *Log) RemoteTopic() string {
 	return l.o.Topic
 }
 
-// Partition is the partition's number.
+// Partition returns the partition's number.
 func (l *Log) Partition() int32 { return l.o.Partition }
 
-// TopicID is the topic's id; zero if unknown.
+// TopicID returns the topic's id; zero if unknown.
 func (l *Log) TopicID() [16]byte { return l.id }
 
-// AssignTopicID stores the topic's id in a log without one: the log is older than topic ids, or its partition.metadata was
-// lost. It must not be called while others read the id.
+// AssignTopicID stores the topic id of a log that has none, because the log predates topic ids or
+// has lost its partition.metadata. It must not be called concurrently with TopicID.
 func (l *Log) AssignTopicID(id [16]byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -163,14 +176,15 @@ func (l *Log) AssignTopicID(id [16]byte) error {
 	return nil
 }
 
-// Dir is the partition's directory.
+// Dir returns the partition's directory.
 func (l *Log) Dir() string { return l.o.Dir }
 
-// Config is the current configuration.
+// Config returns the current configuration.
 func (l *Log) Config() *Config { return l.config.Load() }
 
-// SetConfig replaces the configuration. The caller must not change c afterwards. If it switches tiered storage off, with
-// remote.log.delete.on.disable, the log starts at its local start when SetConfig returns.
+// SetConfig replaces the configuration. The caller must not modify c afterwards. If c disables
+// tiered storage with remote.log.delete.on.disable, SetConfig raises the log start offset to the
+// local start offset before it returns.
 func (l *Log) SetConfig(c *Config) {
 	if c.FlushMs != math.MaxInt64 && l.o.AnyFlushMs != nil {
 		l.o.AnyFlushMs.Store(true)
@@ -203,18 +217,20 @@ func (l *Log) changesRemotePart(c *Config) bool {
 	return c.Tiering.Enabled != l.remote.confirmed.Load() || !c.Tiering.Enabled && l.remote.possible.Load()
 }
 
-// StartOffset is the first offset that may be read, locally or from the remote tier.
+// StartOffset returns the first offset that may be read, locally or from the remote tier.
 func (l *Log) StartOffset() int64 { return l.start.Load() }
 
-// EndOffset is the offset after the last record. With flush.messages=1 it counts only what is on disk.
+// EndOffset returns the offset after the last record. With flush.messages=1 it counts only what is on disk.
 func (l *Log) EndOffset() int64 { return l.end.Load() }
 
-// HighWatermark is the offset below which every record is replicated.
+// HighWatermark returns the offset below which every record is replicated.
 func (l *Log) HighWatermark() int64 { return l.highWatermark.Load() }
 
-// LastStableOffset is the offset below which every transaction is decided and replicated.
+// LastStableOffset returns the offset below which every transaction is decided and replicated.
 func (l *Log) LastStableOffset() int64 {
-	// The order matters: a transaction that starts between the two loads starts above the high watermark.
+	// Load the high watermark first. A transaction that begins after this load lies above hw, so it
+	// cannot be missed. In the opposite order, a transaction could begin and be replicated between
+	// the loads, and the result would lie above its first offset.
 	hw := l.highWatermark.Load()
 	if txns := l.unreplicated.Load(); txns != nil {
 		return min(hw, txns.FirstAt(hw))
@@ -234,7 +250,8 @@ func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 			break
 		}
 	}
-	// The holder of mu may wait for a hung disk, and the callers serve other disks too. Readers do not need this tidying up.
+	// Drop the transactions that are now replicated. Readers do not depend on this, so skip it if
+	// mu is busy: its holder may be stuck on a hung disk, and the caller serves other disks too.
 	if l.unreplicated.Load() != nil && l.mu.TryLock() {
 		l.producers.MarkReplicated(l.highWatermark.Load())
 		l.publishTxns()
@@ -245,25 +262,25 @@ func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 
 // publishTxns updates the first unstable offset for readers. mu is held.
 func (l *Log) publishTxns() {
-	// A transaction may have begun with records that were deleted since.
+	// Clamp to the log start offset, because a transaction's first records may have been deleted.
 	l.unstable.Store(max(l.producers.FirstUnstable(), l.start.Load()))
 	l.unreplicated.Store(l.producers.UnstableTxns(l.start.Load()))
 }
 
-// Size is the bytes of all segments.
+// Size returns the total size of the segments in bytes.
 func (l *Log) Size() int64 {
 	list := l.segments.Load()
 	active := len(*list) - 1
 	return l.sealedBytes(list, 0, active) + (*list)[active].size.Load()
 }
 
-// Segments is the number of segments.
+// Segments returns the number of segments.
 func (l *Log) Segments() int { return len(*l.segments.Load()) }
 
-// RecoveryPoint is the offset below which everything is on disk.
+// RecoveryPoint returns the offset below which everything is on disk.
 func (l *Log) RecoveryPoint() int64 { return l.flush.point.Load() }
 
-// Producers lists the producers the log knows of, by id.
+// Producers returns the state of all known producers, sorted by id.
 func (l *Log) Producers() []producer.State {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -281,10 +298,10 @@ func (l Maintenance) ExpireProducers() {
 	l.producers.Expire(l.now().UnixMilli() - l.o.ProducerExpirationMs)
 }
 
-// LatestEpoch is the epoch of the last records; -1 if unknown.
+// LatestEpoch returns the epoch of the last records; -1 if unknown.
 func (l *Log) LatestEpoch() int32 { return l.epochs.latest() }
 
-// EpochForOffset is the leader epoch that an offset was written in; -1 if unknown.
+// EpochForOffset returns the leader epoch that an offset was written in; -1 if unknown.
 func (l *Log) EpochForOffset(offset int64) int32 { return l.epochs.forOffset(offset) }
 
 // EndOffsetForEpoch returns the largest epoch that is not above the given one, and where it ends; -1, -1 if unknown (KIP-101).
@@ -308,7 +325,7 @@ func (l *Log) AssignEpoch(epoch int32, startOffset int64) error {
 	return nil
 }
 
-// Err returns why the log is offline: ErrDirOffline with the cause; nil if it is not.
+// Err returns nil, or an ErrDirOffline with its cause if the log is offline.
 func (l *Log) Err() error {
 	if err := l.failed.Load(); err != nil {
 		return *err
@@ -327,8 +344,8 @@ func (l *Log) usable() error {
 	return nil
 }
 
-// Fail takes the log offline, because its directory failed, or because of an error of its own. In the second case Dirs.Reopen
-// can open it again.
+// Fail takes the log offline. If only this log has failed and its directory still works,
+// logdirs.Dirs.Reopen can open it again.
 func (l *Log) Fail(cause error) {
 	err := fmt.Errorf("%w: %s: %w", ErrDirOffline, filepath.Dir(l.o.Dir), cause)
 	if !logio.IsDiskFailure(cause) || logio.MayConcernOneLog(cause) {
@@ -374,11 +391,12 @@ func (l *Log) active() *segment {
 func (l *Log) setSegments(list []*segment) {
 	list = slices.Clip(list)
 	l.segments.Store(&list)
-	l.totals.Store(nil) // they would keep removed segments in memory
+	l.totals.Store(nil) // The cached totals would keep removed segments in memory.
 }
 
-// addSegment adds a segment without a copy of the list. No reader sees the spare capacity, because setSegments leaves none when
-// it shortens the list. mu is held.
+// addSegment appends a segment without copying the list. This cannot overwrite an element that a
+// reader still sees, because setSegments clips the capacity whenever the list is shortened. mu is
+// held.
 func (l *Log) addSegment(s *segment) {
 	list := append(*l.segments.Load(), s)
 	l.segments.Store(&list)
@@ -398,7 +416,8 @@ func (l *Log) afterDeleteDelay(remove func()) {
 	l.o.Later(time.Duration(l.config.Load().FileDeleteDelayMs)*time.Millisecond, remove)
 }
 
-// SaveIndexes writes new index entries to the files, so that Kafka's tools see them while the log is in use.
+// SaveIndexes writes new index entries to their files, so that Kafka's tools see them while the log
+// is in use. It also updates the successors file.
 func (l Maintenance) SaveIndexes() error {
 	l.saveSuccessors()
 	l.mu.Lock()
@@ -412,6 +431,6 @@ func (l Maintenance) SaveIndexes() error {
 // Watchdog returns the watchdog of the log's disk, or nil.
 func (l *Log) Watchdog() *vfs.Watchdog { return l.o.Watchdog }
 
-// MovedIn reports whether somebody has put this log into its log directory while the broker was down. It is false if that cannot be
-// told, as after a power failure.
+// MovedIn reports whether this log was put into its log directory while the broker was down. It
+// returns false if that is unknown, as after a power failure.
 func (l *Log) MovedIn() bool { return l.o.MovedIn }

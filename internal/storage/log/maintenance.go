@@ -78,7 +78,8 @@ func (l Maintenance) CheckCopy(future *Log) error {
 	if have, want := future.EndOffset(), l.EndOffset(); have != want {
 		return fmt.Errorf("%w: the copy %s ends at %d and its log at %d, so the log stays", ErrUnexpectedOffset, future.Dir(), have, want)
 	}
-	// Without its first records the copy would have the remote ones deleted, or would count on some that were never copied.
+	// With tiered storage, a higher log start offset would make the leader delete remote records,
+	// and a higher local start offset could drop records that were never uploaded.
 	if l.remote.possible.Load() && (future.StartOffset() > l.StartOffset() || future.LocalStartOffset() > l.LocalStartOffset()) {
 		return fmt.Errorf("%w: the copy %s starts at %d, locally at %d, and its log at %d and %d, so the log stays", ErrUnexpectedOffset,
 			future.Dir(), future.StartOffset(), future.LocalStartOffset(), l.StartOffset(), l.LocalStartOffset())
@@ -86,10 +87,12 @@ func (l Maintenance) CheckCopy(future *Log) error {
 	return nil
 }
 
-// TakeOver continues where a closed log with the same records has stopped: with all that a copy of the records does not show.
+// TakeOver copies the state that exists only in memory from a closed log with the same records. It
+// must be called before anybody else uses l.
 //
-// But the copy counts as never compacted. A compaction that ran while the move began has removed values that the copy has. If their
-// tombstones were in the clean part, they would expire without removing these values.
+// The compaction progress is deliberately not copied. A compaction that overlapped the start of the
+// move may have removed values that the copy still has. If their tombstones counted as compacted,
+// they would expire without removing these values.
 func (l Maintenance) TakeOver(closed *Log) {
 	l.unconfirmed.Store(closed.unconfirmed.Load())
 	// No other goroutine can reach l yet, so holding the locks of two logs cannot deadlock.
@@ -99,16 +102,20 @@ func (l Maintenance) TakeOver(closed *Log) {
 	l.producers.TakeVerifications(&closed.producers)
 	closed.mu.Unlock()
 	l.remote.copied.Store(closed.Copied())
-	if epoch := closed.LatestEpoch(); epoch > l.LatestEpoch() { // it has no records yet, but followers ask where the epochs before it end
+	// The latest epoch may have no records yet, but followers need it to learn where the previous
+	// epoch ends.
+	if epoch := closed.LatestEpoch(); epoch > l.LatestEpoch() {
 		l.epochs.assign(epoch, l.EndOffset())
 	}
 }
 
-// checkpointedStart is the log start for the checkpoint; -1 if the first segment tells it. With tiered storage it never does: Apache
-// Kafka then takes a missing line for 0.
+// checkpointedStart returns the log start offset for the checkpoint, or -1 if the base offset of
+// the first segment implies it. A log with tiered storage always needs an entry, because Apache
+// Kafka would read a missing entry as 0.
 func (l *Log) checkpointedStart() int64 {
 	start := l.StartOffset()
-	// An empty log has no leader epochs, so without its line the next start would suspect a remote part.
+	// An empty log has no leader epochs, so without a checkpoint entry the next Open would suspect
+	// a remote part.
 	emptied := l.o.Tiered && start > 0 && start == l.EndOffset()
 	if start > (*l.segments.Load())[0].base || l.remote.possible.Load() || emptied {
 		return start
@@ -116,6 +123,8 @@ func (l *Log) checkpointedStart() int64 {
 	return -1
 }
 
+// ReportProblems reports damage, holes, conflicting tiering settings and blocked retention. It
+// takes no lock.
 func (l Maintenance) ReportProblems(now time.Time, report health.Report) {
 	add := func(kind health.Kind, detail string) {
 		report(health.Problem{Kind: kind, Subject: l.Name().String(), Detail: detail})
@@ -137,7 +146,8 @@ func (l Maintenance) ReportProblems(now time.Time, report health.Report) {
 	}
 }
 
-// describeDamage returns "" for a log without known damage.
+// describeDamage describes the first damaged range or suspect segment for the operator. It returns
+// "" if there is none.
 func (l *Log) describeDamage() string {
 	if list := l.unrepaired(); len(list) > 0 {
 		d := list[0]
@@ -153,7 +163,7 @@ func (l *Log) describeDamage() string {
 	return ""
 }
 
-// unrepaired returns the damage that readers can meet: not that of records which were deleted.
+// unrepaired returns the damaged ranges that reach above the log start offset.
 func (l *Log) unrepaired() []Damage {
 	return slices.DeleteFunc(l.Damages(), func(d Damage) bool { return d.EndOffset <= l.StartOffset() })
 }

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// manner is how the same operations are done: what of it may show is nothing, or, if it compacts, what is superseded.
+// manner is one way to run the same operations. It must not affect any read, except that compaction
+// removes superseded records.
 type manner struct {
 	name                                string
 	segmentBytes, indexBytes, flushEach int
@@ -134,7 +135,7 @@ func TestSameReads(t *testing.T) {
 		for _, by := range manners {
 			got, last := by.play(t, seed, 120)
 			if by.compact > 0 {
-				// Which records are left is not the same, which of them count is.
+				// The remaining records may differ, but the last value of each key must not.
 				if got.End != want.End || got.Stable != want.Stable || got.Producers != want.Producers || !maps.Equal(last, wantLast) {
 					t.Errorf("seed %d, %s: end %d, stable %d, producers %s\n%v\nplain %d, %d, %s\n%v", seed, by.name, got.End, got.Stable, got.Producers, last,
 						want.End, want.Stable, want.Producers, wantLast)

@@ -9,19 +9,21 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// OpenFiles counts the open segment files of all logs of a node, and has idle ones closed before the process reaches its limit:
-// a node may have more replicas than it may open files. The methods work on nil, which counts nothing.
+// OpenFiles counts the open segment files of a node, and requests a sweep of idle files when they
+// exceed a limit. This lets a node have more replicas than file descriptors. A log with a nil
+// *OpenFiles counts nothing.
 type OpenFiles struct {
-	n           atomic.Int64
-	Limit       int64
-	OnOverLimit func() // called when more than limit files are open; locks of a log are held, so it must return at once
+	n     atomic.Int64
+	Limit int64
+	// OnOverLimit requests a sweep. It is called with locks of a log held, so it must not block.
+	OnOverLimit func()
 
 	mu    sync.Mutex
 	freed chan struct{} // closed after a sweep; nil if nobody waits
 }
 
-// await waits until another file may be opened, so that busy logs take turns. The caller holds no lock. Error: ErrTooManyFiles
-// after a while; then the client tries again.
+// await waits until the number of open files is below the limit. It returns ErrTooManyFiles after a
+// few seconds, which makes the client retry. The caller must hold no lock of a log.
 func (o *OpenFiles) await() error {
 	timer := time.NewTimer(logio.RetryTimeout)
 	defer timer.Stop()
@@ -42,9 +44,10 @@ func (o *OpenFiles) await() error {
 	return nil
 }
 
+// Full reports whether the limit has been reached.
 func (o *OpenFiles) Full() bool { return o != nil && o.n.Load() >= o.Limit }
 
-// Swept wakes the waiting goroutines.
+// Swept wakes the goroutines that are waiting for a descriptor. Call it after each sweep.
 func (o *OpenFiles) Swept() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -54,7 +57,8 @@ func (o *OpenFiles) Swept() {
 	}
 }
 
-// awaitDescriptor waits until the segment's file may be opened, unless it is open.
+// awaitDescriptor waits until the limit allows opening the segment's file. It returns at once if
+// the file is already open.
 func (s *segment) awaitDescriptor() error {
 	if !s.files.Full() {
 		return nil
@@ -94,8 +98,9 @@ func (o *OpenFiles) failed(err error) error {
 // NearLimit reports whether more than three quarters of the limit are in use.
 func (o *OpenFiles) NearLimit() bool { return o.n.Load() > o.Limit*3/4 }
 
-// Sweep releases memory and descriptors of segments that were not used since the last sweep. It flushes the active segment
-// before it closes the file: the system reports write errors only to those who have the file open.
+// Sweep releases the memory and descriptors of the segments that were not used since the previous
+// sweep. It flushes the active segment before closing its file, because the kernel reliably reports
+// a write error only to descriptors that were open at the time.
 func (l Maintenance) Sweep() error {
 	f, idle := l.SweepSealed()
 	if !idle {
@@ -115,7 +120,8 @@ type IdleFile struct {
 	written int64
 }
 
-// SweepSealed sweeps all segments except the active one, and returns that one if it is idle.
+// SweepSealed is like Sweep, but leaves the active segment open. If that segment is idle,
+// SweepSealed returns it, so that the caller can sync many such files at once before closing them.
 func (l Maintenance) SweepSealed() (IdleFile, bool) {
 	list := *l.segments.Load()
 	for _, s := range list[:len(list)-1] {
@@ -130,8 +136,8 @@ func (l Maintenance) SweepSealed() (IdleFile, bool) {
 	return IdleFile{l.Log, active, active.written}, true
 }
 
-// Close closes the file, unless it has records that are not on disk. synced says that all records were synced that it had when
-// it was found idle.
+// Close closes the file, unless it contains records that are not durable. Pass synced=true if the
+// whole disk has been synced since SweepSealed returned f.
 func (f IdleFile) Close(synced bool) {
 	f.Log.mu.Lock()
 	defer f.Log.mu.Unlock()

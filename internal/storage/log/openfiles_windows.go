@@ -2,8 +2,9 @@ package log
 
 import "math"
 
-// maxOpenFiles is how many segment files are kept open. The system has no limit for a process that matters here.
+// maxOpenFiles returns the limit of open segment files. Windows has no relevant limit per process.
 func maxOpenFiles() int64 { return 1 << 16 }
 
-// MaxConnections is how many connections leave enough descriptors for the logs.
+// MaxConnections returns the largest number of connections that leaves enough descriptors for the
+// logs.
 func MaxConnections() int { return math.MaxInt32 }

@@ -14,55 +14,60 @@ import (
 type Origin int8
 
 const (
-	Client      Origin = iota // needs all checks
-	Coordinator               // from this process: sequence numbers and timestamps are not checked
-	Replication               // from the leader: offsets stay as they are
+	Client      Origin = iota // Batches from a client are fully validated.
+	Coordinator               // Batches built in this process skip the sequence and timestamp checks.
+	Replication               // Batches fetched from the leader keep their offsets.
 )
 
-// Options are the options of Open.
+// Options configure Open. Only Dir, Topic and Partition are required; package logdirs sets the
+// rest.
 type Options struct {
 	Dir       string // the partition's directory, DIR/TOPIC-PARTITION; created if it is missing
 	Topic     string
 	Partition int32
-	TopicID   [16]byte // zero if unknown; else kept in partition.metadata and compared with it
+	TopicID   [16]byte // TopicID, unless zero, is stored in or checked against partition.metadata.
 
-	Config *Config          // nil: DefaultConfig, provisional
-	Clock  func() time.Time // nil: time.Now
-	FS     vfs.FS           // nil: the operating system's
-	Logger *slog.Logger     // nil: none
+	Config *Config          // Config defaults to a provisional DefaultConfig.
+	Clock  func() time.Time // Clock defaults to time.Now.
+	FS     vfs.FS           // FS defaults to the operating system's file system.
+	Logger *slog.Logger     // Logger defaults to discarding all messages.
 
 	RecoveryPoint  int64 // records below this offset are on disk
-	LogStartOffset int64 // from the checkpoint; records below it are not served
-	HighWatermark  int64 // from the checkpoint; limited to the range from log start to log end
+	LogStartOffset int64 // LogStartOffset is the checkpointed log start offset.
+	HighWatermark  int64 // HighWatermark is the checkpointed value. Open clamps it to the log.
 	CleanShutdown  bool  // the log was closed: no recovery is needed
 
 	// CompactedTo is the log's entry in the cleaner's checkpoint, or nil if there is none.
 	CompactedTo *int64
-	// SameBoot says that the machine has not lost power since the log was written. Then a damaged batch before the end of the
-	// log cannot come from the crash, and the log is not opened. Otherwise the log is truncated at the first damaged batch
-	// after the recovery point, as in Apache Kafka: after a power failure, later writes may be on disk without earlier ones.
+	// SameBoot is true if the machine has not lost power since the log was written. In that case,
+	// an invalid batch before intact batches is damage, and Open fails. Otherwise Open truncates
+	// the log at the first invalid batch after the recovery point, as Apache Kafka does, because a
+	// power failure can keep later writes and lose earlier ones.
 	SameBoot bool
 
-	// PagesLost says that a sync has failed since the log was flushed last. The system may have marked pages as clean that are
-	// not on disk, so everything after the recovery point is written again. Pages that the system has dropped from memory are
-	// handled as after a power failure.
+	// PagesLost is true if a sync has failed since the log was last flushed. The kernel may have
+	// marked pages as clean without writing them, so Open rewrites everything after the recovery
+	// point. Pages that the kernel has already dropped are handled as after a power failure.
 	PagesLost bool
 
-	// Tiered says that the broker has tiered storage. Then a log may start below its first segment although its directory does not
-	// say so, as in the directories of Apache Kafka.
+	// Tiered is true if the broker has tiered storage. The log may then start below its first
+	// segment even without a remote note, which Apache Kafka does not write.
 	Tiered bool
 
-	ProducerExpirationMs int64 // producer.id.expiration.ms; 0: a day
+	ProducerExpirationMs int64 // producer.id.expiration.ms; the default is one day
 
-	// Later runs remove after the delay, on any goroutine; nil: at once. It is used to delete files.
+	// Later schedules the deletion of files: it must call remove after the delay, on any goroutine.
+	// If Later is nil, files are deleted at once.
 	Later func(delay time.Duration, remove func())
 
-	// Flusher is called when segments below an offset were rolled and should be flushed soon; nil: the next Flush syncs them.
-	// The offset onlyNames says that the first roll is near.
+	// Flusher asks the owner to call FlushRolled with offset soon. The log calls it after each
+	// roll, and once ahead of its first roll. If Flusher is nil, the next Flush syncs the rolled
+	// segments.
 	Flusher func(l *Log, offset int64)
 
-	// Lowered writes the checkpoint of the recovery point before a truncation below it; nil: there is no checkpoint. The log is
-	// locked during the call.
+	// Lowered must durably checkpoint the log's recovery point and compaction progress. A
+	// truncation calls it, with the log locked, after lowering these offsets and before changing
+	// any file. It may be nil.
 	Lowered func(l *Log) error
 
 	// Failed is called once, when an I/O error takes the log offline.
@@ -71,44 +76,67 @@ type Options struct {
 	// Full is called each time that a write fails because the disk is full; may be nil.
 	Full func(l *Log, err error)
 
-	// Room returns an error if so many bytes of an origin must be refused, though the disk may not be full; nil:
-	// never.
+	// Room is called before each append, and returns an error to refuse it because disk space is
+	// low. It may be nil.
 	Room func(bytes int, origin Origin) error
 
 	// Damaged is called each time that damaged records are found; may be nil. It must return at once.
 	Damaged func(l *Log)
 
-	Unconfirmed bool // the high watermark is not to be trusted although the log was closed
-	MustExist   bool // Open returns errNoLog if the directory is missing
-	MovedIn     bool // see Log.MovedIn
-	HadRecords  bool // Open returns errNoLog if there are no segments
+	// Unconfirmed is true if records above HighWatermark may be committed, despite a clean
+	// shutdown.
+	Unconfirmed bool
+	// MustExist makes Open return ErrNoLog instead of creating a missing directory.
+	MustExist bool
+	// MovedIn is the value for Log.MovedIn.
+	MovedIn bool
+	// HadRecords makes Open return ErrNoLog if the directory contains no segment.
+	HadRecords bool
 
-	StartCheckpointed bool // the checkpoint has a line for LogStartOffset, even if that is 0
-	Foreign           bool // this program has never used the log directory
+	// StartCheckpointed is true if LogStartOffset comes from a checkpoint entry, even if it is 0.
+	StartCheckpointed bool
+	// Foreign is true if the log directory shows no sign that gregor has used it.
+	Foreign bool
 
-	AtStop          logfile.SegmentList // the segments at the last stop, if they are known
-	EpochsShowStart bool                // also after a crash, see recover_removed.go
+	// AtStop lists the segments at the last clean stop, if they are known.
+	AtStop logfile.SegmentList
+	// EpochsShowStart is true if the stored leader epochs begin at the log start offset even after
+	// a crash; see recover_removed.go.
+	EpochsShowStart bool
 
-	FoundLoss     func()           // see dirHistory.noteChanged; may be nil
-	GotIdentity   func()           // it has a new partition.metadata, see logIdentity; may be nil
-	EpochsOverdue func(change int) // see Dirs.countOverdueEpochs; may be nil
+	// FoundLoss, unless nil, is called when Open finds that records were lost, before it changes
+	// the files.
+	FoundLoss func()
+	// GotIdentity, unless nil, is called after AssignTopicID has written a new partition.metadata.
+	GotIdentity func()
+	// EpochsOverdue, unless nil, is called with 1 when saving the leader epochs has to be
+	// postponed, and with -1 once they are saved.
+	EpochsOverdue func(change int)
 
-	Watchdog *vfs.Watchdog // may be nil
+	// Watchdog monitors the log's disk. It may be nil.
+	Watchdog *vfs.Watchdog
 	// NoteID is called for a log that was never flushed. The log calls sync before its first append,
 	// to make its topic id durable. NoteID may be nil.
 	NoteID func(topicID [16]byte) (sync func() error)
 
-	InTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background
+	// InTurn runs read-heavy work in the background, one function at a time per disk. If it is nil,
+	// such work is skipped.
+	InTurn func(work func(context.Context))
 
-	Files      *OpenFiles    // of all logs of a node; nil: not counted
-	AnyFlushMs *atomic.Bool  // the same; set when a log gets a flush.ms
-	Repaired   *atomic.Int64 // the same, for damaged ranges
+	// Files, unless nil, counts the open segment files of all logs of the node.
+	Files *OpenFiles
+	// AnyFlushMs, unless nil, is set to true when the log gets a flush.ms setting.
+	AnyFlushMs *atomic.Bool
+	// Repaired, unless nil, is incremented for each repaired range.
+	Repaired *atomic.Int64
 }
 
-// keptAllWrites reports whether damage cannot come from a crash.
+// keptAllWrites reports whether every completed write of the previous process is still visible,
+// because neither the power nor a sync has failed.
 func (o *Options) keptAllWrites() bool { return o.SameBoot && !o.PagesLost }
 
-// AppendInfo describes the appended records, or for a duplicate the ones of the first time.
+// AppendInfo describes the appended records. For a duplicate batch, it describes the original
+// append.
 type AppendInfo struct {
 	FirstOffset, LastOffset int64
 	MaxTimestampMs          int64
@@ -116,5 +144,5 @@ type AppendInfo struct {
 	LogStartOffset          int64
 	Batches                 int
 	Duplicate               bool // nothing was written: the producer repeated one of its last five batches
-	Pending                 bool // not yet on disk: see Log.OnFlushed
+	Pending                 bool // Pending is true if the records still wait for their flush; see Log.OnFlushed.
 }

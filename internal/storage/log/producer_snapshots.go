@@ -23,7 +23,8 @@ func (l *Log) takeSnapshot(offset int64) error {
 	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && l.producers.Len() == 0 {
 		return nil
 	}
-	// After lateSync.begin the records are on disk, so the file may have its name at once. Its checksum shows if a crash tears it.
+	// While fsyncs are deferred, LateSync.Begin has already made the records durable, so the
+	// snapshot can get its final name at once. If a crash tears the file, its checksum shows that.
 	final := logio.SyncsLater(l.fs)
 	path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
 	if !final {
@@ -40,7 +41,8 @@ func (l *Log) takeSnapshot(offset int64) error {
 	return nil
 }
 
-// takeSnapshotAgain is takeSnapshot during recovery. An existing file with the same content stays, see lostBefore.
+// takeSnapshotAgain is like takeSnapshot, but keeps an existing file that has the same content.
+// Recovery uses it to preserve the proof that lostBefore needs.
 func (l *Log) takeSnapshotAgain(offset int64) error {
 	old, err := logio.ReadFile(l.fs, logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix))
 	if err == nil && bytes.Equal(old, logfile.EncodeSnapshot(l.producers.Snapshot())) {
@@ -50,12 +52,13 @@ func (l *Log) takeSnapshotAgain(offset int64) error {
 	return l.takeSnapshot(offset)
 }
 
-// keepSnapshots syncs snapshots and renames them. The records below them are synced. A truncation may remove the snapshots at
-// the same time.
+// keepSnapshots syncs the given snapshots, and gives them their final names. The caller must have
+// synced the records below them. A concurrent truncation may remove the snapshots.
 func (l *Log) keepSnapshots(offsets []int64) error {
 	if len(offsets) == 0 {
 		return nil
 	}
+	// A snapshot vouches for all segments below it, so their names must be durable first.
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
@@ -73,7 +76,8 @@ func (l *Log) keepSnapshots(offsets []int64) error {
 	})
 }
 
-// snapshotsAt returns a copy of the list of snapshots, and whether the one at an offset waits for a flush. mu is held.
+// snapshotsAt returns a copy of the snapshot offsets, and whether the snapshot at offset is still
+// unsynced. mu is held.
 func (l *Log) snapshotsAt(offset int64) (all []int64, unsynced bool) {
 	return slices.Clone(l.snapshots), slices.Contains(l.unsyncedSnapshots, offset)
 }
@@ -85,7 +89,7 @@ func (l *Log) addSnapshot(offset int64) {
 	}
 }
 
-// readSnapshot reads the snapshot at an offset, renamed or not. Error: ErrCorrupt.
+// readSnapshot reads the producer snapshot at offset, under its temporary or its final name.
 func (l *Log) readSnapshot(offset int64) ([]logfile.SnapshotEntry, error) {
 	path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
 	b, err := logio.ReadFile(l.fs, path+vfs.TmpSuffix)
@@ -98,21 +102,25 @@ func (l *Log) readSnapshot(offset int64) ([]logfile.SnapshotEntry, error) {
 	return logfile.DecodeSnapshot(path, b)
 }
 
-// mayBePlaceholder reports whether the snapshot at an offset may lack open transactions although it is intact. If Apache Kafka finds
-// no snapshot after a clean stop, it writes empty ones at the bases of the last two segments. Those are then the oldest of the log.
+// mayBePlaceholder reports whether the snapshot at offset may be a placeholder, which is valid but
+// lacks open transactions. If Apache Kafka finds no snapshot after a clean stop, it writes empty
+// snapshots for the last two segments. So only the two oldest snapshots of a log can be
+// placeholders.
 func (l *Log) mayBePlaceholder(offset int64) bool {
 	if !slices.Contains(l.oldestSnapshots, offset) {
 		return false
 	}
-	entries, _ := l.readSnapshot(offset) // one that cannot be read proves nothing either
+	entries, _ := l.readSnapshot(offset) // An unreadable snapshot is treated like an empty one.
 	return len(entries) == 0
 }
 
-// mayHideTransactions reports whether the producers must not be restored from the snapshot at an offset. From a placeholder a recovery
-// would not know the transactions that later markers abort, and would rewrite the indexes without them.
+// mayHideTransactions reports whether the snapshot at offset must be skipped because it may be a
+// placeholder. A recovery that started from a placeholder would not know the transactions that
+// later markers abort, and would rewrite the indexes without them.
 //
-// A log without producers has empty snapshots too, and should not read its older segments for nothing. So this looks for a sign of
-// transactions first, in the batches that the caller is about to read anyway.
+// A log without producers has empty snapshots too, and should not have to read its older segments.
+// So the result is true only if there is a sign of transactions, either already known or in the
+// batches after offset, which the caller is about to read anyway.
 func (l *Log) mayHideTransactions(offset int64) bool {
 	list := *l.segments.Load()
 	i := floor(list, offset)
@@ -123,7 +131,8 @@ func (l *Log) mayHideTransactions(offset int64) bool {
 	return slices.ContainsFunc(list, known) || slices.ContainsFunc(list[i:], (*segment).hasTransactionalBatch)
 }
 
-// hasTransactionalBatch reads the headers up to the first bad one. It returns true if the file cannot be read.
+// hasTransactionalBatch reports whether the segment contains a transactional batch before its first
+// invalid header. To be safe, it returns true after an I/O error.
 func (s *segment) hasTransactionalBatch() bool {
 	f, err := s.acquire()
 	if err != nil {
@@ -135,13 +144,13 @@ func (s *segment) hasTransactionalBatch() bool {
 	return reached < size && !record.IsBadBatch(err)
 }
 
-// removeSnapshots deletes the snapshots that which selects. mu is held.
+// removeSnapshots deletes each snapshot whose offset satisfies the predicate. mu is held.
 func (l *Log) removeSnapshots(which func(offset int64) bool) error {
 	return l.removeSnapshotFiles(l.forgetSnapshots(which))
 }
 
-// forgetSnapshots removes the snapshots that which selects from the list, and returns them. The caller deletes the files. mu is
-// held.
+// forgetSnapshots is like removeSnapshots, but changes only the lists in memory. It returns the
+// offsets of the snapshots, whose files the caller must delete. mu is held.
 func (l *Log) forgetSnapshots(which func(offset int64) bool) (removed []int64) {
 	l.snapshots = slices.DeleteFunc(slices.Clone(l.snapshots), func(offset int64) bool {
 		is := which(offset)
@@ -168,8 +177,9 @@ func (l *Log) removeSnapshotFiles(offsets []int64) error {
 	return nil
 }
 
-// restoreSnapshot loads the last snapshot at or below an offset, and deletes damaged ones. It returns the offset of the state:
-// the log start if there is no snapshot.
+// restoreSnapshot loads the producer state from the newest usable snapshot at or below end, and
+// deletes damaged snapshots. It returns the offset from which the caller must replay the batches,
+// which is the local start offset if there is no snapshot.
 func (l *Log) restoreSnapshot(end int64) (int64, error) {
 	expired := l.now().UnixMilli() - l.o.ProducerExpirationMs
 	for {

@@ -51,7 +51,8 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 	}
 	ok(try(0, 0, 1))
 
-	// Ended: the old guard is worth nothing, even for one who asks again (the stale answer of a coordinator).
+	// After the transaction has ended, its guard is invalid, even once a new verification has
+	// begun.
 	_, err := f.marker(l, Marker{ProducerID: 1, Commit: true})
 	ok(err)
 	logtest.ExpectError(t, try(g, 0, 2), ErrInvalidTxnState)
@@ -61,7 +62,7 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 	}
 	logtest.ExpectError(t, try(g, 0, 2), ErrInvalidTxnState)
 
-	// An abort of the transaction that waits takes its guard, though nothing was written: the produce comes too late.
+	// An abort invalidates the guard even if nothing was written, so a late append is refused.
 	_, err = f.marker(l, Marker{ProducerID: 1})
 	ok(err)
 	logtest.ExpectError(t, try(again, 0, 2), ErrInvalidTxnState)
@@ -98,7 +99,7 @@ func TestHeldBatchesAreNotOvertaken(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// In transactions version 2 a producer that nothing is known of starts at 0.
+	// In transaction version 2 a producer that nothing is known of starts at 0.
 	g, err = l.StartVerification(2, 0, 1, true)
 	if err != nil {
 		t.Fatal(err)
@@ -221,7 +222,7 @@ func TestStableOffsetNotBelowTheStart(t *testing.T) {
 	}
 }
 
-// With transactions version 2 a producer writes for its next transaction while the marker of the one before is on its way.
+// With transaction version 2 a producer writes for its next transaction while the marker of the one before is on its way.
 // That marker has the epoch of the next transaction already, and must not take its guard away.
 func TestMarkerOfTheTransactionBeforeLeavesTheGuard(t *testing.T) {
 	f := newFixture(t)

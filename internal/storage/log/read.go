@@ -10,21 +10,21 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Read returns batches as a range of one segment file: whole batches, from the one that holds offset, below the exclusive
-// offset limit (the high watermark, the last stable offset, or the end), at most maxBytes. With atLeastOne the first batch is
-// returned even if it is larger. The first batch may start below offset. The slice is empty if there are no records below
-// limit; otherwise the caller must close it.
+// Read returns up to maxBytes of complete batches from one segment. It begins with the batch that
+// contains offset, and ends below the offset limit, which is typically the high watermark or the
+// log end. If atLeastOne is true, the first batch is returned even if it exceeds maxBytes. The
+// caller must close the slice unless it is empty.
 //
-// Errors: ErrOffsetOutOfRange if offset is below the log start or above the end; ErrNotLocal if it is below the local start;
-// ErrDirOffline, ErrClosed, ErrCorrupt.
+// Errors: ErrOffsetOutOfRange if offset is below the log start or above the end, ErrNotLocal if
+// only the remote tier has it, ErrDirOffline, ErrClosed, ErrCorrupt.
 func (l *Log) Read(offset, limit int64, maxBytes int, atLeastOne bool) (Slice, error) {
 	slice, _, err := l.read(offset, limit, maxBytes, atLeastOne, false)
 	return slice, err
 }
 
-// ReadCommitted is Read for a consumer of committed records, with the last stable offset as limit. It also lists the aborted
-// transactions in the range, whose records the consumer must skip. Both come from the same segments, even if these are
-// compacted meanwhile.
+// ReadCommitted is like Read, but also returns the aborted transactions whose records the consumer
+// must skip. limit must be at most the last stable offset. Both results come from the same
+// segments, even during a compaction.
 func (l *Log) ReadCommitted(offset, limit int64, maxBytes int, atLeastOne bool) (Slice, []logfile.AbortedTxn, error) {
 	return l.read(offset, limit, maxBytes, atLeastOne, true)
 }
@@ -71,7 +71,7 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 		switch {
 		case err == nil && slice.n == 0 && !slice.full &&
 			(published != l.segments.Load() || tail != list[len(list)-1].size.Load()):
-			// The records were appended after the list was loaded.
+			// The records were appended after the list was loaded, so read again.
 		case err == nil:
 			return slice, txns, nil
 		case errors.Is(err, errGone):
@@ -90,7 +90,8 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 // maxReadAgain limits how often a read starts again because it found new damage or wrong indexes.
 const maxReadAgain = 100
 
-// checkUsable returns an error if a segment is gone because the log is closed. Otherwise the list of segments has changed.
+// checkUsable is like usable, but takes mu. After errGone, a nil result means that only the list of
+// segments has changed, and that the caller can retry.
 func (l *Log) checkUsable() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,12 +118,13 @@ func (l *Log) readSegments(list []*segment, offset, limit int64, maxBytes int, a
 	return Slice{}, nil
 }
 
-// readSegment reads from one segment. below says that all of it lies below limit.
+// readSegment reads from one segment. below is true if the whole segment lies below limit.
 func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes int, atLeastOne bool) (Slice, error) {
 	seen := l.revision()
 	s.mu.Lock()
 	err := s.load()
-	if err != nil && !record.IsBadBatch(err) { // without indexes the search begins at the start
+	// If damage prevents building the indexes, scan from the start of the segment.
+	if err != nil && !record.IsBadBatch(err) {
 		s.mu.Unlock()
 		return Slice{}, err
 	}
@@ -194,19 +196,20 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 type rangeSearch struct {
 	s             *segment
 	w             *record.Scanner
-	size          int64 // of the segment
+	size          int64 // size is the position at which the readable batches end.
 	offset, limit int64
 	below         bool // all of the segment lies below limit
 	maxBytes      int64
 	atLeastOne    bool
-	entry         logfile.OffsetEntry // of the first batch of the search, if indexed
+	entry         logfile.OffsetEntry // entry is the index entry at which the search starts, if indexed is true.
 	indexed       bool
 	reach         int64 // the search has read up to this position
-	lastHeader    int64 // position of the last header that it has read
+	lastHeader    int64 // lastHeader is the position of the most recently read header.
 	check         readCheck
 }
 
-// find searches for the first batch from a position on, and then for the last.
+// find scans from position start for the batch that contains r.offset, and returns the slice that
+// begins with that batch.
 func (r *rangeSearch) find(start int64) (Slice, error) {
 	var b record.Batch
 	var bytes int64
@@ -231,7 +234,8 @@ func (r *rangeSearch) find(start int64) (Slice, error) {
 	return r.findLast(start, bytes, b.BaseOffset(), b.NextOffset())
 }
 
-// findLast searches for the last batch. The arguments describe the first one: position, size, base offset and next offset.
+// findLast returns the slice that begins with a known batch. The arguments are that batch's
+// position, size, base offset and next offset.
 func (r *rangeSearch) findLast(start, bytes, base, next int64) (Slice, error) {
 	if next > r.limit {
 		return Slice{}, nil
@@ -264,13 +268,15 @@ func (r *rangeSearch) bound(position int64) int64 {
 	return r.limit
 }
 
-// end returns where a range ends that starts at start and includes at least the bytes before end.
+// end extends the byte range [start, end) by as many batches as maxBytes and limit allow, and
+// returns its new end.
 func (r *rangeSearch) end(start, end int64) (int64, error) {
 	stop := min(start+r.maxBytes, r.size)
 	if stop == r.size && r.below {
 		return r.size, nil
 	}
-	// The index has a batch that starts at or before the end of the range.
+	// Jump close to the end of the range, using the recent batches or the index, and scan from
+	// there.
 	r.s.mu.Lock()
 	if last, ok := r.s.recent.before(stop, r.limit-r.s.base); ok && last.end() >= end {
 		end = last.end()
@@ -285,7 +291,7 @@ func (r *rangeSearch) end(start, end int64) (int64, error) {
 		end = max(end, near)
 	}
 	r.s.mu.Unlock()
-	for stop-end >= record.HeaderSize { // else no batch fits
+	for stop-end >= record.HeaderSize {
 		b, bytes, err := r.header(end)
 		if err != nil {
 			return 0, err
@@ -312,14 +318,15 @@ func (r *rangeSearch) header(pos int64) (record.Batch, int64, error) {
 }
 
 const (
-	readAheadBytes   = 128 << 10 // Linux reads at least this far ahead by default
-	maxApproachBytes = 8 << 20   // longer jumps are too rare in a file to do harm
+	readAheadBytes   = 128 << 10 // Linux's default read-ahead window
+	maxApproachBytes = 8 << 20   // A longer jump is too rare to be worth bridging.
 )
 
-// readAheadTo keeps the reads of the file in order when the search jumps to a position. In a file that is not cached, a jump beyond
-// the kernel's read-ahead is one more access to the disk. It also makes the kernel cache the range in single pages instead of large
-// folios, which takes three times the processor time. So batches that need a check get it first. Of trusted batches, one byte in
-// each window of the read-ahead is enough.
+// readAheadTo keeps the file's access pattern sequential when the search jumps ahead to pos. In an
+// uncached file, a jump beyond the kernel's read-ahead costs an extra disk access. It also makes
+// the kernel cache the range in single pages instead of large folios, which triples the CPU time.
+// So readAheadTo verifies the skipped batches now, or reads one byte per read-ahead window if they
+// are already trusted.
 func (r *rangeSearch) readAheadTo(pos int64) error {
 	last := r.lastHeader
 	r.lastHeader = pos
@@ -333,7 +340,7 @@ func (r *rangeSearch) readAheadTo(pos int64) error {
 	var one [1]byte
 	for at := last + readAheadBytes; at < pos; at += readAheadBytes {
 		if _, err := r.check.f.ReadAt(one[:], at); err != nil {
-			break // whoever needs these bytes meets the error again
+			break // The real read of these bytes will report the error.
 		}
 	}
 	return nil
@@ -366,7 +373,8 @@ func (l *Log) BytesFrom(offset, limit int64) int64 {
 	return max(n, 1)
 }
 
-// bytesBetween estimates the bytes from an offset to a limit in one segment that ends at next.
+// bytesBetween estimates the size of the segment's records in [offset, limit). next is the offset
+// at which the segment ends.
 func (s *segment) bytesBetween(offset, limit, next int64) int64 {
 	size := s.size.Load()
 	from, to := int64(0), size

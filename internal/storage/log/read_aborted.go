@@ -13,8 +13,10 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// abortedForRead lists the aborted transactions for the batches of one segment in [from, to). Where an index is not verified, it
-// looks for the markers instead. It waits for the verification only if they are far away. Error: *undecidedError.
+// abortedForRead returns the aborted transactions for a read of [from, to) within one segment. If a
+// transaction index is unverified, it scans for the markers instead, and waits for the verification
+// only if they are far away. It returns an *undecidedError if damage hides the outcome of a
+// transaction.
 func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.AbortedTxn, error) {
 	transactional := list[max(floor(list, from), 0)].trust.transactional.Load()
 	var unverified *segment
@@ -32,7 +34,8 @@ func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.Aborted
 		if !errors.Is(err, ErrDamaged) {
 			return txns, err
 		}
-		// The damage may lie before the range, or after its markers.
+		// Damage prevented the verification, but it may lie outside the batches that this read
+		// needs. Scan again without a limit.
 		search = markerSearch{from: from, to: to, maxBytesBeyond: math.MaxInt64}
 		err = search.run(l, list)
 	}
@@ -43,8 +46,9 @@ func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.Aborted
 	return search.aborted, err
 }
 
-// undecidedError says that only the records below an offset are known to be committed or aborted. The marker of a later one may be
-// damaged, and no verified index replaces it.
+// undecidedError means that the outcome of transactions is known only below the offset from. The
+// marker of a later transaction may be in the damaged range, and there is no verified index to
+// consult.
 type undecidedError struct {
 	damage *Damage
 	from   int64
@@ -54,13 +58,14 @@ func (e *undecidedError) Error() string { return e.damage.Error() }
 
 func (e *undecidedError) Unwrap() error { return e.damage }
 
-// abortedIn lists the aborted transactions that a reader of [from, to) needs to know, and verifies the indexes that it uses.
-// transactional says that the range may have transactional records. Without such records an empty index needs no verification.
+// abortedIn returns the aborted transactions that overlap [from, to), and verifies the indexes that
+// it uses. If transactional is false, the range has no transactional records, and empty indexes are
+// not verified.
 func (l *Log) abortedIn(list []*segment, from, to int64, transactional bool) ([]logfile.AbortedTxn, error) {
 	return l.indexedAborts(list, from, to, transactional, func(i int) error { return l.verifyTxns(context.Background(), list, i) })
 }
 
-// indexedAborts is abortedIn, but calls verify for each segment whose index needs it.
+// indexedAborts is like abortedIn, but calls verify for each segment whose index is unverified.
 func (l *Log) indexedAborts(list []*segment, from, to int64, transactional bool, verify func(i int) error) ([]logfile.AbortedTxn, error) {
 	var txns []logfile.AbortedTxn
 	for i := l.nextWithMarkers(list, max(floor(list, from), 0), to); i < len(list); i = l.nextWithMarkers(list, i+1, to) {
@@ -79,12 +84,13 @@ func (l *Log) indexedAborts(list []*segment, from, to int64, transactional bool,
 	return txns, nil
 }
 
-// nextWithMarkers returns the first segment from the i-th on that may end a transaction which began below an offset; len(list) if
-// there is none.
+// nextWithMarkers returns the index of the first segment, from list[i] on, that may contain the
+// marker of a transaction that began below offset. It returns len(list) if there is none.
 //
-// The producer snapshot at the base of a segment has a checksum, and names the open transactions. Beyond the offset those that began
-// below it only become fewer. So if the same ones are open at two bases, none has ended in between. A segment is only ever skipped for
-// that reason, so a lost snapshot costs time but hides no marker.
+// The producer snapshot at a segment's base lists the open transactions, and has a checksum. Past
+// offset, the set of open transactions that began below offset can only shrink. So if two snapshots
+// have the same set, the segments between them contain no relevant marker. Segments are skipped
+// only on this proof, so a lost snapshot costs time, but never hides a marker.
 func (l *Log) nextWithMarkers(list []*segment, i int, offset int64) int {
 	if i == len(list) || list[i].base < offset {
 		return i
@@ -101,16 +107,17 @@ func (l *Log) nextWithMarkers(list []*segment, i int, offset int64) int {
 		still, known := l.openAtBase(later[k], offset)
 		return !known || !slices.Equal(open, still)
 	}
-	if len(later) == 0 || changed(0) { // most transactions are short
+	// Try the next segment before a binary search, because most transactions are short.
+	if len(later) == 0 || changed(0) {
 		return i
 	}
 	return i + sort.Search(len(later), changed)
 }
 
-// openTxns is what the producer snapshot at the base of a segment says about transactions.
+// openTxns caches the open transactions in the producer snapshot at a segment's base offset.
 type openTxns struct {
-	known        bool    // the snapshot is there, intact, and no placeholder
-	firstOffsets []int64 // ascending
+	known        bool    // known is false if the snapshot is missing, damaged, or may be a placeholder.
+	firstOffsets []int64 // firstOffsets holds the transactions' first offsets in ascending order.
 }
 
 // openAtBase returns the first offsets of the transactions that began below an offset, and are open where a segment begins.
@@ -119,7 +126,7 @@ func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known b
 	if open == nil {
 		entries, err := l.readSnapshot(s.base)
 		if err != nil && !logio.IsNotExist(err) && !errors.Is(err, ErrCorrupt) {
-			return nil, false // the next try may succeed
+			return nil, false // Do not cache the result of an I/O error.
 		}
 		open = &openTxns{known: err == nil && (len(entries) > 0 || !l.mayBePlaceholder(s.base))}
 		for _, e := range entries {
@@ -142,18 +149,20 @@ var (
 	errMarkersFound = errors.New("all markers are found")
 )
 
-// markerSearch finds the aborted transactions of [from, to) without an index: the next marker of its producer decides each
-// transactional batch. A transaction that began earlier seems to begin with its first batch in the range, which is the same to a reader.
+// markerSearch finds the aborted transactions of [from, to) without an index, by scanning for the
+// next marker of each producer. A transaction that began before the range is reported as beginning
+// at its first batch in the range, which makes no difference to a consumer.
 type markerSearch struct {
 	from, to       int64
 	maxBytesBeyond int64
 	producers      producer.Table
 	aborted        []logfile.AbortedTxn
-	bytes          int64 // that were read
-	bytesBeyond    int64 // those of them after the range
+	bytes          int64 // bytes counts all scanned bytes.
+	bytesBeyond    int64 // bytesBeyond counts the scanned bytes after the range.
 }
 
-// run searches. Errors: errMarkersFar, and those of reading.
+// run scans until every transaction in the range has ended. It returns errMarkersFar after
+// maxBytesBeyond bytes past the range.
 func (m *markerSearch) run(l *Log, list []*segment) error {
 	m.producers.Reset()
 	for _, s := range list[max(floor(list, m.from), 0):] {
@@ -183,7 +192,8 @@ func (m *markerSearch) endAt(d *Damage) ([]logfile.AbortedTxn, error) {
 	return m.aborted, nil
 }
 
-// advance counts a batch, and returns an error if the search ends before it.
+// advance counts the next batch. It returns errMarkersFound or errMarkersFar if the search should
+// stop before that batch.
 func (m *markerSearch) advance(offset, bytes int64) error {
 	m.bytes += bytes
 	if offset < m.to {

@@ -8,26 +8,26 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// errBadIndex: an index entry points to another batch.
+// errBadIndex means that an index entry does not match the batch that it points to.
 var errBadIndex = fmt.Errorf("%w: an index entry does not fit the segment", ErrCorrupt)
 
-// readCheck checks the batches of one read before they are served, unless they are trusted. It advances in steps, so that the
-// search for the end of the range can stay behind it, and the file is read in order.
+// readCheck verifies the untrusted batches of one read before they are served. It advances in
+// steps, just ahead of the rangeSearch, so that the file is read sequentially.
 type readCheck struct {
 	l       *Log
 	s       *segment
 	f       *segmentFile
-	headers *record.Scanner // of the search
+	headers *record.Scanner // headers is the scanner of the rangeSearch.
 	size    int64           // the batches that may be read end here
-	from    int64           // where the search began
-	next    int64           // the lowest offset that the batch there may have; -1: unknown
+	from    int64           // from is the position at which the search began.
+	next    int64           // next is the lowest valid offset of the first batch, or -1 if unknown.
 
 	inspection *inspection // nil until there is something to check
-	reached    int64       // by the inspection
+	reached    int64       // reached is the position up to which batches are verified.
 }
 
-// upTo checks the batches before a position, where a batch must end. After an error for which record.IsBadBatch holds, the
-// caller must find out what is damaged.
+// upTo verifies the batches before the position to, which must be a batch boundary. If the error
+// satisfies record.IsBadBatch, the caller must call findDamage.
 func (c *readCheck) upTo(to int64) error {
 	if c.inspection == nil {
 		if c.from >= c.s.trust.from.Load() {
@@ -69,7 +69,8 @@ func (c *readCheck) begin(trustedTo int64) error {
 	return nil
 }
 
-// finish is the last step. If all batches are intact, they are trusted from then on.
+// finish verifies the remaining batches before the position to, and marks the whole range as
+// trusted.
 func (c *readCheck) finish(to int64) error {
 	err := c.upTo(to)
 	if err == nil && c.inspection != nil {

@@ -7,19 +7,21 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Plenty is what a Gauge reports if waiting cannot enlarge a read: the read would end with its segment, or fail.
+// Plenty is the result of Gauge.Measure if waiting is pointless, because the read would stop at the
+// end of a sealed segment, or would fail.
 const Plenty = math.MaxInt64
 
 // Gauge counts the bytes that a waiting fetch could read from one offset of one log. It remembers the positions of the offset and of
 // the last limit, so it must not be used after a truncation. The zero Gauge is ready, and goroutines may share it.
 type Gauge struct{ from, to knownPosition }
 
-// knownPosition holds an offset, relative to its segment, in the upper half, and the position of its batch in the lower half. Zero is
-// true of every segment.
+// knownPosition caches a relative offset in its upper 32 bits, and the position of that offset's
+// batch in its lower 32 bits. The zero value is valid, because every segment begins at position 0.
 type knownPosition struct{ atomic.Int64 }
 
-// Measure returns exactly how many bytes a Read without a maximum would return, or Plenty. Without mayBlock it waits for neither a
-// lock nor the disk, and ok is false if that was not enough. It is enough near the end of a log.
+// Measure returns the exact number of bytes that a Read without a size limit would return, or
+// Plenty. If mayBlock is false, it waits for neither a lock nor the disk, and returns ok=false if
+// it would have to. Near the end of the log, it normally does not have to.
 func (g *Gauge) Measure(l *Log, offset, limit int64, mayBlock bool) (bytes int64, ok bool) {
 	if offset >= limit {
 		return 0, true
@@ -37,7 +39,7 @@ func (g *Gauge) Measure(l *Log, offset, limit int64, mayBlock bool) (bytes int64
 	return to - from, true
 }
 
-// find returns where the batches below an offset end.
+// find returns the position at which the batches below offset end, and caches it.
 func (k *knownPosition) find(s *segment, offset int64, mayBlock bool) (position int64, ok bool) {
 	relative := offset - s.base
 	if known := k.Load(); known>>32 == relative {

@@ -6,13 +6,14 @@ import (
 	"syscall"
 )
 
-// maxSendfile is the most that one call moves (see sendfile(2)).
+// maxSendfile is the maximum number of bytes that one call of sendfile(2) transfers.
 const maxSendfile = 0x7ffff000
 
-// sendfile sends the slice from an explicit offset of its file to a socket. handled is false if the kernel does not support it
-// for these descriptors; then nothing was sent.
+// sendfile sends the slice to a socket, without using the file's own position. If the kernel does
+// not support sendfile for these descriptors, it sends nothing and returns handled=false.
 //
-// A client may take minutes to read a response. So each call sends only bytes that no truncation has removed.
+// A client may take minutes to read a response, so the slice is checked for truncation before each
+// system call.
 func (s Slice) sendfile(conn syscall.Conn, file int) (sent int64, handled bool, err error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
@@ -34,7 +35,7 @@ func (s Slice) sendfile(conn syscall.Conn, file int) (sent int64, handled bool, 
 			switch {
 			case err == syscall.EINTR:
 			case err == syscall.EAGAIN:
-				return false // wait until the socket takes more
+				return false // Wait until the socket is writable.
 			case err != nil:
 				failure = err
 				return true

@@ -10,26 +10,28 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Slice is a range of whole batches in one segment file. It keeps the file open until Close, even if retention deletes the
-// segment. The zero Slice is empty. SliceOf makes one of batches in memory.
+// Slice is a range of complete batches in one segment file, or in memory if it comes from SliceOf.
+// It keeps the file open until Close, even if retention deletes the segment. The zero Slice is
+// empty.
 type Slice struct {
 	file     *segmentFile
-	cuts     int32 // truncations of the file when the slice was made
+	cuts     int32 // cuts is file.cuts at the time of the read.
 	position int64
 	n        int
 	start    int64
-	bound    int64 // all offsets of the slice are lower
-	full     bool  // there is data, but maxBytes allows none of it
-	old      bool  // see InOldSegment
+	bound    int64 // bound is above all offsets in the slice.
+	full     bool  // full is true if the slice is empty because the first batch exceeds maxBytes.
+	old      bool  // old is true if the whole segment lies below the read's limit.
 }
 
-// Len is the number of bytes.
+// Len returns the number of bytes.
 func (s Slice) Len() int { return s.n }
 
-// StartOffset is the base offset of the first batch, which may lie below the offset that was asked for.
+// StartOffset returns the base offset of the first batch, which may lie below the offset that was asked for.
 func (s Slice) StartOffset() int64 { return s.start }
 
-// InOldSegment reports whether the slice has records of a segment that lies wholly below the limit. A later read would not be larger.
+// InOldSegment reports whether the slice comes from a sealed segment that lies entirely below the
+// read's limit. If so, waiting for more records would not enlarge the slice.
 func (s Slice) InOldSegment() bool { return s.old && s.n > 0 }
 
 // Close releases the file. It must be called once for a slice that is not empty; Bytes and WriteTo fail after it.
@@ -48,7 +50,8 @@ func (s Slice) whole() int64 {
 	return min(int64(s.n), max(s.file.kept.Load()-s.position, 0))
 }
 
-// ReadAt reads at a position within the slice. It ends where the log was truncated meanwhile.
+// ReadAt implements io.ReaderAt for the slice. If the log has been truncated since Read, it returns
+// io.EOF at the point of truncation.
 func (s Slice) ReadAt(p []byte, off int64) (int, error) {
 	if s.file == nil || off >= int64(s.n) {
 		return 0, io.EOF
@@ -58,7 +61,8 @@ func (s Slice) ReadAt(p []byte, off int64) (int, error) {
 		p = p[:int64(s.n)-off]
 	}
 	n, err := s.file.ReadAt(p, s.position+off)
-	if whole := max(s.whole()-off, 0); int64(n) > whole { // checked after the read: the file may have been truncated meanwhile
+	// Check after reading, because a truncation during the read may have replaced the bytes.
+	if whole := max(s.whole()-off, 0); int64(n) > whole {
 		n, short = int(whole), true
 	}
 	if err == nil && short {
@@ -113,8 +117,8 @@ func (s Slice) copyTo(w io.Writer) (int64, error) {
 	return n, err
 }
 
-// SliceOf returns a slice of whole batches that are in memory. The bytes must not change until Close, which calls release. For no
-// bytes release is called at once. It may be nil.
+// SliceOf returns a Slice over complete batches in memory. The bytes must not change until Close,
+// which calls release. If batches is empty, release is called at once. release may be nil.
 func SliceOf(batches []byte, release func()) Slice {
 	memory := &memoryFile{batches: batches, release: release}
 	if len(batches) == 0 {
@@ -130,7 +134,8 @@ func SliceOf(batches []byte, release func()) Slice {
 	return slice
 }
 
-// memoryFile stands for the file of a slice that has none. It has only the methods that a slice calls.
+// memoryFile backs a Slice from SliceOf. It implements only the methods of vfs.File that a Slice
+// calls.
 type memoryFile struct {
 	vfs.File
 	batches []byte

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// socketPair is the two ends of a TCP connection.
+// socketPair returns the two ends of a TCP connection.
 func socketPair(t testing.TB) (a, b net.Conn) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -192,9 +192,8 @@ func (f *countedFile) Close() error {
 	return f.File.Close()
 }
 
-// TestConcurrentReaders reads up to the end while another goroutine appends and rolls. Every read is whole, in order,
-// and below the limit it asked for.
-// An append publishes the size of the segment before the end of the log. A read in between keeps to its limit.
+// An append publishes the segment's size before the log end offset. A read in between must respect
+// its limit.
 func TestReadDuringPublication(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
@@ -330,7 +329,7 @@ func TestSlowResponse(t *testing.T) {
 	}
 }
 
-// TestSlowResponseOfIdleSegment is TestSlowResponse for one so slow that the segment's file was taken for idle meanwhile.
+// The response is so slow that a sweep considers the segment's file idle.
 func TestSlowResponseOfIdleSegment(t *testing.T) {
 	l := newFixture(t).open()
 	for _, v := range []string{"common", "old"} {

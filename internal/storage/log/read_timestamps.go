@@ -46,7 +46,8 @@ func (l *Log) OffsetForTimestamp(ts int64) (offset, timestamp int64, leaderEpoch
 // MaxTimestampOffset returns the first record with the largest timestamp (KIP-734); offset -1 if the log is empty.
 func (l *Log) MaxTimestampOffset() (offset, timestamp int64, leaderEpoch int32, err error) {
 	found, err := l.search(func(totals *sealedTotals) (timestampOffset, error) {
-		// Of the sealed segments, the first one with their largest timestamp is enough, unless it has lost that record.
+		// Among the sealed segments, only the first one with the largest timestamp needs to be
+		// searched, unless that record has been deleted.
 		list := *totals.of
 		known, largestMs := totals.olderThan(math.MaxInt64)
 		if largestMs >= 0 {
@@ -61,7 +62,7 @@ func (l *Log) MaxTimestampOffset() (offset, timestamp int64, leaderEpoch int32, 
 	return found.offset, found.timestampMs, found.epoch, err
 }
 
-// latestIn returns the first record with the largest timestamp in some segments.
+// latestIn returns the first record with the largest timestamp in the given segments.
 func (l *Log) latestIn(list []*segment) (timestampOffset, error) {
 	type candidate struct {
 		s  *segment
@@ -117,8 +118,8 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 		return notFound, err
 	}
 	size := s.size.Load()
-	// Up to the entry's offset no record is later than its timestamp. So the search may start there if that timestamp is below
-	// ts.
+	// No record up to a time index entry's offset is newer than the entry. So the search can start
+	// at the last entry that is older than ts.
 	entry := s.tidx.Entry(ts - 1)
 	near := max(int64(entry.Offset), from-s.base)
 	position, own := s.idx.Lookup(near), s.trust.from.Load()
@@ -139,7 +140,7 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 		d := s.trust.at(position)
 		s.mu.Unlock()
 		if d != nil {
-			return notFound, d // it may be there
+			return notFound, d // The wanted record may be in the damaged range.
 		}
 		b, bytes, err := w.Header(position, size)
 		if err == nil && position < own {

@@ -13,26 +13,29 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// recover prepares a loaded log for use. After a clean shutdown it checks only the end of the last segment. After a crash it
-// reads every segment from the recovery point on: it checks the checksums, rebuilds the indexes, and updates the producers and
-// leader epochs.
+// recover prepares a loaded log for use. After a clean shutdown, it checks only the end of the last
+// segment. After a crash, it reads every segment from the recovery point on, verifies the
+// checksums, and rebuilds the indexes, the producer state and the leader epochs. If lostEpochs is
+// true, it rebuilds the epochs of all segments.
 //
-// A damaged batch at the end of the log, at or after the recovery point, is a torn write: it was never known to be on disk, and
-// is removed. A crash does not damage a batch below the recovery point. Nor does it damage one before intact batches, unless
-// the machine lost power or a sync failed. Such a log is not opened (ErrCorrupt), and its records stay as they are.
-//
-// lostEpochs says that the leader epochs must be rebuilt.
+// Recovery may remove only what a crash can explain. An invalid batch at the end of the log, at or
+// above the recovery point, is a torn write, and is cut off. No crash damages a batch below the
+// recovery point, and only a power failure or a failed sync damages a batch before intact batches.
+// For any other invalid batch, recover returns ErrCorrupt, and leaves the records as they are.
 func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if n := len(list); n > 0 {
 		l.segments.Store(&list)
 	}
+	// Do not recreate a log that had records as an empty log. If that replica became the leader,
+	// its followers would truncate their copies.
 	if len(list) == 0 && l.o.HadRecords {
 		return ErrNoLog
 	}
 	if len(list) == 0 {
 		return l.startEmpty(l.o.LogStartOffset)
 	}
-	if !l.remote.possible.Load() { // else loadRemotePart has set the start
+	// If the log may have a remote part, loadRemotePart has already set the start offset.
+	if !l.remote.possible.Load() {
 		l.start.Store(l.startAfter(l.o.LogStartOffset, list[0].base))
 	}
 
@@ -61,7 +64,7 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 		return err
 	}
 	if l.next < l.start.Load() {
-		// The segments were removed by hand.
+		// The last segments were removed by hand, or were lost in a power failure.
 		l.slog.Warn("log ends before its start offset; emptying it", "dir", l.dir, "end", l.next, "log_start", l.start.Load())
 		if err := l.dropBelowStart(list); err != nil {
 			return err
@@ -71,8 +74,9 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	return l.enterService(list, clean)
 }
 
-// dropBelowStart removes the segments of a log that ends before its start offset. A crash can leave such a log, a clean stop
-// cannot: then the checkpoint was written for other files, and says nothing about these records.
+// dropBelowStart removes the segments of a log that ends below its start offset. After a crash,
+// these are deleted records. A clean stop cannot leave such a log, so in that case the checkpoint
+// belongs to other files, and the records are set aside instead.
 func (l *Log) dropBelowStart(list []*segment) error {
 	if !l.o.CleanShutdown || l.Size() == 0 {
 		return l.dropSegments(list)
@@ -91,7 +95,7 @@ func (l *Log) setAsideAtStart(list []*segment, reason string) error {
 	return aside.take(list)
 }
 
-// startEmpty starts a log without records.
+// startEmpty initializes the log with one empty segment at offset.
 func (l *Log) startEmpty(offset int64) error {
 	s, err := createSegment(l.fs, l.o.Files, l.dir, offset, l.config.Load(), l.now())
 	if err != nil {
@@ -111,14 +115,17 @@ func (l *Log) startEmpty(offset int64) error {
 	l.end.Store(offset)
 	l.flush.reset(offset)
 	l.flush.lastMs.Store(l.now().UnixMilli())
-	s.closeFile() // until there is something to write
+	s.closeFile() // The first append reopens the file.
+	// Losing a new, empty log is harmless. In any other case the segment's name is the record of
+	// the log's end offset, so it must be durable.
 	if offset == 0 && l.flush.neverFlushed.Load() {
 		return nil
 	}
 	return l.syncNames()
 }
 
-// findEnd reads a segment from the last index entry to the end. Error: one that record.IsBadBatch reports.
+// findEnd returns the end offset and the last batch of a segment, by reading the headers after the
+// last index entry. If they are invalid, the error satisfies record.IsBadBatch.
 func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -178,18 +185,21 @@ func (l *Log) loadClean(list []*segment) error {
 	return l.restoreProducers(l.next, max(l.o.HighWatermark, l.start.Load()))
 }
 
-// recoverSegments reads the segments from the recovery point on.
+// recoverSegments recovers the segments from the recovery point on, and returns the segments that
+// remain.
 //
-// The process may be killed, or lose power, at any moment. So after every step the next start must reach the same result.
-// Segments after lost records are removed before the file is truncated, and the producer snapshots, which prove that a gap is
-// legitimate, stay until the new ones replace them.
+// Recovery can itself be interrupted at any step, and the next attempt must reach the same result.
+// So it never destroys evidence before it has durably acted on it.
 func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	first := max(floor(list, l.o.RecoveryPoint), 0)
-	// The producers' state at the start of the first segment, from a snapshot there or before.
+	// Restore the producer state at the base offset of the first segment to recover.
 	base := list[first].base
 	if err := l.restoreProducers(base, max(l.o.HighWatermark, l.start.Load())); err != nil {
 		return nil, err
 	}
+	// Forget the later snapshots, but keep their files until the end. They prove that gaps between
+	// segments come from compaction; without them, a second recovery would delete the segments
+	// after such a gap.
 	old := l.forgetSnapshots(func(offset int64) bool { return offset > base })
 	l.next = base
 	epoch := int32(-1)
@@ -210,18 +220,22 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	if err := l.removeSnapshotFiles(old); err != nil {
 		return nil, err
 	}
-	if n := len(old); n > 0 && old[n-1] > l.next { // it must not reappear after a crash, and make later records look synced
+	// A snapshot above the log end must not reappear after a power failure, because it would vouch
+	// for records that are appended later and never synced.
+	if n := len(old); n > 0 && old[n-1] > l.next {
 		return list, l.fs.SyncDir(l.dir)
 	}
 	return list, nil
 }
 
-// lostBefore reports whether records before a segment were lost, though no torn write shows it. After a power failure the end
-// of the previous segment may not be on disk. Then the segments after it are removed, so that the log has no hole. next is the
-// offset after the previous segment.
+// lostBefore reports whether a power failure has lost records between the offset next, where the
+// previous segment ends, and the segment s. Such a loss can end exactly at a batch boundary, and
+// leave no torn write. The caller then removes s and all later segments, so that the log remains a
+// prefix of what was written.
 //
-// A replica that copied a compacted log also has gaps, and they must stay. The snapshot at the segment's base offset shows the
-// difference: it was renamed after the records below it were on disk.
+// A replica that has copied a compacted log also has gaps between segments, and must keep them. The
+// producer snapshot at the base of s tells the cases apart, because it gets its final name only
+// after all records below it are durable.
 func (l *Log) lostBefore(s *segment, next int64) (bool, error) {
 	if l.o.SameBoot || s.base <= max(next, l.o.RecoveryPoint, l.start.Load()) {
 		return false, nil
@@ -233,7 +247,7 @@ func (l *Log) lostBefore(s *segment, next int64) (bool, error) {
 	return false, err
 }
 
-// dropLater removes the segments after lost records.
+// dropLater durably removes the segments that follow lost records.
 func (r *recovery) dropLater() error {
 	l := r.l
 	l.slog.Warn("removing segments after a gap: a power failure lost unflushed records before them",
@@ -241,7 +255,7 @@ func (r *recovery) dropLater() error {
 	l.noteCut()
 	later := slices.Clone(r.later)
 	r.later = nil
-	slices.Reverse(later) // the last first: a crash must not leave a hole
+	slices.Reverse(later) // Remove the last segment first, so that a kill leaves a prefix.
 	var err error
 	if l.wasSettingAside() {
 		err = l.setAsideAtStart(later, "a power failure interrupted the truncation that was setting these records aside")
@@ -258,10 +272,10 @@ func (r *recovery) dropLater() error {
 type recovery struct {
 	l     *Log
 	s     *segment
-	next  int64 // the offset that the next batch has at least
+	next  int64 // next is the lowest valid offset for the next batch.
 	later []*segment
 	cut   int64 // bytes removed from the end
-	epoch int32 // of the last batch; epochs never decrease
+	epoch int32 // epoch is the highest leader epoch seen so far.
 	txns  []logfile.AbortedTxn
 }
 
@@ -288,7 +302,7 @@ func (r *recovery) run() error {
 		// and damage among them must be found.
 		b, bytes, err := w.Check(pos, size)
 		if err == nil && b.IsControl() {
-			b, err = w.Batch(pos, size) // the producers want the marker
+			b, err = w.Batch(pos, size) // The producer state needs the marker inside the batch.
 		}
 		if err != nil {
 			if !record.IsBadBatch(err) {
@@ -330,6 +344,9 @@ func (r *recovery) run() error {
 			return err
 		}
 	}
+	// Remove the later segments before cutting off the torn write, which is the evidence of the
+	// loss. In the opposite order, a kill in between could leave a clean-looking segment followed
+	// by a gap, and the next recovery could accept the gap.
 	if lost && len(r.later) > 0 {
 		if err := r.dropLater(); err != nil {
 			return err
@@ -341,6 +358,8 @@ func (r *recovery) run() error {
 		}
 		s.tooLong = true
 	}
+	// After a failed fsync, the page cache may hold records that the kernel considers clean but
+	// never wrote. Write them again, or the next fsync would succeed without them.
 	if l.o.PagesLost && pos > flushed {
 		if err := vfs.Rewrite(f, flushed, pos); err != nil {
 			return err
@@ -354,8 +373,9 @@ func (r *recovery) run() error {
 	return r.save(pos)
 }
 
-// follows compares the offset and the leader epoch of an intact batch, which the checksum does not cover, with the previous
-// batch. No crash leaves a wrong value there, so it is damage and not a torn write.
+// follows checks the base offset and the leader epoch of a batch, which its checksum does not
+// cover, against the previous batch. A wrong value is damage and not a torn write, except in the
+// case that lostHead detects.
 func (r *recovery) follows(b record.Batch, pos int64) error {
 	e := b.LeaderEpoch()
 	switch {
@@ -379,11 +399,12 @@ func (r *recovery) save(size int64) error {
 	l, s := r.l, r.s
 	s.written = size
 	s.size.Store(size)
-	s.trust.from.Store(0) // all of it was checked
+	s.trust.from.Store(0) // Recovery has verified the whole segment.
 	s.loaded, s.dirtyIndex = true, size > 0 || r.cut > 0
 	s.tidx.Add(s.MaxTs.TimestampMs, s.MaxTs.Offset)
 	err := s.writeIndexes(false)
-	if err != nil && !logio.IsNoSpace(err) { // a full disk has no room for them; they stay in memory, and are written later
+	// On a full disk the indexes stay in memory, and are written later.
+	if err != nil && !logio.IsNoSpace(err) {
 		return err
 	}
 	path := s.path(logfile.TxnIndexSuffix)
@@ -406,6 +427,9 @@ func (r *recovery) save(size int64) error {
 
 // enterService makes the last segment the active one, and publishes the offsets.
 func (l *Log) enterService(list []*segment, clean bool) error {
+	// Reading records does not make them durable: after a kill they may be only in the page cache.
+	// So recovery never raises the recovery point. Only a clean shutdown proves that all was
+	// synced.
 	point := min(l.o.RecoveryPoint, l.next)
 	if clean {
 		point = l.next
@@ -416,7 +440,7 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	}
 	active.mu.Lock()
 	err := active.load()
-	active.closeFile() // until somebody writes or reads
+	active.closeFile() // The first read or append reopens the file.
 	active.mu.Unlock()
 	if err != nil {
 		return err
@@ -432,11 +456,14 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	}
 	l.segments.Store(&list)
 	l.highWatermark.Store(min(max(l.o.HighWatermark, l.LocalStartOffset()), l.next))
+	// After a crash the checkpointed high watermark may be stale, so any record may be committed.
 	if !clean || l.o.Unconfirmed {
 		l.unconfirmed.Store(l.next)
 	}
 	l.end.Store(l.next)
-	l.flush.reset(point) // may be below the log start: deleted records need not be on disk, nor their deletion
+	// The recovery point may be below the log start offset, because neither deleted records nor
+	// their deletion need be durable.
+	l.flush.reset(point)
 	empty := len(list) == 1 && active.written == 0 && !active.dirtyIndex
 	l.flush.dirty.Store(!clean && !empty || point < l.next)
 	l.recovered = !clean && !empty && l.needsSync()
@@ -447,7 +474,8 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	return nil
 }
 
-// dropStraySnapshots removes snapshots without a segment, except the last.
+// dropStraySnapshots removes the snapshots that are neither at a segment's base offset nor at the
+// log end.
 func (l *Log) dropStraySnapshots(list []*segment) error {
 	return l.removeSnapshots(func(offset int64) bool {
 		i := sort.Search(len(list), func(i int) bool { return list[i].base >= offset })
@@ -456,7 +484,8 @@ func (l *Log) dropStraySnapshots(list []*segment) error {
 	})
 }
 
-// noteCut is called when a log that is being opened lacks records, before its files are changed.
+// noteCut reports that Open has found records missing. It must be called before the files are
+// changed, because the change removes the evidence.
 func (l *Log) noteCut() {
 	l.cut = true
 	if l.o.FoundLoss != nil {

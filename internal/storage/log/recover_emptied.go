@@ -7,10 +7,12 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// An operator may also free space by emptying the file of a segment. A compaction leaves empty segments too, but then the time index is
-// empty as well. A file that is cut anywhere else ends inside a batch, which is damage.
+// An operator may free space by truncating a segment file to zero bytes. Compaction leaves empty
+// segments too, but their time indexes are also empty, which tells the cases apart. A file that is
+// cut at another size normally ends inside a batch, and is reported as damage.
 
-// withoutEmptied takes the emptied segments out of a log that is being opened, and returns their base offsets.
+// withoutEmptied separates the segments that an operator has emptied from list, and returns their
+// base offsets.
 func (l *Log) withoutEmptied(list []*segment) (kept []*segment, emptied []int64) {
 	for i, s := range list {
 		if l.o.MustExist && s.written == 0 && i+1 < len(list) && s.hasTimeEntry() && l.wasOnDisk(s.base, list[i+1]) {
@@ -25,20 +27,24 @@ func (s *segment) hasTimeEntry() bool {
 	return s.readLastEntry(logfile.TimeIndexSuffix, entry[:]) && logfile.DecodeTimeEntry(entry[:]).TimestampMs > 0
 }
 
-// wasOnDisk reports whether no power failure explains that the records from an offset up to a segment are missing.
+// wasOnDisk reports whether the missing records between the offset from and the segment next cannot
+// have been lost in a power failure.
 func (l *Log) wasOnDisk(from int64, next *segment) bool {
 	lost, err := l.lostBefore(next, from)
 	return err == nil && !lost
 }
 
-// removeEmptied removes the files of emptied segments, when the loss is noted elsewhere or lies below the log start.
+// removeEmptied removes the files of emptied segments. The loss must already be recorded in the
+// hole file, or lie below the log start offset.
 func (l *Log) removeEmptied(bases []int64) error {
 	for _, base := range bases {
 		for _, suffix := range [...]string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {
 			if err := logio.RemoveFile(l.fs, logfile.SegmentPath(l.dir, base, suffix)); err != nil {
 				return err
 			}
-			if err := l.fs.SyncDir(l.dir); err != nil { // an empty file that came back without its index would count as compacted
+			// Sync each removal. If a power failure brought back the empty .log file without its
+			// time index, the segment would look compacted.
+			if err := l.fs.SyncDir(l.dir); err != nil {
 				return err
 			}
 		}

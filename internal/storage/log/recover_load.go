@@ -26,6 +26,8 @@ func (l *Log) load() error {
 		return err
 	}
 	l.flush.neverFlushed.Store(l.o.RecoveryPoint == 0)
+	// This must precede finishSwap, which deletes the truncation's marker with the other .tmp
+	// files.
 	if err := l.syncInterruptedTruncation(names); err != nil {
 		return err
 	}
@@ -66,14 +68,17 @@ func (l *Log) load() error {
 	if err := l.loadRemotePart(list, names); err != nil {
 		return err
 	}
+	// Look for removed segments before recover, which trims the leader epochs and snapshots that
+	// show them.
 	if err := l.findHole(list, names, emptied); err != nil {
 		return err
 	}
 	return l.recover(list, lost || l.remote.epochsIncomplete)
 }
 
-// takeNote removes the note of a log that has come back, or that a crash kept from being set aside. In the second case the
-// checkpoints may have forgotten its start.
+// takeNote removes the set-aside note from the log's directory. A note is present if the log has
+// been restored, or if a crash interrupted setting it aside. In the second case the checkpoints may
+// already have dropped the log, so the log start offset is taken from the note.
 func (l *Log) takeNote(names []fs.DirEntry) error {
 	if !hasFile(names, logfile.SetAsideFile) {
 		return nil
@@ -88,8 +93,8 @@ func (l *Log) takeNote(names []fs.DirEntry) error {
 	return logio.RemoveFile(l.fs, filepath.Join(l.dir, logfile.SetAsideFile))
 }
 
-// create creates a new log. It syncs nothing: the first flush does that before it reports anything as being on disk. Until then
-// a power failure may leave no log, or an empty one.
+// create creates a new log. It leaves all syncs to the first flush, so until then a power failure
+// may leave an empty log, or none.
 func (l *Log) create() error {
 	if err := vfs.MakeDir(l.fs, filepath.Dir(l.dir)); err != nil {
 		return err
@@ -142,7 +147,8 @@ func (l *Log) loadTopicID() error {
 	return nil
 }
 
-// isUnfinished reports whether a file is one for finishSwap.
+// isUnfinished reports whether a file was left by an interrupted operation, which finishSwap must
+// clean up.
 func isUnfinished(e fs.DirEntry) bool {
 	switch filepath.Ext(e.Name()) {
 	case logfile.DeletedSuffix, vfs.TmpSuffix, logfile.CleanedSuffix, logfile.SwapSuffix:
@@ -161,7 +167,7 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 		name := e.Name()
 		switch {
 		case e.IsDir():
-		case strings.HasSuffix(name, ".checkpoint"+logfile.DeletedSuffix): // a snapshot of the metadata log; its journal removes it
+		case strings.HasSuffix(name, ".checkpoint"+logfile.DeletedSuffix): // The journal removes its own metadata snapshots.
 		case strings.HasSuffix(name, logfile.DeletedSuffix):
 			leftovers = append(leftovers, name)
 		case strings.HasSuffix(name, vfs.TmpSuffix):
@@ -180,8 +186,10 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 	if err := l.removeLeftovers(leftovers); err != nil {
 		return err
 	}
-	// Segments are removed if not all of their files became .swap, or, when Apache Kafka has split a segment, not all parts.
-	// The .cleaned files are removed last: without them the others would be used.
+	// A remaining .cleaned file means that the swap was not committed, so the .swap files at or
+	// above its offset are discarded. (Apache Kafka may split one segment into several.) They must
+	// be durably gone before the .cleaned files, or a crash in between would make the swap look
+	// committed.
 	kept := swaps[:0]
 	for _, name := range swaps {
 		if base, _, ok := logfile.ParseSegmentName(name); ok && minCleaned >= 0 && base >= minCleaned {
@@ -209,8 +217,8 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 	return l.swapIn(kept, names)
 }
 
-// swapIn replaces segments with the finished ones of the cleaner, in the same order as cleanSwap, so that it can be interrupted
-// too.
+// swapIn completes a committed swap of compacted segments. It follows steps 3 to 5 of cleanSwap, so
+// it can safely be interrupted too.
 func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
 	from, to := int64(-1), int64(-1)
 	var logs, indexes []string

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// compactedCopy is a follower's copy of a compacted log: ten offsets from one record to the next, several segments.
+// compactedCopy returns a follower's copy of a compacted log: ten offsets from one record to the next, several segments.
 func compactedCopy(f *fixture) *Log {
 	f.opts.Config.SegmentBytes = 300
 	l := f.open()
@@ -42,7 +42,8 @@ func TestGapsStayAfterAPowerFailure(t *testing.T) {
 	f.expect(f.open(), 0, want...)
 }
 
-// A gap that a lost tail left in the same log is one: the segments behind it go.
+// If a power failure has lost the end of a segment, the later segments are removed, even in a
+// compacted log.
 func TestLostTailOfACompactedLog(t *testing.T) {
 	f := newFixture(t)
 	l := compactedCopy(f)

@@ -10,23 +10,28 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// On a full disk an operator may remove segments by hand. What is left looks like a log after retention or compaction. If it led,
-// the other replicas would delete the oldest records too, and consumers would skip those in the middle.
+// On a full disk, an operator may remove segments by hand. The result looks like a log after
+// retention or compaction. If such a replica became the leader, its followers would delete their
+// oldest records too, and consumers would skip the records missing in the middle.
 //
-// Offsets cannot show the difference: a compacted log has gaps, also on a follower that has never compacted. So a clean stop lists
-// the segments, and the next start compares. The list counts only beside the marker of the same stop, so not if Apache Kafka or
-// an older version has run in between.
+// Offsets cannot reveal the removal, because a compacted log has gaps, even on a follower that has
+// never compacted. So a clean stop lists the segments, and the next start compares them with the
+// list. The list is valid only together with the clean shutdown marker of the same stop, and so not
+// if Apache Kafka or an older release has run in between.
 //
-// After a crash the leader epochs show that the oldest segments are missing: they begin at the log start, and retention stores them before
-// it deletes a segment. Older versions do not, so this counts only beside an empty list, which a start leaves and which they remove.
-// Segments in the middle are missed by those before them, see file_successors.go.
+// After a crash, the leader epochs reveal that the oldest segments are missing: they begin at the
+// log start offset, and retention saves them before it deletes a segment. Older releases do not
+// save them first, so this evidence is used only with Options.EpochsShowStart. For segments in the
+// middle, see recover_successors.go.
 //
-// The log then keeps its own part of the list, until the segments are back or the replica has dealt with the loss.
+// The log records the missing segments in its hole file, until they are back or the replica has
+// accepted the loss.
 
-// Hole is the range of offsets from the first to the last record that was removed by hand. To is not in it.
+// Hole is a range of offsets [From, To) whose segments an operator has removed.
 type Hole struct{ From, To int64 }
 
-// Hole returns what the log lacks because segments were removed; false if it is whole.
+// Hole returns the range from the first to the last missing offset, or false if no segment is
+// missing.
 func (l *Log) Hole() (Hole, bool) {
 	h := l.hole.Load()
 	if h == nil {
@@ -35,7 +40,7 @@ func (l *Log) Hole() (Hole, bool) {
 	return *h, true
 }
 
-// ForgetHole makes the log count as whole.
+// ForgetHole accepts the loss of the missing segments, so that the log counts as complete again.
 func (l *Log) ForgetHole() error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -45,7 +50,7 @@ func (l *Log) ForgetHole() error {
 	return l.missNothingBelow(math.MaxInt64)
 }
 
-// setMissing replaces the missing ranges in memory. structure is held, or the log is being opened.
+// setMissing replaces the missing ranges in memory. Log.structure is held, or the log is being opened.
 func (l *Log) setMissing(ranges []Hole) {
 	l.refill.ranges = ranges
 	if len(ranges) == 0 {
@@ -55,10 +60,11 @@ func (l *Log) setMissing(ranges []Hole) {
 	l.hole.Store(&Hole{ranges[0].From, ranges[len(ranges)-1].To})
 }
 
-// saveMissing stores the missing ranges for the next start. structure is held.
+// saveMissing stores the missing ranges for the next start. Log.structure is held.
 func (l *Log) saveMissing(ranges []Hole) error {
 	if len(ranges) == 0 {
-		if err := l.trySaveEpochs(); err != nil { // they would show the hole again after a crash
+		// Stale leader epochs on disk would reveal the hole again after a crash.
+		if err := l.trySaveEpochs(); err != nil {
 			return err
 		}
 		return l.removeHoleFile()
@@ -80,7 +86,8 @@ func (l *Log) removeHoleFile() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// missingIn returns the ranges that a log with these segments lacks. Missing last segments are no hole: the log is only shorter.
+// missingIn returns the offset ranges that had contains and list lacks. Segments missing at the end
+// do not form a hole; they only make the log shorter.
 func missingIn(had logfile.SegmentList, list []*segment) (ranges []Hole) {
 	if had.Start < list[0].base {
 		ranges = append(ranges, Hole{had.Start, list[0].base})
@@ -97,9 +104,11 @@ func missingIn(had logfile.SegmentList, list []*segment) (ranges []Hole) {
 	return ranges
 }
 
-// findHole compares the segments with those that the log has had. names are the files in its directory.
+// findHole detects removed segments, and records them in memory and in the hole file. names lists
+// the log's directory.
 func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) error {
-	if len(list) == 0 || !l.o.MustExist { // only the logs of Dirs have replicas that deal with holes
+	// Only a log that package logdirs loads has a replica that can fill a hole.
+	if len(list) == 0 || !l.o.MustExist {
 		return nil
 	}
 	path, name := filepath.Join(l.dir, logfile.HoleFile), l.Name().String()
@@ -139,13 +148,15 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 		"stop the broker and put the segments back; to free space, use kafka-delete-records or a shorter retention",
 		"dir", l.dir, "from", h.From, "to", h.To)
 	l.noteCut()
-	// Only the missing ones: retention and compaction may remove others.
+	// Record only the missing segments, because retention and compaction may rightly remove the
+	// others.
 	had.Bases = slices.DeleteFunc(slices.Compact(slices.Clone(had.Bases)), func(base int64) bool {
 		i := floor(list, base)
 		return base >= h.To || i >= 0 && list[i].base == base
 	})
 	err := logfile.WriteHoleFile(l.fs, l.dir, l.Name().String(), had)
-	if logio.IsNoSpace(err) { // the other traces stay for the next start
+	// Without a hole file, keep the emptied segments as evidence for the next start.
+	if logio.IsNoSpace(err) {
 		return nil
 	}
 	if err != nil {
@@ -154,25 +165,28 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 	return l.removeEmptied(emptied)
 }
 
-// restoreStart keeps records deleted that were below the log start when their segment, which is back now, was removed. With
-// tiered storage the list has only the local start, and the note has the log start.
+// restoreStart reapplies the start offset from the hole file after the operator has put segments
+// back, so that deleted records stay deleted. It does nothing with tiered storage, where the hole
+// file has only the local start offset, and the remote note has the log start offset.
 func (l *Log) restoreStart(start, firstBase int64) {
 	if firstBase < start && !l.remote.possible.Load() {
 		l.o.LogStartOffset = max(l.o.LogStartOffset, start)
 	}
 }
 
-// segmentsAtStop returns what the last stop has left; false if that is unknown.
+// segmentsAtStop returns the start offset and, if known, the segments that the log had when the
+// previous process ended. It returns false if there is no evidence.
 func (l *Log) segmentsAtStop(list []*segment) (logfile.SegmentList, bool) {
 	if had := l.o.AtStop; len(had.Bases) > 0 {
-		// If the log has a segment that is not in the list, it is a copy of another replica, whose segments begin at other offsets.
+		// A segment that is not in the list means that the directory was copied from another
+		// replica, whose segments begin at other offsets.
 		if slices.ContainsFunc(list, func(s *segment) bool { return !had.Contains(s.base) }) {
 			return logfile.SegmentList{}, false
 		}
 		return had, true
 	}
-	// A clean stop of any version, and of Apache Kafka, stores epochs that begin at the log start. That says nothing about the local
-	// start of a log with tiered storage.
+	// After a clean stop of any release, or of Apache Kafka, the stored epochs begin at the log
+	// start offset. With tiered storage, they do not show where the local segments began.
 	epochs := l.epochs.entries()
 	if !l.o.CleanShutdown && !l.o.EpochsShowStart || len(epochs) == 0 || l.remote.confirmed.Load() {
 		return logfile.SegmentList{}, false

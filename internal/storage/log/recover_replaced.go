@@ -8,19 +8,23 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Compaction merges several segments into one with the name of the first. If a log is copied before and after that to the same place,
-// the copy has the merged segment and also those that it has replaced. They must not be served: one of them may have been active at
-// the first copy, and then only the merged segment has the records after it.
+// Compaction merges several segments into one file, which has the name of the first. If a log is
+// copied to the same place before and after a compaction, the copy contains both the merged segment
+// and the segments that it replaced. The replaced segments must not be served: one of them may have
+// been incomplete at the first copy, and would hide later records of the merged segment.
 //
-// The sign is a segment whose offsets reach beyond the base of the next one. No checksum covers offsets, so a flipped bit looks the
-// same at first sight. Whatever is not proven here stays as it is, and is reported as damage when it is read.
+// The symptom is a segment whose offsets reach beyond the base of the next segment. A flipped bit
+// in an offset looks similar, so segments are set aside only on further proof. Otherwise they stay,
+// and a read reports the overlap as damage.
 
-// setAsideReplaced returns the segments of a log that is being opened, without those that a compaction has replaced.
+// setAsideReplaced sets aside the segments that a merged segment has replaced, and returns the
+// remaining segments.
 func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	var kept, replaced []*segment
 	for i := 0; i < len(list); i++ {
 		kept = append(kept, list[i])
-		if i+2 < len(list) && l.mayReplace(list[i], list[i+1]) { // the last segment was never compacted
+		// The last segment is the active one, which no compaction can have replaced.
+		if i+2 < len(list) && l.mayReplace(list[i], list[i+1]) {
 			n := l.countReplaced(list[i], list[i+1:])
 			replaced = append(replaced, list[i+1:i+1+n]...)
 			i += n
@@ -36,7 +40,8 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 		return nil, err
 	}
 	l.slog.Info("segments of an older copy set aside; the log has their records", "dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
-	// An older version may have run with them, and listed them at its stop. They are not missing.
+	// An older release may have listed the replaced segments at its stop. Do not report them as
+	// missing.
 	l.o.AtStop.Bases = slices.DeleteFunc(slices.Clone(l.o.AtStop.Bases), func(base int64) bool {
 		return slices.ContainsFunc(replaced, func(s *segment) bool { return s.base == base })
 	})
@@ -46,8 +51,9 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	return kept, l.fs.SyncDir(l.dir)
 }
 
-// mayReplace reports whether a segment is worth a look, because a start cannot read all of them. A merged segment is at least as new
-// as those that it replaces, whereas the files of a log usually become newer from one to the next.
+// mayReplace reports whether s could be a merged segment that overlaps next. It is a cheap filter,
+// because Open cannot read every segment. A merged file is at least as new as the files that it
+// replaces, whereas each segment is normally older than the next.
 func (l *Log) mayReplace(s, next *segment) bool {
 	if suspects := l.damage.suspects.Load(); suspects != nil && slices.Contains(*suspects, s.base) {
 		return true
@@ -58,7 +64,7 @@ func (l *Log) mayReplace(s, next *segment) bool {
 	return s.createdMs >= next.createdMs
 }
 
-// countReplaced returns how many of the later segments a segment replaces.
+// countReplaced returns how many leading segments of later have provably been merged into s.
 func (l *Log) countReplaced(s *segment, later []*segment) int {
 	last, err := s.lastHeader(s.written)
 	if err != nil {
@@ -69,19 +75,21 @@ func (l *Log) countReplaced(s *segment, later []*segment) int {
 		return 0
 	}
 	beyond, compacted, intact := s.surveyOverlap(later[0].base, later[n].base)
-	// One wrong offset cannot put two batches there in the right order. A single batch needs another witness.
+	// A single damaged offset cannot put two ordered batches into the overlap. If only one batch
+	// overlaps, the time index must confirm its offset.
 	if !intact || beyond < 2 && !s.timeIndexEndsAt(last.LastOffset()) {
 		return 0
 	}
-	// Only a compaction explains that the merged segment lacks the last records of those that it replaces.
+	// If s ends before the segments that it would replace, accept it only if it shows signs of
+	// compaction.
 	if tail, err := later[n-1].lastHeader(later[n-1].written); !compacted && err == nil && tail.LastOffset() > last.LastOffset() {
 		return 0
 	}
 	return n
 }
 
-// surveyOverlap checks all batches, whose offsets must be below top. It counts those from an offset on, and reports whether records
-// are missing between their offsets.
+// surveyOverlap verifies the segment, whose offsets must be below top. It returns the number of
+// batches at or above offset, whether any offsets lack records, and whether all batches are intact.
 func (s *segment) surveyOverlap(offset, top int64) (beyond int, compacted, intact bool) {
 	f, err := s.fs.Open(s.path(logfile.LogSuffix))
 	if err != nil {

@@ -10,31 +10,37 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The file of successors shows after a crash that a segment was removed from the middle of a log. It has a line for each sealed segment
-// that is on disk:
+// The successors file lets Open detect, even after a crash, that a segment was removed from the
+// middle of a log. It has one line for each durable sealed segment:
 //
-//	BASE IDENTITY SIZE NEXT   the segment, its file as it was (see vfs.Identity), and the base offset of the segment after it
+//	BASE IDENTITY SIZE NEXT
 //
-// A line counts only while its segment is that very file. No broker removes a segment from the middle and leaves the one before it
-// untouched: a compaction replaces both with a new file, and a truncation cuts the earlier one. So an old line says nothing wrong, also
-// if Apache Kafka or an older version has run since, and the file needs no sync.
+// IDENTITY (see vfs.Identity) and SIZE describe the segment's file, and NEXT is the base offset of
+// the following segment. A line applies only while the file is unchanged. No broker removes a
+// middle segment without touching its predecessor: compaction replaces both with a new file, and a
+// truncation cuts the predecessor. So a stale line is never misleading, even if Apache Kafka or an
+// older release has run since, and the file needs no sync.
 
-// successorsFileState is what this process has written. Log.structure guards it.
+// successorsFileState is the amount that this process has written to the successors file.
+// Log.structure guards it.
 type successorsFileState struct {
 	bytes int64
 	lines int
 }
 
-// spareSuccessorLines is how many outdated lines the file of a short log may have.
+// spareSuccessorLines is the number of lines, beyond two per segment, at which the successors file
+// is rewritten.
 const spareSuccessorLines = 32
 
-// saveSuccessors adds the lines that the file lacks. If the log is busy or the write fails, the next call makes up for that.
+// saveSuccessors appends the missing lines to the successors file. If structure is locked or the
+// write fails, it leaves the work to the next call.
 func (l *Log) saveSuccessors() {
 	if !l.structure.TryLock() {
 		return
 	}
 	defer l.structure.Unlock()
-	if l.checkUsable() != nil || l.hole.Load() != nil { // on a full disk the old lines may be the only trace of the hole
+	// Keep the old lines while the log has a hole. On a full disk they may be its only record.
+	if l.checkUsable() != nil || l.hole.Load() != nil {
 		return
 	}
 	list, state := *l.segments.Load(), l.successors
@@ -66,18 +72,20 @@ func (l *Log) saveSuccessors() {
 	l.successors = state
 }
 
-// forgetSuccessors removes the file, so that it does not show a hole again that has been dealt with. The caller syncs the directory.
+// forgetSuccessors removes the successors file, so that the next Open does not report a resolved
+// hole again. The caller must sync the directory.
 func (l *Log) forgetSuccessors() error {
 	l.successors = successorsFileState{}
 	return logio.RemoveFile(l.fs, filepath.Join(l.dir, logfile.SuccessorsFile))
 }
 
-// missingSuccessors returns the base offsets of segments that were between those of a log that is being opened.
+// missingSuccessors returns the base offsets of the segments that the successors file shows to be
+// missing from the middle of list.
 func (l *Log) missingSuccessors(list []*segment) (bases []int64) {
 	if len(list) < 2 {
 		return nil
 	}
-	text, _ := logio.ReadFile(l.fs, filepath.Join(l.dir, logfile.SuccessorsFile)) // without the file nothing is known
+	text, _ := logio.ReadFile(l.fs, filepath.Join(l.dir, logfile.SuccessorsFile)) // The file is only a hint.
 	for line := range strings.Lines(string(text)) {
 		var base, size, next int64
 		var identity string

@@ -8,15 +8,20 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// writebackTime is longer than systems keep written data in memory. Linux: 30 seconds.
+// writebackTime is an upper bound on how long an operating system delays writing dirty pages.
+// Linux's default is 30 seconds.
 const writebackTime = 5 * time.Minute
 
-// needsSync reports whether recovered data must be synced before the log is used.
+// needsSync reports whether a recovered log must be synced before it is used.
 //
-// After a power failure, or if that cannot be excluded, this is everything after the recovery point: the next recovery must
-// reach the same result. If only the process ended, its records are as safe as before, see FlushRecovered. But it may have
-// ended during a truncation, which lowers the recovery point first and syncs the file last. Without a sync, old records could
-// reappear after new ones. This version marks its truncations (truncate_interrupted.go), but older ones do not.
+// If the power may have failed, everything above the recovery point must be synced, so that the
+// next recovery reaches the same result. After a mere kill, the records are as safe as they were
+// before; see FlushRecovered.
+//
+// But the kill may have interrupted a truncation, which lowers the recovery point first and syncs
+// the file last. Without a sync, a power failure could bring back the removed records after new
+// ones. This release marks running truncations (see truncatingFile), but older releases do not. So
+// a recently modified log that ends at its recovery point is synced too.
 func (l *Log) needsSync() bool {
 	s := l.active()
 	if l.next > l.o.RecoveryPoint || s.tooLong {
@@ -25,7 +30,8 @@ func (l *Log) needsSync() bool {
 	return l.now().UnixMilli()-s.createdMs < writebackTime.Milliseconds()
 }
 
-// syncEmptied syncs a segment without records, unless it never had any: then its indexes are empty too. See needsSync.
+// syncEmptied syncs an empty segment that an interrupted truncation may have emptied; see
+// needsSync. It skips a segment with empty index files, which never had records.
 func (r *recovery) syncEmptied(f vfs.File) error {
 	for _, suffix := range [...]string{logfile.TimeIndexSuffix, logfile.IndexSuffix} {
 		if info, err := r.l.fs.Stat(r.s.path(suffix)); err == nil && info.Size() > 0 {
@@ -35,14 +41,17 @@ func (r *recovery) syncEmptied(f vfs.File) error {
 	return nil
 }
 
-// SyncRecovered syncs a log after its recovery.
+// SyncRecovered makes the result of the recovery durable, as far as needsSync requires. It must be
+// called before the log is used.
 func (l Maintenance) SyncRecovered() error {
 	if !l.recovered {
 		return nil
 	}
 	l.recovered = false
 	s, sound := l.active(), l.o.keptAllWrites()
-	if sound || l.next == s.base { // a flush skips a log without records, but its file may have been truncated
+	// Sync an empty active segment explicitly. A flush may skip it, but its file may have been
+	// truncated.
+	if sound || l.next == s.base {
 		if err := s.sync(false); err != nil {
 			return l.syncFailed(err)
 		}

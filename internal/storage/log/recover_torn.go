@@ -10,12 +10,14 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// offlineAdvice is the end of the error for a log that is not opened.
+// offlineAdvice is appended to the error for a log that is too damaged to be opened.
 const offlineAdvice = "; the replica stays offline until it is repaired from another in-sync replica; without one, restore the file from a backup, or copy the partition's directory to a safe place and truncate the file at that position to serve the records before it"
 
 // tornTail decides whether a damaged batch is a torn write, which is removed, or damage, which is an error.
 func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 	path := r.s.path(logfile.LogSuffix)
+	// Records below the recovery point were synced, so no crash can have torn them. Cutting here
+	// would silently drop records that were reported as durable.
 	if r.next < r.l.o.RecoveryPoint {
 		return logio.Corruptf(path, "position %d, offset %d: data flushed before the crash is damaged: %v", pos, r.next, cause)
 	}
@@ -23,12 +25,14 @@ func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 	if err != nil {
 		return err
 	}
+	// Appends are sequential, so a kill can tear only the last batch. Intact batches can follow a
+	// torn batch only if pages were lost, in a power failure or a failed sync.
 	if found && r.l.o.keptAllWrites() {
 		return logio.Corruptf(path, "position %d, offset %d: %v; %s, so this is damage and not a torn write", pos, r.next, cause, what)
 	}
 	r.cut = size - pos
 	if !found && logfile.IsZeroed(f, pos, size) {
-		return nil // zeroAhead, or preallocate
+		return nil // Trailing zeros are preallocated space, and not a loss.
 	}
 	r.l.noteCut()
 	if found {
@@ -40,18 +44,20 @@ func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 	return nil
 }
 
-// Each position where a lost write can end is a multiple of sectorBytes. Disks write at least 512 bytes at once.
+// sectorBytes is a conservative unit of atomic disk writes: a lost write begins and ends at a
+// multiple of it. Real sectors have at least 512 bytes.
 const sectorBytes = 64
 
-// lostHead reports whether a power failure took the beginning of a batch whose checksum is right but whose offset is wrong. A
-// batch can begin a few bytes before the end of a page. If only its second page reached the disk, its offset begins with zeros,
-// which the checksum does not cover.
+// lostHead reports whether a power failure explains a batch with a valid checksum and too low a
+// base offset. A batch can begin a few bytes before the end of a page. If only the following page
+// reached the disk, these bytes read as zeros, and the checksum does not cover them.
 func (r *recovery) lostHead(b record.Batch, pos int64) bool {
 	lost := sectorBytes - pos%sectorBytes
 	return !r.l.o.keptAllWrites() && r.next >= r.l.o.RecoveryPoint && b.BaseOffset() < r.next && lost <= 16 && bytes.Equal(b[:lost], zeros[:lost])
 }
 
-// intactAfter looks for intact batches behind a damaged one.
+// intactAfter searches this and all later segments for an intact batch after the invalid batch at
+// pos. what describes the finding for messages.
 func (r *recovery) intactAfter(f io.ReaderAt, pos, size int64) (what string, found bool, err error) {
 	at, offset, found, err := logfile.FindBatch(f, pos+1, size, r.next, r.s.base)
 	if found || err != nil {

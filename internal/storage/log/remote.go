@@ -12,23 +12,24 @@ import (
 type Tiering struct {
 	Enabled         bool // remote.storage.enable
 	CopyDisabled    bool // remote.log.copy.disable: the remote records stay, and no more are copied
-	DeleteOnDisable bool // remote.log.delete.on.disable: without Enabled, the remote records are given up
+	DeleteOnDisable bool // remote.log.delete.on.disable: disabling tiering deletes the remote records
 
-	LocalRetentionMs    int64 // local.retention.ms, or retention.ms if that is -2; -1 is no limit
-	LocalRetentionBytes int64 // local.retention.bytes, or retention.bytes if that is -2; -1 is no limit
-	CopyLagMs           int64 // remote.copy.lag.ms, as the topic has it
-	CopyLagBytes        int64 // remote.copy.lag.bytes, as the topic has it
+	LocalRetentionMs    int64 // local.retention.ms, with -2 resolved to retention.ms; -1 is no limit
+	LocalRetentionBytes int64 // local.retention.bytes, with -2 resolved to retention.bytes; -1 is no limit
+	CopyLagMs           int64 // remote.copy.lag.ms, with special values not resolved
+	CopyLagBytes        int64 // remote.copy.lag.bytes, with special values not resolved
 }
 
-// SealedSegment describes a segment that takes no more records.
+// SealedSegment describes a segment that is no longer appended to.
 type SealedSegment struct {
 	Base         int64
 	End          int64 // the base of the next segment
 	Size         int64
-	MaxTimestamp int64 // the time of the file if no record has a timestamp
+	MaxTimestamp int64 // MaxTimestamp is the file's modification time if no record has a timestamp.
 }
 
-// SegmentIndexes are the files that belong to the records of a segment, each in Kafka's format.
+// SegmentIndexes holds the auxiliary files that are uploaded with a segment, each in Kafka's
+// format.
 type SegmentIndexes struct {
 	Offsets      []byte
 	Times        []byte
@@ -41,26 +42,31 @@ type SegmentIndexes struct {
 type SegmentCopy struct {
 	SealedSegment
 	Indexes SegmentIndexes
-	Epochs  []logfile.EpochStart // of the records in the segment; the first one starts at Base, or at the log start if that is higher
-	// Committed has the producers whose transactions are open at End, and are known to have been committed later.
+	// Epochs are the leader epochs of the segment's records. The first epoch starts at Base, or at
+	// the log start offset if that is higher.
+	Epochs []logfile.EpochStart
+	// Committed lists the producers whose transactions are open at End, and are known to have
+	// committed later.
 	Committed []int64
 	// LaterEpochs are the leader epochs that the log has begun at End or later, ascending.
 	LaterEpochs []int32
-	// Records yields the Size bytes of the segment. It checks each batch, and fails rather than yield a damaged one, or one that
-	// a truncation has replaced. The caller closes it.
+	// Records yields the Size bytes of the segment. It verifies each batch, and fails if a batch is
+	// damaged or the log is truncated. The caller must close it.
 	Records io.ReadCloser
 }
 
-// RemoteState is what a replica needs to continue after records that only the remote tier has.
+// RemoteState is the state that a replica needs to continue its log after records that only the
+// remote tier has.
 type RemoteState struct {
 	Start     int64                // the log start
 	End       int64                // the offset after the last remote record, where the local records begin
-	Epochs    []logfile.EpochStart // of the records below End
+	Epochs    []logfile.EpochStart // Epochs are the leader epochs of the records below End.
 	Producers []byte               // the producer snapshot at End
 	Committed []int64              // the producers whose transactions are open at End, and are known to have been committed later
 
-	// LacksBelow is for the replica that drops its records: the remote tier lacks the one before this offset, and has all of its later
-	// ones. It is 0 if the remote tier lacks none.
+	// LacksBelow tells a replica that drops its local records which of them the remote tier cannot
+	// replace: the tier lacks the record just below this offset, and has all later ones. It is 0 if
+	// the tier has all of the replica's records.
 	LacksBelow int64
 }
 
@@ -76,21 +82,22 @@ type TierWait struct {
 	RestoreStart int64
 }
 
-// Resumption says how a leader goes on whose log was compared with the remote tier. The zero value leaves the log as it is.
+// Resumption describes how a leader continues after its log has been compared with the remote tier.
+// The zero value leaves the log unchanged.
 type Resumption struct {
-	After    *RemoteState // not nil: it replaces the log
+	After    *RemoteState // After, unless nil, replaces the content of the log.
 	KeepFrom int64        // the replaced records from this offset on are set aside
 
 	DecidedBelow int64   // the transactions that began below this offset have ended, even if the log lacks their markers
-	Committed    []int64 // the producers that are known to have committed those
+	Committed    []int64 // Committed lists the producers known to have committed below DecidedBelow.
 
-	Uncompared bool // the leader has given the remote tier up
+	Uncompared bool // Uncompared is true if the leader has stopped waiting for the remote tier.
 }
 
 // RemoteRead asks for records below the local start of a log.
 type RemoteRead struct {
 	Offset     int64
-	Limit      int64 // no batch at or above it is returned
+	Limit      int64 // Limit is the exclusive upper bound of the returned offsets.
 	MaxBytes   int
 	AtLeastOne bool // a first batch larger than MaxBytes is returned whole
 	Committed  bool // the aborted transactions are wanted too
@@ -98,19 +105,20 @@ type RemoteRead struct {
 
 // RemoteRecords is the answer to a RemoteRead.
 type RemoteRecords struct {
-	Slice   Slice // the caller closes it
+	Slice   Slice // Slice must be closed by the caller.
 	Aborted []logfile.AbortedTxn
-	Pending Pending // not nil: the records are on their way, and Slice is empty
+	Pending Pending // Pending is set, and Slice is empty, while the records are being downloaded.
 }
 
-// Pending stands for remote records that are not at hand yet. Their download goes on whether or not somebody waits.
+// Pending represents a download of remote records. The download continues whether or not anybody
+// waits for it.
 type Pending interface {
-	// Notify calls ready once, on a goroutine of its own, when the read is worth repeating. stop cancels that, and reports whether
-	// it came in time.
+	// Notify calls ready once, on a new goroutine, when the read should be retried. stop cancels
+	// the notification, and reports whether it prevented the call.
 	Notify(ready func()) (stop func() bool)
 }
 
-// Await waits until a remote read is worth repeating. The error is that of ctx.
+// Await waits until a remote read should be retried, or until ctx ends. It returns ctx.Err().
 func Await(ctx context.Context, pending Pending) error {
 	ready := make(chan struct{})
 	stop := pending.Notify(func() { close(ready) })

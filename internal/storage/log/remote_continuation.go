@@ -7,26 +7,31 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// ContinuationTag is the tagged field of a partition in which ListOffsets gives gregor recover a Continuation, as JSON.
+// ContinuationTag is a tagged field of a partition in a ListOffsets response. It carries a
+// Continuation as JSON, for the command "gregor recover".
 const ContinuationTag = 26530
 
-// HighWatermarkTag is the tagged field beside it that has the replica's high watermark, in eight bytes.
+// HighWatermarkTag is like ContinuationTag, but carries the replica's high watermark in eight
+// bytes.
 const HighWatermarkTag = 26539
 
-// CleanSinceTag has the leader epoch since which all elections are known to be clean, in four bytes.
+// CleanSinceTag is a tagged field that carries, in four bytes, the leader epoch since which all
+// elections are known to be clean.
 const CleanSinceTag = 26538
 
-// Continuation says how a leader has gone on after it had waited for the remote tier.
+// Continuation reports how a leader has continued its log after waiting for the remote tier.
 type Continuation struct {
 	Compared bool                      `json:"compared"`
-	End      int64                     `json:"end"` // the first offset of its own records
+	End      int64                     `json:"end"` // End is the offset at which the leader's new records begin.
 	Cut      []producer.CutTransaction `json:"cut,omitempty"`
 }
 
-// olderCopyFile is empty. It is the only sign that a sound log has taken the place of a longer one, so it must outlast restarts.
+// olderCopyFile is an empty marker file. It is the only evidence that an intact log has replaced a
+// longer log, so it must survive restarts.
 const olderCopyFile = "gregor-older-copy"
 
-// MarkOlderCopy notes in the directory of a closed log that a later copy of it has existed, whose records the remote tier may have.
+// MarkOlderCopy marks a closed log as an outdated copy: a longer log has existed, and the remote
+// tier may contain its records.
 func MarkOlderCopy(fsys vfs.FS, dir string) error {
 	if err := vfs.WriteFile(fsys, filepath.Join(dir, olderCopyFile), nil, vfs.Synced); err != nil {
 		return err
@@ -40,7 +45,7 @@ func (l *Log) IsOlderCopy() bool {
 	return err == nil
 }
 
-// UnmarkOlderCopy removes that mark.
+// UnmarkOlderCopy durably removes the mark that MarkOlderCopy has set.
 func (l *Log) UnmarkOlderCopy() error {
 	if !l.IsOlderCopy() {
 		return nil

@@ -11,10 +11,13 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// ContinueAfter empties the log, and continues after records that only the remote tier has. The log then starts at state.Start,
-// and its local start, high watermark and end are state.End. Local records are dropped; a caller that may have committed records
-// of another lineage calls TruncateAndKeep first. Producers may be nil if Start is End. Error: ErrCorrupt if the state is not
-// valid; then the log is unchanged.
+// ContinueAfter deletes all local records, and continues the log after records that only the remote
+// tier has. The log start offset becomes state.Start; the local start, the high watermark and the
+// end become state.End. If the log may contain committed records that the remote tier lacks, call
+// TruncateAndKeep first.
+//
+// state.Producers may be nil if Start equals End. For an invalid state, ContinueAfter returns
+// ErrCorrupt and changes nothing.
 func (l *Log) ContinueAfter(state RemoteState) error {
 	epochs, producers, err := state.decode(l.o.Dir)
 	if err != nil {
@@ -30,10 +33,10 @@ func (l *Log) ContinueAfter(state RemoteState) error {
 	return l.replaceAll(state, epochs, producers, l.dropSegments)
 }
 
-// RemoteState returns the state at the base of the first segment, with which another log continues where the local records of
-// this one begin. If the log starts inside that segment, Start is its base too.
+// RemoteState returns the state at the base offset of the first segment. Another log can pass it to
+// ContinueAfter, and then copy this log's local records. Start is at most that base offset.
 func (l *Log) RemoteState() (RemoteState, error) {
-	l.structure.Lock() // the first segment and its snapshot stay
+	l.structure.Lock() // Keep retention from deleting the first segment and its snapshot.
 	defer l.structure.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,15 +84,20 @@ func (state RemoteState) decode(dir string) ([]logfile.EpochStart, []logfile.Sna
 	return before(epochsFrom(epochs, state.Start), state.End), producers, nil
 }
 
-// replaceAll gives all segments to drop, and continues with an empty one at state.End. mu is held.
+// replaceAll removes all segments through drop, and continues with an empty segment at state.End.
+// mu is held.
 //
-// A crash at any step leaves a valid log, whose start is not above both the old and the new one:
+// A crash at any step leaves a valid log whose start offset is at most the higher of the old and
+// the new one. A higher start offset would make a leader delete remote records.
 //
-//  1. The recovery point becomes 0, so that a directory without segments does not count as a lost log.
-//  2. The segments go, the last one first. What is left is a shorter log. Without segments it is an empty log at the old start,
-//     and the next start discards the files of step 3.
-//  3. The leader epochs, the producer snapshot and the note with the new start are written and synced.
-//  4. The new segment is created. Only now does the log end at state.End, and all that belongs to it is on disk.
+//  1. The recovery point becomes 0, so that a directory without segments does not count as a lost
+//     log.
+//  2. The segments are removed from last to first, which leaves a prefix of the log. With no
+//     segment left, Open creates an empty log at the old start offset, and discards the files of
+//     step 3.
+//  3. The leader epochs, the producer snapshot and the remote note are written and synced.
+//  4. The new segment is created. This is the commit point: the log now ends at state.End, and the
+//     state for that offset is already durable.
 func (l *Log) replaceAll(state RemoteState, epochs []logfile.EpochStart, producers []logfile.SnapshotEntry, drop func([]*segment) error) error {
 	if err := l.lowerPoint(0); err != nil {
 		return l.truncationNotBegun(err)
@@ -130,8 +138,9 @@ func (l *Log) removeAll(drop func([]*segment) error) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	// A power failure may undo any of the renames before a sync. The next start removes the segments after a gap, but it could not
-	// tell that the first one is missing.
+	// A power failure may undo any subset of the unsynced renames. Recovery detects a gap between
+	// segments, but not that the first segment is missing. So the first segment is removed only
+	// after the others are durably gone.
 	later := slices.Clone(list[1:])
 	slices.Reverse(later)
 	for _, group := range [][]*segment{later, list[:1]} {
@@ -145,7 +154,8 @@ func (l *Log) removeAll(drop func([]*segment) error) error {
 	return l.removeSnapshots(func(int64) bool { return true })
 }
 
-// storeRemoteState writes what a log needs before its first segment. mu is held.
+// storeRemoteState durably writes the leader epochs, the producer snapshot and the remote note that
+// describe the records below state.End. mu is held.
 func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) error {
 	if err := l.epochs.store(epochs); err != nil {
 		return err
@@ -158,7 +168,9 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) e
 		l.addSnapshot(state.End)
 	}
 	l.remote.overruled.Store(0)
-	if state.End > min(state.Start, l.start.Load()) { // a truncation to the start, or below it, proves nothing about that
+	// A truncation to the log start offset, or below it, does not confirm that the start offset is
+	// right.
+	if state.End > min(state.Start, l.start.Load()) {
 		l.remote.doubted.Store(false)
 	}
 	if state.Start < state.End {

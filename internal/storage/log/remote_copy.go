@@ -14,14 +14,14 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// SealedSegments lists the sealed segments that have offsets at or above from, ascending. It reads the index of each, so a caller
-// that needs only the first ones sets a limit with FirstSealedSegments. After an error it returns the segments before the one
-// that failed.
+// SealedSegments returns the sealed segments that contain offsets at or above from, in order. It
+// loads the index of each segment; use FirstSealedSegments to limit that cost. With an error, it
+// returns the segments before the one that failed.
 func (l *Log) SealedSegments(from int64) ([]SealedSegment, error) {
 	return l.FirstSealedSegments(from, math.MaxInt)
 }
 
-// FirstSealedSegments is SealedSegments for at most limit segments.
+// FirstSealedSegments is like SealedSegments, but returns at most limit segments.
 func (l *Log) FirstSealedSegments(from int64, limit int) ([]SealedSegment, error) {
 	for {
 		sealed, err := l.describeSealed(*l.segments.Load(), from, limit)
@@ -49,7 +49,7 @@ func (l *Log) describeSealed(list []*segment, from int64, limit int) ([]SealedSe
 func (l *Log) describe(s *segment, end int64) (SealedSegment, error) {
 	timestampMs, err := l.ageTimestamp(s)
 	if logio.IsNotExist(err) {
-		// A file that retention has just renamed is no failure of the disk.
+		// Retention may just have renamed the file, which must not count as a disk failure.
 		if _, gone := l.topOf(s); gone != nil {
 			err = gone
 		}
@@ -60,8 +60,9 @@ func (l *Log) describe(s *segment, end int64) (SealedSegment, error) {
 	return SealedSegment{Base: s.base, End: end, Size: s.size.Load(), MaxTimestamp: timestampMs}, err
 }
 
-// explainCorruption is called when a sealed segment does not fit its indexes, or these cannot be built. It returns the damage of the
-// records, which is now noted for the repair. Without damage it rebuilds the indexes, and returns cause.
+// explainCorruption examines a sealed segment whose indexes do not match it or cannot be built. If
+// the records are damaged, it records the damage for repair, and returns it. Otherwise it rebuilds
+// the indexes, and returns cause.
 func (l *Log) explainCorruption(s *segment, cause error) error {
 	if errors.Is(cause, ErrDamaged) {
 		return cause
@@ -81,8 +82,8 @@ func (l *Log) explainCorruption(s *segment, cause error) error {
 	return cause
 }
 
-// SizeFrom returns the bytes of the segments that have offsets at or above from, and how many of them are sealed, with their
-// bytes. It reads no file.
+// SizeFrom returns the size of the segments that contain offsets at or above from. It also returns
+// the number and size of the sealed segments among them. It does no I/O.
 func (l *Log) SizeFrom(from int64) (bytes int64, sealed int, sealedBytes int64) {
 	list := *l.segments.Load()
 	for _, s := range list[max(floor(list, from), 0) : len(list)-1] {
@@ -128,6 +129,7 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	l.mu.Unlock()
 
 	i := floor(list, base)
+	// Only committed records may be uploaded, because later ones can still be truncated.
 	if i < 0 || i+1 == len(list) || list[i].base != base || list[i+1].base > l.HighWatermark() {
 		return nil, errGone
 	}
@@ -136,8 +138,9 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	if err != nil {
 		return nil, err
 	}
-	// If a power failure took records that the remote tier has, the log would give their offsets to other records. With Apache Kafka's
-	// controller it may do so in the same leader epoch, and those would count as copied.
+	// Records must be durable locally before they are uploaded. If a power failure lost them, the
+	// log would reuse their offsets. Under Apache Kafka's controller that can happen within one
+	// leader epoch, so the new records would wrongly count as uploaded.
 	if err := l.Flush(sealed.End); err != nil {
 		return nil, err
 	}
@@ -151,10 +154,13 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	c.Epochs = slices.Clone(epochsFrom(epochs, base))
 	c.Indexes.Epochs = logfile.EncodeEpochCheckpoint(epochs)
 	c.Indexes.Producers, err = l.snapshotAfter(list[:i+1], sealed.End, snapshots)
-	if err != nil && !errors.Is(err, errRemoteProducersLost) { // waiting would not bring them back
+	// Upload even if the producer state of the remote part is lost, because no retry can restore
+	// it.
+	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
 	}
-	// The copy is never compared with the records again, so it is done here even if the segment has no transaction index.
+	// Nobody verifies a remote transaction index later, so verify it now. That includes a segment
+	// without an index, whose file may have been lost.
 	if err := l.verifyTxns(context.Background(), list, i); err != nil {
 		return nil, err
 	}
@@ -167,8 +173,8 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	return c, nil
 }
 
-// noteBeforeCopy writes the note before the remote tier gets a first segment. On a full disk an operator may remove segments that were
-// copied, and the log start must stay then.
+// noteBeforeCopy writes the remote note before a segment is uploaded. On a full disk an operator
+// may remove uploaded segments, and the note then keeps the log start offset from rising.
 func (l *Log) noteBeforeCopy() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -178,9 +184,10 @@ func (l *Log) noteBeforeCopy() error {
 	return l.trySaveRemoteNote()
 }
 
-// snapshotAfter returns the producer snapshot at end, which is the end of the last of some segments. The file may be missing after
-// a crash or a compaction, or damaged. Then the state comes from an earlier snapshot and the batches after that. With
-// errRemoteProducersLost it returns what the local batches say.
+// snapshotAfter returns the encoded producer snapshot at the offset end, where the last segment of
+// list ends. If that snapshot is missing or damaged, it rebuilds the state from an earlier snapshot
+// and the batches. With errRemoteProducersLost, the result is still returned, but is based on the
+// local batches alone.
 func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]byte, error) {
 	ps, from, err := l.producersAtOrBefore(end, list[0].base, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
@@ -207,17 +214,17 @@ type checkedRecords struct {
 	s      *segment
 	sealed SealedSegment
 	epochs []logfile.EpochStart
-	seen   revision // of the log when the segment was opened
+	seen   revision // seen is the log's revision when the segment was opened.
 
-	file     Slice // all of the segment
-	position int64 // the bytes below it were yielded
-	checked  int64 // the batches below it are intact
-	err      error // of the first failed read
+	file     Slice // file covers the whole segment.
+	position int64 // position is the number of bytes that Read has returned.
+	checked  int64 // checked is the position up to which the batches are verified.
+	err      error // err is the first error, which all later reads return.
 
-	// What is known after the checked batches.
+	// These fields carry the state of the verification from one chunk to the next.
 	next           int64
 	maxTimestampMs int64
-	offsets        []logfile.OffsetEntry // the entries that are still to be compared
+	offsets        []logfile.OffsetEntry // offsets and times hold the index entries not yet verified.
 	times          []logfile.TimeEntry
 }
 
@@ -291,7 +298,8 @@ func (r *checkedRecords) read(p []byte) (int, error) {
 	return 0, err
 }
 
-// checkAhead checks the next batches. It notes damage, so that it is repaired, and rebuilds wrong indexes for the next try.
+// checkAhead verifies the next chunk of batches. Before it returns an error, it records damage for
+// repair, or rebuilds a wrong index for the next upload attempt.
 func (r *checkedRecords) checkAhead() error {
 	size := r.sealed.Size
 	n := r.l.inspect(r.s, r.file.file, size, r.sealed.End, r.next)
@@ -320,7 +328,8 @@ func (r *checkedRecords) checkAhead() error {
 	return nil
 }
 
-// compare compares an intact batch between two positions with the leader epochs and the indexes that are copied with it.
+// compare checks the batch at the bytes [position, end) against the leader epochs and the indexes
+// that are uploaded with it.
 func (r *checkedRecords) compare(b record.Batch, position, end int64) error {
 	if known := epochAt(r.epochs, b.BaseOffset()); known >= 0 && b.LeaderEpoch() >= 0 && b.LeaderEpoch() != known {
 		return fmt.Errorf("%w: leader epoch %d at offset %d, which was written in %d", ErrCorrupt, b.LeaderEpoch(), b.BaseOffset(), known)
@@ -365,9 +374,10 @@ func (r *checkedRecords) Close() error {
 	return nil
 }
 
-// committedAfter returns the producers whose transactions are open in the snapshot at end, and have been committed since. Below the
-// last stable offset every transaction has its marker, so one that is not aborted is committed. In doubt it returns none: the copy
-// must not wait for a later segment that is damaged.
+// committedAfter returns the producers whose transactions are open in the snapshot at end, and have
+// committed since. Every transaction that began below the last stable offset has ended, so it has
+// committed unless it is listed as aborted. On any error committedAfter returns nil, because damage
+// in a later segment must not block the upload.
 func (l *Log) committedAfter(end int64, snapshot []byte) []int64 {
 	producers, err := producer.ParseStates(l.o.Dir, snapshot)
 	open := slices.DeleteFunc(producers, func(p producer.State) bool { return p.CurrentTxnStartOffset < 0 })

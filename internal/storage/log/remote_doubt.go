@@ -6,22 +6,27 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// The files of a log cannot always tell where it starts. Then the log says so, and the catalog of the remote segments decides.
+// The files of a log do not always determine its start offset. The log then reports that, and the
+// catalog of remote segments decides; see SettleStart.
 //
-// A start may be too high. A version without tiered storage begins a new replica at the first local record of its leader, and writes no
-// note. Such a start is in doubt, and so is that of a log which replaces a lost one. Meanwhile the note is written as unconfirmed, so
-// the doubt outlasts a restart. Whoever raises the start on purpose ends the doubt.
+// The start offset may be too high. A release without tiered storage begins a new replica at the
+// leader's first local record, and writes no remote note. Such a start offset is "in doubt", as is
+// the start offset of a log that replaces a lost log. The note is then written as unconfirmed, so
+// that the doubt survives a restart. Raising the start offset deliberately ends the doubt.
 //
-// A start may be too low, because the note has overruled Kafka's files (remote_rollback.go). The note then keeps what those said,
-// because this process writes over them.
+// The start offset may also be too low, if the note has overruled Kafka's checkpoint files (see
+// remote_rollback.go). The note then preserves the overruled value, because this process overwrites
+// those files.
 
-// StartInDoubt reports whether the remote tier may have records below the start that nobody has deleted. Such a start must neither
-// delete remote segments, nor be passed on.
+// StartInDoubt reports whether the log start offset may be too high, so that the remote tier may
+// have live records below it. While that is so, the caller must not delete remote segments because
+// of the start offset, nor pass it to other replicas.
 func (l *Log) StartInDoubt() bool {
 	return l.remote.doubted.Load() && (l.StartOffset() > 0 || l.EndOffset() == 0)
 }
 
-// OverruledStart returns the start in Kafka's files, if that is higher than the log's and has not been examined. Otherwise it returns 0.
+// OverruledStart returns the start offset that Kafka's checkpoint files had, if it is above the log
+// start offset and SettleStart has not decided yet. Otherwise it returns 0.
 func (l *Log) OverruledStart() int64 {
 	start := min(l.remote.overruled.Load(), l.LocalStartOffset())
 	if start <= l.StartOffset() {
@@ -30,13 +35,15 @@ func (l *Log) OverruledStart() int64 {
 	return start
 }
 
-// doubtLoadedStart is called when a log has been opened. If its topic turns out to have no tiered storage, SetConfig ends the doubt.
+// doubtLoadedStart puts the start offset of a newly opened log in doubt, unless the remote note
+// confirms it. SetConfig ends the doubt if the topic has no tiered storage.
 func (l *Log) doubtLoadedStart() {
 	hasNote := l.remote.noted != nil
 	l.remote.doubted.Store(l.o.Tiered && !l.remote.confirmed.Load() && (hasNote || l.StartOffset() > 0))
 }
 
-// rememberKafkaStart is called before the note is applied.
+// rememberKafkaStart saves the highest start offset in Kafka's checkpoint files for OverruledStart.
+// It must be called before applyRemoteNote changes the leader epochs.
 func (l *Log) rememberKafkaStart(note logfile.RemoteNote) {
 	start := note.Overruled
 	if l.o.StartCheckpointed {
@@ -48,7 +55,7 @@ func (l *Log) rememberKafkaStart(note logfile.RemoteNote) {
 	l.remote.overruled.Store(start)
 }
 
-// DoubtStart puts the start of a log with tiered storage in doubt.
+// DoubtStart marks the log start offset as possibly too high; see StartInDoubt.
 func (l *Log) DoubtStart() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -60,8 +67,10 @@ func (l *Log) DoubtStart() error {
 	return l.writeFailed(l.trySaveRemoteNote())
 }
 
-// SettleStart ends what StartInDoubt and OverruledStart report. examined is the start that the caller has seen, and start is the right
-// one. A lower start needs the leader epochs of the records in between. It fails if the start has changed meanwhile.
+// SettleStart sets the log start offset to start, and clears StartInDoubt and OverruledStart.
+// examined is the start offset that the caller has compared with the remote tier; SettleStart fails
+// if it has changed since. To lower the start offset, earlier must contain the leader epochs of the
+// added range.
 func (l *Log) SettleStart(examined, start int64, earlier []logfile.EpochStart) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -85,7 +94,9 @@ func (l *Log) SettleStart(examined, start int64, earlier []logfile.EpochStart) e
 	return l.confirmStart()
 }
 
-// lowerStart stores the epochs first: until the note is written, a crash leaves the start in doubt. mu is held.
+// lowerStart lowers the log start offset, after storing the leader epochs of the added range. The
+// caller writes the remote note last, so a crash before that leaves the start offset in doubt, and
+// the comparison is repeated. mu is held.
 func (l *Log) lowerStart(start int64, earlier []logfile.EpochStart) error {
 	var epochs []logfile.EpochStart
 	for _, e := range earlier {
@@ -102,7 +113,7 @@ func (l *Log) lowerStart(start int64, earlier []logfile.EpochStart) error {
 	return nil
 }
 
-// confirmStart ends all doubts about the present start. mu is held.
+// confirmStart clears StartInDoubt and OverruledStart, and updates the remote note. mu is held.
 func (l *Log) confirmStart() error {
 	wasOverruled := l.remote.overruled.Swap(0) > l.StartOffset()
 	wasDoubted := l.remote.doubted.Swap(false)

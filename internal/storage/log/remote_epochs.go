@@ -7,10 +7,13 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// A follower learns the leader epochs from the batches that it fetches. After a compaction it sees an epoch begin later than its leader
-// does, or never. Such replicas have one history, but a copy that ends among the removed records looks like one of another.
+// A follower learns the leader epochs from the batches that it fetches. If compaction has removed
+// the first batches of an epoch, the follower sees that epoch begin later than its leader does, or
+// not at all. Both replicas have the same history, but a remote segment that ends among the removed
+// offsets would seem to belong to a different history. AdoptEpochs removes the difference.
 
-// NextBatchOffset returns the first offset at or above from that a committed local batch has; -1 if there is none.
+// NextBatchOffset returns the first offset at or above from that lies in a committed local batch,
+// or -1 if there is none.
 func (l *Log) NextBatchOffset(from int64) (int64, error) {
 	slice, err := l.Read(from, l.HighWatermark(), 1, true)
 	if err != nil || slice.Len() == 0 {
@@ -24,9 +27,10 @@ func (l *Log) NextBatchOffset(from int64) (int64, error) {
 	return max(from, record.Batch(batches).BaseOffset()), nil
 }
 
-// AdoptEpochs takes over the leader epochs of another replica for the offsets without records, from an offset up to the next batch.
-// theirEnd is where the other's epochs end. It does nothing unless both have the same epoch at that batch, which proves that they
-// have one history up to there. No local record gets another epoch.
+// AdoptEpochs copies another replica's leader epochs for the gap between the offset from and the
+// next local batch. theirEnd is the offset at which theirs ends. It does nothing unless both
+// replicas have the same epoch at that batch, which proves that their histories agree up to there.
+// It never changes the epoch of a local record.
 func (l *Log) AdoptEpochs(from int64, theirs []logfile.EpochStart, theirEnd int64) (changed bool, err error) {
 	seen := l.revision()
 	next, err := l.NextBatchOffset(from)

@@ -142,7 +142,7 @@ func (n *tieredNode) moveToRemote(end int64) *tieredNode {
 	return n
 }
 
-// seenNow is a look at all copies.
+// seenNow returns a look at all copies.
 func (n *tieredNode) seenNow() log.SeenCopies {
 	end := n.l.Copied()
 	return log.SeenCopies{End: end, LastEpoch: n.l.EpochForOffset(end - 1), Until: time.Now().Add(time.Hour)}

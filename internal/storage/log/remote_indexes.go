@@ -5,8 +5,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// This file reads the indexes of a remote segment, which are bytes and not files. name says in errors where the bytes are from.
-// All errors are ErrCorrupt.
+// This file decodes the indexes of remote segments from memory. The argument name identifies the
+// source in errors, all of which wrap ErrCorrupt.
 
 // OffsetIndex is the offset index of a segment. It is immutable.
 type OffsetIndex struct {
@@ -23,8 +23,8 @@ func ParseOffsetIndex(name string, b []byte, base, sizeBytes int64) (OffsetIndex
 // Position returns the position of a batch at or before the one that holds an offset.
 func (x OffsetIndex) Position(offset int64) int64 { return x.index.Lookup(offset - x.base) }
 
-// After returns the first indexed batch that begins at or after a position: the offset for which Position returns it, and where it
-// begins.
+// After returns the last offset and the position of the first indexed batch that begins at or after
+// position.
 func (x OffsetIndex) After(position int64) (offset, begin int64, ok bool) {
 	relative, ok := x.index.Ceiling(position)
 	return x.base + int64(relative), x.index.Lookup(int64(relative)), ok
@@ -58,8 +58,9 @@ func (x TimeIndex) Offset(timestampMs int64) int64 {
 	return x.base + int64(x.index.Entry(timestampMs-1).Offset)
 }
 
-// Thinned returns an index with at most n entries, which takes less memory. Each has the offset of the entry before it. Entries
-// ascend, so a search then begins early enough even if one timestamp or offset is wrong.
+// Thinned returns an index with at most n entries, to save memory. Each entry gets the offset of
+// its predecessor in the full index, so that a search starts early enough even if one timestamp or
+// offset is damaged.
 func (x TimeIndex) Thinned(n int) TimeIndex {
 	entries := x.index.Entries
 	thinned := TimeIndex{base: x.base}
@@ -70,14 +71,14 @@ func (x TimeIndex) Thinned(n int) TimeIndex {
 	return thinned
 }
 
-// AppendAborted appends the entries of a transaction index that a reader of the offsets from from to below end needs. done says
-// that no later segment can have another.
+// AppendAborted appends to dst the entries of index that overlap the offsets [from, end). done is
+// true if no later segment can contain another such entry.
 func AppendAborted(dst, index []logfile.AbortedTxn, from, end int64) (_ []logfile.AbortedTxn, done bool) {
 	x := txnIndex{list: index}
 	return x.overlapping(dst, from, end)
 }
 
-// CheckProducers checks a producer snapshot.
+// CheckProducers returns an error unless b is a valid producer snapshot.
 func CheckProducers(name string, b []byte) error {
 	_, err := logfile.DecodeSnapshot(name, b)
 	return err

@@ -9,23 +9,24 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// remotePart is what a log knows of its records in the remote tier.
+// remotePart is a log's state for tiered storage.
 type remotePart struct {
-	copied atomic.Int64 // see SetCopied; changed with mu held
-	due    atomic.Int64 // see DueEnd
+	copied atomic.Int64 // copied is the result of Log.Copied. Log.mu guards changes.
+	due    atomic.Int64 // due is the offset below which local retention wants to delete.
 
-	// possible says that the log may start below its first segment, now or later. confirmed says that this is more than a suspicion.
-	// Both are changed with mu held. See remote_start.go.
+	// possible is true if the log may start below its first segment, now or later. confirmed is
+	// true if the topic is known to have had tiered storage, and not merely suspected. Log.mu
+	// guards changes of both. See remote_start.go.
 	possible  atomic.Bool
 	confirmed atomic.Bool
 
-	doubted   atomic.Bool  // see StartInDoubt
-	overruled atomic.Int64 // see OverruledStart
+	doubted   atomic.Bool  // doubted is true if the start offset may be too high; see StartInDoubt.
+	overruled atomic.Int64 // overruled is the start offset in Kafka's files; see OverruledStart.
 
-	noting sync.Mutex // guards noted and its file; taken after mu
-	noted  []byte     // the content of the note; nil if there is no file
+	noting sync.Mutex // noting guards noted and the remote note's file. It is taken after Log.mu.
+	noted  []byte     // noted is the content of the remote note, or nil if there is none.
 
-	epochsIncomplete bool // while the log is opened: the leader epochs of the local records must be rebuilt
+	epochsIncomplete bool // epochsIncomplete tells recover to rebuild the epochs of the local records.
 }
 
 // HasRemotePart reports whether the log has records that are only in the remote tier.
@@ -33,7 +34,7 @@ func (l *Log) HasRemotePart() bool {
 	return l.remote.possible.Load() && l.StartOffset() < l.LocalStartOffset()
 }
 
-// LocalStartOffset is the first offset that may be read from the local segments. The records from StartOffset up to it are only
+// LocalStartOffset returns the first offset that may be read from the local segments. The records from StartOffset up to it are only
 // in the remote tier.
 func (l *Log) LocalStartOffset() int64 {
 	base := (*l.segments.Load())[0].base
@@ -43,7 +44,8 @@ func (l *Log) LocalStartOffset() int64 {
 // Epochs returns the leader epochs from the log start on, ascending. The last one may have no records yet.
 func (l *Log) Epochs() []logfile.EpochStart { return slices.Clone(l.epochs.entries()) }
 
-// LocalAborted returns the aborted transactions that have records from from to below end, and whose markers are in local segments.
+// LocalAborted returns the aborted transactions that overlap the offsets [from, end), and whose
+// markers are in local segments.
 func (l *Log) LocalAborted(from, end int64) ([]logfile.AbortedTxn, error) {
 	for {
 		seen := l.revision()
@@ -57,12 +59,14 @@ func (l *Log) LocalAborted(from, end int64) ([]logfile.AbortedTxn, error) {
 	}
 }
 
-// SetCopied says that every local record below end is in the remote tier, and that the last of them has a leader epoch. Local
-// retention deletes only below end, and only in DeleteSeen. The offset is kept in memory only.
+// SetCopied records, in memory only, that all local records below end are in the remote tier.
+// lastEpoch is the leader epoch of the last uploaded record. Local retention never deletes above
+// end.
 //
-// The caller has compared the remote segments with the epochs of this log, but a truncation may have come in between. So the call
-// is ignored unless the record before end is committed and has that epoch: two logs that have the same epoch at an offset are the
-// same up to there. A later truncation lowers the offset.
+// The caller has compared the remote segments with this log's epochs, but the log may have been
+// truncated since. So the call is ignored unless the record before end is committed and has the
+// epoch lastEpoch: two logs with the same epoch at an offset are identical up to that offset. A
+// later truncation lowers the recorded offset.
 func (l *Log) SetCopied(end int64, lastEpoch int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,10 +77,12 @@ func (l *Log) SetCopied(end int64, lastEpoch int32) {
 		return
 	}
 	if l.remote.copied.Swap(end) < end && end > l.start.Load() && l.usable() == nil {
-		// A follower gets its note here, see noteBeforeCopy. Later it is written again only for a new epoch. An error has taken the log offline.
+		// A follower uploads nothing, so it writes its remote note here; see noteBeforeCopy. The
+		// file is rewritten only if its content changes. writeFailed takes the log offline after a
+		// disk error.
 		_ = l.writeFailed(l.trySaveRemoteNote())
 	}
 }
 
-// Copied is the offset below which every local record is known to be in the remote tier; -1 if nothing is known.
+// Copied returns the offset below which every local record is known to be in the remote tier; -1 if nothing is known.
 func (l *Log) Copied() int64 { return l.remote.copied.Load() }

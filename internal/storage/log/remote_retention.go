@@ -9,21 +9,22 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Local retention has two steps, because a check of the retention must not wait for the store. DeleteOldSegments only notes which
-// copied segments are due. Tiered storage then looks at their copies, and calls DeleteSeen.
+// Local retention has two steps, because the retention check must not wait for the object store.
+// DeleteOldSegments only records which uploaded segments are due; see DueEnd. Tiered storage then
+// checks that their copies really exist, and calls DeleteSeen.
 
-// SeenCopies says that the store has just shown copies of all local records below an offset.
+// SeenCopies is the result of a recent check that the object store has all local records below End.
 type SeenCopies struct {
 	End       int64
-	LastEpoch int32     // of the record before End: a truncation may have replaced it since
-	Until     time.Time // by time.Now; the look is too old after that
+	LastEpoch int32     // LastEpoch is the epoch of the record before End, to detect a truncation.
+	Until     time.Time // Until is when the check expires, compared with time.Now.
 }
 
-// DueEnd returns the offset below which the last check of the retention would have deleted the local segments, had it seen their copies.
-// Nothing is due unless that is above the local start.
+// DueEnd returns the offset below which local segments can be deleted as soon as their remote
+// copies have been checked. Nothing is due unless the result is above the local start offset.
 func (l *Log) DueEnd() int64 { return min(l.remote.due.Load(), l.Copied()) }
 
-// FirstSegmentEnd returns the offset after the segment that has the local start.
+// FirstSegmentEnd returns the end offset of the segment that contains the local start offset.
 func (l *Log) FirstSegmentEnd() int64 {
 	list := *l.segments.Load()
 	next := max(floor(list, l.start.Load()), 0) + 1
@@ -33,13 +34,16 @@ func (l *Log) FirstSegmentEnd() int64 {
 	return list[next].base
 }
 
-// DeleteSeen is one step of DeleteOldSegments for a caller that has looked at the copies.
+// DeleteSeen deletes up to deletionStep local segments that are due and that seen covers. It
+// returns their number.
 func (l *Log) DeleteSeen(seen SeenCopies) (int, error) { return l.deleteOld(seen) }
 
-// deleteTiered is deleteOld for a log that has tiered storage, or may have a remote part. structure is held.
+// deleteTiered implements deleteOld for a log that has tiered storage, or may have a remote part.
+// Log.structure is held.
 //
-// What it deletes may still be served, from the remote tier. So unlike other retention it must leave a whole log after a power
-// failure: with the leader epochs and the producers of the deleted records, and without a gap between the local segments.
+// The deleted records remain part of the log, in the remote tier. So their leader epochs and
+// producer state must survive a power failure, and the remaining local segments must stay
+// contiguous.
 func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
 	cfg := l.config.Load()
 	n, err := l.countTiered(cfg, seen)
@@ -53,10 +57,14 @@ func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
 	if n == 0 {
 		return 0, l.writeFailed(l.trySaveRemoteNote())
 	}
-	// A full disk does not stop the deletion that frees it.
+	// The producer state cannot be rebuilt once the records are gone, so make it durable first. A
+	// crash can end the deletion after any segment, so each boundary needs a snapshot. Continue on
+	// a full disk, because the deletion frees space.
 	if err := l.secureBoundaries(list[:n+1]); err != nil && !logio.IsNoSpace(err) {
 		return 0, err
 	}
+	// The syncs above ran without mu and may have taken long, so takeTiered checks the conditions
+	// again.
 	snapshots, taken := l.takeTiered(cfg, n, seen)
 	if !taken {
 		return 0, nil
@@ -68,15 +76,16 @@ func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
 	return n, nil
 }
 
-// countTiered returns how many sealed segments from the first on the next step deletes. If the active segment is overdue too, it is
-// rolled, so that it gets copied.
+// countTiered returns how many leading sealed segments can be deleted now. If the active segment
+// has expired too, countTiered rolls it, so that it can be uploaded.
 func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil || cfg.provisional {
 		return 0, err
 	}
-	// Only the current settings may give up the remote part.
+	// Load the configuration again under mu. A stale cfg must not discard the remote part after
+	// tiering has been enabled again.
 	if err := l.followTiering(l.config.Load()); err != nil && !logio.Retriable(err) {
 		return 0, l.writeFailed(err)
 	}
@@ -84,7 +93,8 @@ func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	// While earlier segments wait for their copy, a roll would only make small segments.
+	// Roll only if all sealed segments are uploaded. Otherwise a roll would free nothing, and would
+	// create small segments.
 	if sealed := l.Segments() - 1; n > sealed && l.countDispensable(cfg, l.Copied()) == sealed {
 		if _, err := l.roll(l.next, cfg); err != nil && !(logio.IsNoSpace(err) && sealed > 0) {
 			return 0, l.writeFailed(err)
@@ -95,7 +105,8 @@ func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	return min(n, l.countDispensable(cfg, l.seenEnd(seen)), deletionStep), nil
 }
 
-// seenEnd returns how far a look at the copies still holds. mu is held.
+// seenEnd returns the offset below which seen still proves that the records are uploaded. It
+// returns -1 if seen has expired, or if a truncation has replaced the records. mu is held.
 func (l *Log) seenEnd(seen SeenCopies) int64 {
 	if time.Now().After(seen.Until) || l.epochs.forOffset(seen.End-1) != seen.LastEpoch {
 		return -1
@@ -103,8 +114,9 @@ func (l *Log) seenEnd(seen SeenCopies) int64 {
 	return min(seen.End, l.Copied())
 }
 
-// countDispensable returns how many sealed segments from the first on the log can do without, if the store has its records below an
-// offset. With local retention a record must stay readable, so its segment must end at or below that offset or the log start. mu is held.
+// countDispensable returns how many leading sealed segments may be deleted if the object store has
+// all records below the offset stored. Local retention must keep every record readable, so each
+// such segment must end at or below stored or the log start offset. mu is held.
 func (l *Log) countDispensable(cfg *Config, stored int64) int {
 	list := *l.segments.Load()
 	if !cfg.Tiering.copies() {
@@ -116,8 +128,9 @@ func (l *Log) countDispensable(cfg *Config, stored int64) int {
 // copies reports whether segments are copied to the remote tier, so that local retention applies.
 func (t Tiering) copies() bool { return t.Enabled && !t.CopyDisabled }
 
-// secureBoundaries puts on disk what the log needs if it begins with any of some segments but the first: the records before it,
-// which may survive their deletion, and the producer snapshot at its base, which cannot be rebuilt afterwards.
+// secureBoundaries prepares each segment of list[1:] to become the log's first segment. It flushes
+// the preceding records, which a power failure could otherwise bring back torn. It also makes the
+// producer snapshot at each base offset durable.
 func (l *Log) secureBoundaries(list []*segment) error {
 	if err := l.Flush(list[len(list)-1].base); err != nil {
 		return err
@@ -130,7 +143,8 @@ func (l *Log) secureBoundaries(list []*segment) error {
 	return nil
 }
 
-// secureSnapshot makes sure that an intact snapshot is on disk at the end of some segments, whose records are on disk.
+// secureSnapshot ensures that an intact producer snapshot is durable at the offset end, and
+// rebuilds it from list if necessary. The records of list must be durable.
 func (l *Log) secureSnapshot(list []*segment, end int64) error {
 	l.mu.Lock()
 	snapshots, unsynced := l.snapshotsAt(end)
@@ -146,7 +160,7 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 	}
 	b, err := l.snapshotAfter(list, end, snapshots)
 	if errors.Is(err, ErrCorrupt) || errors.Is(err, errRemoteProducersLost) {
-		return nil // keeping the segments would not bring the producers back
+		return nil // The snapshot cannot be rebuilt, so keeping the segments would not help.
 	}
 	if err != nil {
 		return err
@@ -160,8 +174,9 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 	return nil
 }
 
-// takeTiered removes the first n segments from the list, and returns the snapshots that go with them. It does nothing if the settings
-// or Copied have changed since the segments were counted, or if a slow disk has let the look at the copies grow old.
+// takeTiered removes the first n segments from the list, and returns the offsets of their
+// snapshots. It does nothing if the configuration has changed since the segments were counted, or
+// if Copied and seen no longer cover them.
 func (l *Log) takeTiered(cfg *Config, n int, seen SeenCopies) (snapshots []int64, taken bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -173,13 +188,16 @@ func (l *Log) takeTiered(cfg *Config, n int, seen SeenCopies) (snapshots []int64
 	if !cfg.Tiering.copies() {
 		l.moveStart(base)
 	}
-	l.flush.beginRemoval(list[:n]) // on a full disk the flush before may have failed
+	l.flush.beginRemoval(list[:n]) // On a full disk, secureBoundaries may not have flushed these segments.
 	l.setSegments(list[n:])
 	return l.forgetSnapshots(func(offset int64) bool { return offset < base }), true
 }
 
 // dropTiered deletes the files of the segments that takeTiered has removed.
 func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
+	// Save the epochs and the remote note before deleting any file. Without them, Open could take
+	// the new first segment for the log start, and as the leader this replica would then delete the
+	// remote records below it.
 	if err := l.trySaveEpochs(); err != nil {
 		return err
 	}
@@ -192,11 +210,13 @@ func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
 	if err := l.removeSnapshotFiles(snapshots); err != nil {
 		return err
 	}
-	return l.refreshRemoteNote() // a full disk may have room now
+	return l.refreshRemoteNote() // If the disk was full above, it may have room now.
 }
 
-// ExpiredEnd returns how far retention.ms and retention.bytes pass the sealed segments, once they have passed all records below a local
-// offset. It stops at a segment whose age cannot be read: its copy fails too, and reports why.
+// ExpiredEnd returns the offset up to which committed sealed segments have expired under
+// retention.ms and retention.bytes, given that all records below the local offset from have
+// expired. It stops at a segment whose age cannot be read; the upload of that segment reports the
+// error.
 func (l *Log) ExpiredEnd(cfg *Config, from, nowMs int64) int64 {
 	list := *l.segments.Load()
 	first := floor(list, from)

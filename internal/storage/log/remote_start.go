@@ -12,17 +12,21 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The leader deletes the remote segments below its log start, and the followers take that start over. So a start that is too high
-// destroys records, while one that is too low only shows deleted records for a while. A log without tiered storage starts at its
-// first segment or later; a log with it must never conclude that from its files. Only these raise its start:
+// The leader deletes the remote segments below its log start offset, and the followers adopt that
+// offset. So a start offset that is too high destroys records, whereas one that is too low only
+// exposes deleted records for a while. A log without tiered storage starts at or after its first
+// segment, but a tiered log must never draw that conclusion. Only these raise its start offset:
 //
-//   - DeleteRecordsBefore, SetStartOffset, FollowStart, SettleStart, TruncateFullyAndStartAt and ContinueAfter, to the offset that the caller names;
-//   - retention.ms and retention.bytes, while copying is disabled and the log has no remote part;
+//   - DeleteRecordsBefore, SetStartOffset, FollowStart, SettleStart, TruncateFullyAndStartAt and
+//     ContinueAfter, to the offset that the caller passes;
+//   - retention.ms and retention.bytes, while uploads are disabled and the log has no remote part;
 //   - remote.log.delete.on.disable.
 //
-// A log is opened before its topic's settings are known, and these may be wrong after a recovery of the metadata. So the directory
-// has a note, see remoteNote. Apache Kafka writes none. There a start below the first segment in its files is taken as it is, but
-// is not confirmed: a crash leaves the same in a log without tiered storage. The topic's settings then decide.
+// A log is opened before its topic's settings are known, and the settings may be wrong after the
+// metadata was recovered. So the directory itself records the remote part, in a logfile.RemoteNote.
+// Apache Kafka writes no such note. If its files show a start offset below the first segment, that
+// offset is used, but the remote part is only suspected, because a crash leaves the same files in a
+// log without tiered storage. The topic's settings decide later.
 
 // loadRemotePart finds out whether a log that is being opened may have a remote part. If so, it sets the log start and the leader
 // epochs of that part. names are the files in the directory.
@@ -57,9 +61,10 @@ func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 	return nil
 }
 
-// startInKafkaFiles returns the log start by the checkpoint and the leader epochs; 0 without both. After a stop they agree, and the
-// lower one counts in case one is damaged. After a crash the checkpoint is older: the epochs lose their first entries only when the
-// start rises, and the records below them may be gone for good.
+// startInKafkaFiles returns the log start offset according to the checkpoint and the leader epochs,
+// or 0 if neither exists. After a clean stop both agree, and the lower value is used in case one is
+// damaged. After a crash the checkpoint may be stale, so the epochs win: they are trimmed only when
+// the start offset rises, and the records below them may already be deleted.
 func (l *Log) startInKafkaFiles() int64 {
 	epochs := l.epochs.entries()
 	switch {
@@ -71,10 +76,12 @@ func (l *Log) startInKafkaFiles() int64 {
 	return min(l.o.LogStartOffset, epochs[0].Start)
 }
 
-// suspectRemotePart is loadRemotePart for a directory without a note. base is that of the first segment.
+// suspectRemotePart infers from Kafka's files whether a log without a remote note may have a remote
+// part. base is the base offset of the first segment.
 func (l *Log) suspectRemotePart(base int64) {
 	start := l.startInKafkaFiles()
-	if start >= base || len(l.o.AtStop.Bases) > 0 { // a stop that lists the segments leaves a note too
+	// A stop that has listed the segments would also have written a note for any remote part.
+	if start >= base || len(l.o.AtStop.Bases) > 0 {
 		return
 	}
 	// Kafka's checkpoint has a start below the first segment only for tiered storage, or after a crash.
@@ -87,8 +94,9 @@ func (l *Log) suspectRemotePart(base int64) {
 	l.start.Store(start)
 }
 
-// trySaveSuspicion writes the first note of a log that was opened with a remote part. This process rewrites Kafka's files, so the next
-// start could not draw the same conclusion from them.
+// trySaveSuspicion writes the first remote note of a log whose remote part was inferred from
+// Kafka's files. This process overwrites those files, so the next Open could not repeat the
+// inference.
 func (l *Log) trySaveSuspicion() error {
 	if !l.lacksRemoteNote() {
 		return nil
@@ -96,7 +104,8 @@ func (l *Log) trySaveSuspicion() error {
 	return l.trySaveRemoteNote()
 }
 
-// applyRemoteNote sets the log start, and the leader epochs below base, which is that of the first segment.
+// applyRemoteNote sets the log start offset and the leader epochs of the remote part, from the note
+// and Kafka's files. base is the base offset of the first segment.
 func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	if l.mayHaveRunWithoutTiering(note, base) {
 		l.undoRaisedStart(note, base)
@@ -111,9 +120,10 @@ func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	case note.Base > base: // a deletion was interrupted, or Apache Kafka has truncated the log
 		start = min(max(start, l.o.LogStartOffset), epochs[0].Start)
 	case epochs[0].Start == base:
-		// Epochs that begin with the first segment prove no deletion. If Apache Kafka has deleted all remote segments, the catalog
-		// says so, and the leader raises the start again.
-	default: // Kafka's two files have no checksums, so a higher start than the note's needs both
+		// Epochs that begin at the first segment do not prove that the remote records were deleted,
+		// so keep the note's start offset. If Apache Kafka did delete them, the catalog shows that,
+		// and the leader raises the start offset again.
+	default:
 		start = max(start, min(l.o.LogStartOffset, epochs[0].Start))
 	}
 	l.start.Store(start)
@@ -132,7 +142,8 @@ func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	l.epochs.publish(merged)
 }
 
-// saveRemoteNote brings the note up to date, if the log needs one. mu or structure is held, so the directory stays where it is.
+// saveRemoteNote updates the remote note, if the log may have a remote part. The caller holds mu or
+// structure, so that the directory cannot be renamed.
 func (l *Log) saveRemoteNote() error {
 	l.remote.noting.Lock()
 	defer l.remote.noting.Unlock()
@@ -142,8 +153,9 @@ func (l *Log) saveRemoteNote() error {
 	return l.writeRemoteNote(l.start.Load(), (*l.segments.Load())[0].base)
 }
 
-// trySaveRemoteNote is saveRemoteNote for work that must go on while the disk is full. The next check of the retention writes the
-// note then. Until that, the old note or suspectRemotePart gives a start that is not higher.
+// trySaveRemoteNote is like saveRemoteNote, but ignores temporary errors such as a full disk. The
+// next retention check retries the write. After a crash before that, the old note or
+// suspectRemotePart yields a start offset that is at worst too low, which loses no records.
 func (l *Log) trySaveRemoteNote() error {
 	err := l.saveRemoteNote()
 	if logio.Retriable(err) {
@@ -152,9 +164,10 @@ func (l *Log) trySaveRemoteNote() error {
 	return err
 }
 
-// refreshRemoteNote writes a note again whose start is below the log's, because the disk was full or Apache Kafka has run. The next
-// start would take that for the work of a version without tiered storage, and undo the deletion. It also saves an overruled start.
-// mu or structure is held, or the log is being opened.
+// refreshRemoteNote rewrites the note if its start offset is below the log's, which happens after a
+// full disk or a run of Apache Kafka. Otherwise the next Open would blame a release without tiered
+// storage, and undo the deletion. It also saves a new OverruledStart. mu or Log.structure is held, or
+// the log is being opened.
 func (l *Log) refreshRemoteNote() error {
 	l.remote.noting.Lock()
 	noted := l.remote.noted
@@ -178,7 +191,8 @@ func (l *Log) lowerRemoteNote() error {
 	return l.writeRemoteNote(l.start.Load(), (*l.segments.Load())[0].base)
 }
 
-// writeRemoteNote writes the note unless the file has that content. noting is held.
+// writeRemoteNote durably writes the remote note, unless its content is unchanged. remote.noting is
+// held.
 func (l *Log) writeRemoteNote(start, base int64) error {
 	note := logfile.RemoteNote{Start: start, Base: base, Confirmed: l.remote.confirmed.Load() && !l.StartInDoubt(), Epochs: l.epochs.entries()}
 	note.Overruled = l.OverruledStart()
@@ -200,15 +214,17 @@ func (l *Log) removeRemoteNote() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// lacksRemoteNote reports whether the log has a remote part of which its directory says nothing, because the disk was full.
+// lacksRemoteNote reports whether the log has a remote part but no remote note, for example because
+// the disk was full.
 func (l *Log) lacksRemoteNote() bool {
 	l.remote.noting.Lock()
 	defer l.remote.noting.Unlock()
 	return l.HasRemotePart() && l.remote.noted == nil
 }
 
-// tieringChanged is the part of SetConfig for a log that has or had tiered storage. It does not wait for the next check of the
-// retention, because tiered storage may be on again by then, and the remote records gone.
+// tieringChanged applies new tiering settings during SetConfig. It cannot wait for the next
+// retention check: tiering may be enabled again by then, and the log would still claim remote
+// records that have been deleted.
 func (l *Log) tieringChanged(switched bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -216,12 +232,14 @@ func (l *Log) tieringChanged(switched bool) {
 		l.remote.copied.Store(-1)
 	}
 	if l.usable() == nil {
-		// After a temporary error the next check of the retention tries again. Any other takes the log offline.
+		// The next retention check retries after a temporary error. A disk error takes the log
+		// offline.
 		_ = l.writeFailed(l.followTiering(l.config.Load()))
 	}
 }
 
-// followTiering does what the topic's settings say about the remote part. mu is held.
+// followTiering confirms, keeps or discards the remote part according to the topic's settings. mu
+// is held.
 func (l *Log) followTiering(cfg *Config) error {
 	switch {
 	case cfg.provisional:
@@ -240,7 +258,7 @@ func (l *Log) confirmRemotePart() error {
 	if l.remote.confirmed.Swap(true) || !suspected {
 		return nil // a new log needs no note until it has a sealed segment
 	}
-	// What looked like removed segments is the remote part.
+	// Open has mistaken the remote part for segments that an operator removed.
 	if h, found := l.Hole(); found && h.To <= l.LocalStartOffset() {
 		l.hole.Store(nil)
 		if err := l.removeHoleFile(); err != nil {
@@ -250,19 +268,23 @@ func (l *Log) confirmRemotePart() error {
 	return l.saveRemoteNote()
 }
 
-// keepsRemotePart reports whether the log has a remote part about which the settings say nothing. Tiered storage can only be
-// switched off together with remote.log.delete.on.disable, so the settings were lost or replaced.
+// keepsRemotePart reports whether the log must keep its remote part although cfg does not enable
+// tiering. Tiering can be disabled only together with remote.log.delete.on.disable. If neither is
+// set, the settings were lost or replaced, and nobody has asked to delete the records.
 func (l *Log) keepsRemotePart(cfg *Config) bool {
 	return !cfg.Tiering.Enabled && !cfg.Tiering.DeleteOnDisable && l.remote.confirmed.Load() && l.HasRemotePart()
 }
 
-// giveUpRemotePart makes the log one without tiered storage. mu is held.
+// giveUpRemotePart raises the log start offset to the first local segment, and removes the remote
+// note. mu is held.
 func (l *Log) giveUpRemotePart() error {
 	base := (*l.segments.Load())[0].base
 	if l.moveStart(base) && l.remote.confirmed.Load() {
 		l.slog.Info("tiered storage is off; the log now starts with its local records", "log_start", base)
 	}
 	l.remote.copied.Store(-1)
+	// Save the trimmed epochs before removing the note. Epochs that begin below the first segment
+	// would make the next Open suspect a remote part or removed segments.
 	if err := l.epochs.save(); err != nil {
 		return err
 	}
@@ -277,7 +299,8 @@ func (l *Log) giveUpRemotePart() error {
 	return nil
 }
 
-// describeTieringMismatch says why retention leaves a log alone; "" if it does not. It takes no lock.
+// describeTieringMismatch describes a conflict in the tiering settings that blocks retention, or
+// returns "". It takes no lock.
 func (l *Log) describeTieringMismatch() string {
 	cfg := l.Config()
 	switch {

@@ -36,8 +36,8 @@ func (l *Log) DeleteRecordsBefore(offset int64) (newStart int64, err error) {
 	return l.start.Load(), nil
 }
 
-// SetStartOffset raises a follower's log start to that of its leader. It may pass the high watermark, which a follower learns
-// later, but not the end.
+// SetStartOffset raises a follower's log start offset to its leader's, but not above the log end.
+// The offset may exceed the follower's high watermark, which lags behind the leader's.
 func (l *Log) SetStartOffset(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -47,8 +47,9 @@ func (l *Log) SetStartOffset(offset int64) error {
 	return l.raiseStart(min(offset, l.end.Load()))
 }
 
-// FollowStart is SetStartOffset for a fetcher, which must not wait for the disk: acks=all waits for it. Without tiered storage a
-// start survives a crash only through the checkpoint, so the leader epochs can wait for that too, see saveFollowedStart.
+// FollowStart is like SetStartOffset, but avoids disk I/O, because producers with acks=all wait for
+// the calling fetcher. Without tiered storage, a start offset survives a crash only through the
+// periodic checkpoint, so the leader epochs can be saved then too; see SaveFollowedStart.
 func (l *Log) FollowStart(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -65,12 +66,13 @@ func (l *Log) FollowStart(offset int64) error {
 	return nil
 }
 
-// SaveFollowedStart writes the leader epochs after FollowStart, unless the first segment tells the start. Appends do not wait for it.
+// SaveFollowedStart writes the leader epochs that FollowStart has trimmed, unless the first segment
+// implies the start offset. It does not block appends.
 func (l Maintenance) SaveFollowedStart() error {
 	if l.checkpointedStart() < 0 || !l.epochs.followed.Swap(false) {
 		return nil
 	}
-	l.structure.Lock() // the directory stays where it is
+	l.structure.Lock() // Keep the directory from being renamed.
 	defer l.structure.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return err
@@ -82,9 +84,9 @@ func (l Maintenance) SaveFollowedStart() error {
 	return l.writeFailed(err)
 }
 
-// raiseStart is moveStart for a start inside a segment. It writes the leader epochs, whose first entry starts with the log:
-// startAfter compares the checkpoint with it. A full disk, or a lack of descriptors, does not stop the deletion. mu
-// is held.
+// raiseStart is like moveStart, but also saves the leader epochs and the remote note. Open trusts a
+// checkpointed start offset only as far as the epochs confirm it; see startAfter. Temporary errors
+// such as a full disk are ignored, so that they do not prevent a deletion. mu is held.
 func (l *Log) raiseStart(offset int64) error {
 	if !l.moveStart(offset) {
 		return nil
@@ -104,7 +106,7 @@ func (l *Log) announceStart(before int64) {
 	}
 }
 
-// moveStart raises the log start, and reports whether it has changed. mu is held.
+// moveStart raises the log start offset in memory, and reports whether it has changed. mu is held.
 func (l *Log) moveStart(offset int64) bool {
 	if offset <= l.start.Load() {
 		return false
@@ -123,19 +125,23 @@ func (l *Log) moveStart(offset int64) bool {
 	return true
 }
 
-// DeleteOldSegments deletes old segments from the beginning of the log: those beyond retention.ms or retention.bytes, and those
-// below the log start, but no record at or above the high watermark. It returns how many. If all are deleted, an empty one
-// remains. It deletes nothing while the configuration is provisional. With tiered storage, local retention applies instead, and the
-// log start stays: see DeleteSeen.
+// DeleteOldSegments deletes the leading segments that exceed retention.ms or retention.bytes, or
+// that lie below the log start offset, and returns their number. It never deletes a record at or
+// above the high watermark, and deletes nothing while the configuration is provisional. If all
+// segments expire, a new empty segment remains.
+//
+// With tiered storage, local retention applies instead, and the log start offset does not change;
+// see DeleteSeen.
 func (l *Log) DeleteOldSegments() (int, error) {
 	return l.Maintenance().DeleteInSteps(context.Background())
 }
 
-// deletionStep is how many segments are deleted while the structure is held. Each takes a sync, so after a change of the retention
-// a slow disk may need minutes. A truncation, the deletion of the topic and a stop of the broker must not wait for that.
+// deletionStep is the number of segments that are deleted before Log.structure is released. Each
+// segment costs a sync, so a shortened retention can keep a slow disk busy for minutes.
+// Truncations, topic deletions and shutdown must not wait that long.
 const deletionStep = 16
 
-// DeleteInSteps is DeleteOldSegments, but leaves the rest when ctx ends.
+// DeleteInSteps is like DeleteOldSegments, but stops early when ctx ends.
 func (l Maintenance) DeleteInSteps(ctx context.Context) (deleted int, err error) {
 	for {
 		n, err := l.deleteOld(SeenCopies{})
@@ -175,7 +181,8 @@ func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 	if l.remote.possible.Load() {
 		return l.deleteTiered(seen)
 	}
-	// Flushes wait while a segment is deleted that was never synced (flush_removal.go). So the others go first.
+	// Flushes must wait while unsynced segments are deleted; see flush_removal.go. Delete the
+	// synced segments in a separate pass, to keep that wait short.
 	synced, err := l.deleteUntiered(true, deletionStep)
 	if err != nil {
 		return 0, err
@@ -188,18 +195,19 @@ func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 	return n, err
 }
 
-// deleteUntiered is one pass of deleteOld for a log without a remote part. structure is held.
+// deleteUntiered is one pass of deleteOld for a log without a remote part. Log.structure is held.
 func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
 	old, snapshots, err := l.takeDeletable(onlySynced, limit)
 	if len(old) == 0 || err != nil {
 		return 0, err
 	}
-	// If the epochs began below the first segment after a crash, the start would suspect a remote part or removed segments.
+	// Save the trimmed epochs before deleting files. If a crash left epochs that begin below the
+	// first segment, Open would suspect a remote part or removed segments.
 	if err := l.trySaveEpochs(); err != nil {
 		return 0, l.writeFailed(err)
 	}
-	// Appends do not wait for these file operations. After a crash before their end, the next start finds the newest of the old
-	// segments again.
+	// mu is not held here, so appends continue. A crash leaves a contiguous suffix of the old
+	// segments, which the next retention check deletes.
 	if err := l.dropOldest(old); err != nil {
 		return 0, l.writeFailed(err)
 	}
@@ -209,8 +217,8 @@ func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
 	return len(old), nil
 }
 
-// takeDeletable removes the segments that may be deleted from the log, and returns them and the snapshots. The caller deletes
-// the files. structure is held.
+// takeDeletable removes up to limit expired segments from the list. It returns them and the offsets
+// of their snapshots, whose files the caller must delete. Log.structure is held.
 func (l *Log) takeDeletable(onlySynced bool, limit int) (old []*segment, snapshots []int64, err error) {
 	cfg := l.config.Load()
 	l.mu.Lock()
@@ -218,7 +226,8 @@ func (l *Log) takeDeletable(onlySynced bool, limit int) (old []*segment, snapsho
 	if err := l.usable(); err != nil {
 		return nil, nil, err
 	}
-	if cfg.provisional || cfg.Tiering.Enabled || l.remote.possible.Load() { // tiered storage may have been switched on just now
+	// Check again under mu, because tiering may have been enabled since the caller looked.
+	if cfg.provisional || cfg.Tiering.Enabled || l.remote.possible.Load() {
 		return nil, nil, nil
 	}
 	n, err := l.countDeletable(l.retentionOf(cfg))
@@ -230,36 +239,42 @@ func (l *Log) takeDeletable(onlySynced bool, limit int) (old []*segment, snapsho
 	if n == 0 || err != nil {
 		return nil, nil, err
 	}
+	// Create the next segment before the last one goes. Its name is then the record of the end
+	// offset, so that no offset is ever assigned twice.
 	if n == len(list) {
 		_, err := l.roll(l.next, cfg)
 		switch {
 		case logio.IsNoSpace(err) && n > 1:
-			n-- // what can be freed without a new file
+			n-- // There is no room for a new segment, so keep the active one.
 		case err != nil:
 			return nil, nil, l.writeFailed(err)
 		}
 		list = *l.segments.Load()
 	}
 	base := list[n].base
+	// Raise the start offset before shortening the list. A reader that finds its segment gone
+	// retries, and must then get ErrOffsetOutOfRange.
 	l.moveStart(base)
 	l.flush.beginRemoval(list[:n])
 	l.setSegments(list[n:])
 	return list[:n], l.forgetSnapshots(func(offset int64) bool { return offset < base }), nil
 }
 
-// retentionLimits say how much of a log stays on the disk; -1 is no limit.
+// retentionLimits limit the size and the age of the local segments. -1 means no limit.
 type retentionLimits struct {
 	bytes, ms int64
-	local     bool // the records stay in the remote tier
+	local     bool // local is true if deleted records remain in the remote tier.
 }
 
 // retentionOf returns the limits for the local segments.
 func (l *Log) retentionOf(cfg *Config) retentionLimits {
 	switch {
-	case cfg.Tiering.copies(): // also with an empty cleanup.policy, as in Apache Kafka
+	case cfg.Tiering.copies(): // As in Apache Kafka, this applies even with an empty cleanup.policy.
 		return retentionLimits{bytes: cfg.Tiering.LocalRetentionBytes, ms: cfg.Tiering.LocalRetentionMs, local: true}
 	case cfg.Tiering.Enabled && l.HasRemotePart():
-		// Retention goes from the start of the log, and the remote records may be younger than the local ones. The leader raises the start.
+		// Deleting a local segment would raise the start offset above all remote records, which may
+		// have newer timestamps. Leave it to the leader's remote retention to raise the start
+		// offset.
 		return retentionLimits{bytes: -1, ms: -1}
 	case !cfg.CleanupDelete || l.keepsRemotePart(cfg):
 		return retentionLimits{bytes: -1, ms: -1}
@@ -267,11 +282,13 @@ func (l *Log) retentionOf(cfg *Config) retentionLimits {
 	return retentionLimits{bytes: cfg.RetentionBytes, ms: cfg.RetentionMsAt(l.now().UnixMilli())}
 }
 
-// countDeletable returns how many segments from the first on are beyond the limits or below the log start.
+// countDeletable returns how many leading segments exceed the limits or lie below the log start
+// offset.
 func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	list := *l.segments.Load()
 	hw, start, nowMs := l.highWatermark.Load(), l.start.Load(), l.now().UnixMilli()
-	if h, found := l.Hole(); found { // see hole_fill.go
+	// Stop before a hole, because refilling it needs the neighbouring segments.
+	if h, found := l.Hole(); found {
 		hw = min(hw, h.From)
 	}
 	over := int64(-1)
@@ -285,6 +302,8 @@ func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 		} else if size == 0 {
 			return i, nil
 		}
+		// Never delete uncommitted records. Followers still need them, and raising the start offset
+		// would raise the high watermark past records that are not replicated.
 		if end > hw {
 			return i, nil
 		}
@@ -308,8 +327,9 @@ func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	return len(list), nil
 }
 
-// isOverAge reports whether a segment is beyond the limit of time. Local retention gives up no record, so for it the time of the file
-// is enough, and a timestamp in the future keeps nothing on the disk.
+// isOverAge reports whether a segment exceeds the time limit. Local retention loses no records, so
+// for it an old modification time is also enough. That keeps a timestamp in the future from filling
+// the disk.
 func (l *Log) isOverAge(s *segment, limits retentionLimits, nowMs int64) (bool, error) {
 	ts, err := l.ageTimestamp(s)
 	if err == nil && limits.local && nowMs-ts <= limits.ms {

@@ -10,13 +10,14 @@ import (
 // from next year keeps its segment, and all after it, for a year. min.compaction.lag.ms keeps them from compaction in the same way.
 
 const (
-	// A timestamp is no problem if it only makes the wait a little longer. It is one if it is further ahead than the wait itself,
-	// or than Kafka's default of message.timestamp.after.max.ms. A minute is left for clocks that differ.
+	// A timestamp is reported if it is further in the future than the retention time or compaction
+	// lag, clamped to these bounds. minFuture allows for clock skew, and maxFuture is Kafka's
+	// default for message.timestamp.after.max.ms.
 	minFuture = time.Minute
 	maxFuture = time.Hour
 )
 
-// retentionState is what the last check of a log's retention has found.
+// retentionState holds the problems that the last retention check has found.
 type retentionState struct {
 	failure atomic.Pointer[error]
 	future  atomic.Pointer[futureSegment]
@@ -24,9 +25,9 @@ type retentionState struct {
 
 // futureSegment is a segment whose largest timestamp blocks retention or compaction.
 type futureSegment struct {
-	base, end   int64 // offsets
+	base, end   int64 // base and end bound the segment's offsets.
 	timestampMs int64
-	compaction  bool // it blocks compaction, not retention
+	compaction  bool // compaction is true if compaction is blocked, and false for retention.
 }
 
 func (f *futureSegment) blocked() string {
@@ -50,7 +51,8 @@ func (l *Log) waitMs(cfg *Config, compaction bool) (int64, bool) {
 		return cfg.MinCompactionLagMs, cfg.CleanupCompact && cfg.MinCompactionLagMs > 0
 	}
 	limits := l.retentionOf(cfg)
-	if limits.local { // only the total retention waits for a timestamp
+	// Local retention ignores future timestamps, so only retention.ms can be blocked.
+	if limits.local {
 		return cfg.RetentionMs, cfg.CleanupDelete && cfg.RetentionMs >= 0
 	}
 	return limits.ms, limits.ms >= 0
@@ -63,7 +65,8 @@ func (f *futureSegment) stillBlocks(l *Log, now time.Time) bool {
 	return waits && f.timestampMs-now.UnixMilli() > tolerated && l.LocalStartOffset() < f.end && f.base < l.EndOffset()
 }
 
-// reviewTimestamps looks for a segment that blocks the log, and warns once for each.
+// reviewTimestamps looks for a segment whose future timestamp blocks retention or compaction, and
+// warns once per segment.
 func (l *Log) reviewTimestamps() {
 	f := l.findFutureSegment()
 	before := l.retention.future.Swap(f)
@@ -93,7 +96,8 @@ func (l *Log) findFutureSegment() *futureSegment {
 	return nil
 }
 
-// futureAt returns the segment with an offset, if it blocks.
+// futureAt returns the segment that contains offset if its timestamp is far enough in the future to
+// be reported, and otherwise nil.
 func (l *Log) futureAt(offset int64, compaction bool) *futureSegment {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,7 +108,7 @@ func (l *Log) futureAt(offset int64, compaction bool) *futureSegment {
 	}
 	timestampMs, err := l.ageTimestamp(list[i])
 	if err != nil {
-		return nil // retention and compaction report it
+		return nil // Retention and compaction report this error themselves.
 	}
 	f := &futureSegment{base: list[i].base, end: l.next, timestampMs: timestampMs, compaction: compaction}
 	if i+1 < len(list) {

@@ -11,7 +11,6 @@ import (
 	"gregor/test/kit"
 )
 
-// TestAppendsDoNotWaitForRetention: what retention does on disk, which may be busy, is done beside appends.
 func TestAppendsDoNotWaitForRetention(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// errGone: the segment was deleted. The reader must load the list of segments again.
+// errGone means that the segment was deleted. The reader must load the list of segments again.
 var errGone = errors.New("segment deleted")
 
 // segment is one .log file with its indexes: the batches from base up to the next segment.
@@ -29,47 +29,47 @@ type segment struct {
 	interval int // index.interval.bytes, for rebuilding the index
 
 	swapping atomic.Int32 // decides the file names while the cleaner replaces segments; see cleanSwap
-	named    atomic.Bool  // see syncFirstName
+	named    atomic.Bool  // named is true once syncFirstName has made the file's name durable.
 
 	size    atomic.Int64 // readers may read below this position
-	written int64        // in the file; the log's mutex guards it
+	written int64        // written is the size of all batches, published or not. Log.mu guards it.
 	trust   verifiedRanges
 
-	verifying     sync.Mutex               // see verifyTxns; taken before the others
-	searchedBytes atomic.Int64             // see verifyTxnsIfWorthwhile
-	verifyQueued  atomic.Bool              // the same
-	openTxns      atomic.Pointer[openTxns] // nil until a reader needs it
-	savedTxns     txnChecksum              // its entry in the file of checksums, or zero; the log's mutex guards it
+	verifying     sync.Mutex               // verifying serializes verifyTxns. It is taken before Log.mu and mu.
+	searchedBytes atomic.Int64             // searchedBytes counts the bytes scanned because txn is unverified.
+	verifyQueued  atomic.Bool              // verifyQueued is true while a background verifyTxns is scheduled.
+	openTxns      atomic.Pointer[openTxns] // openTxns is the cache of openAtBase.
+	savedTxns     txnChecksum              // savedTxns is the entry in gregor-txn-checksums, or zero. Log.mu guards it.
 
-	inPieces sync.Mutex // see removeInPieces; taken before mu
+	inPieces sync.Mutex // inPieces serializes syncPiece and removeInPieces. It is taken before mu.
 
 	mu         sync.Mutex
 	file       *segmentFile // nil while not open
 	gone       bool
-	used       bool  // since the last sweep
-	loaded     bool  // idx, tidx and maxTs are loaded
-	swept      bool  // the indexes were released, but maxTs is still right
+	used       bool  // used is true if the segment was accessed since the last sweep.
+	loaded     bool  // idx, tidx and MaxTs are loaded
+	swept      bool  // the indexes were released, but MaxTs is still right
 	dirtyIndex bool  // the index files are not synced
-	seals      int32 // how often it was sealed
+	seals      int32 // seals counts the calls of seal, so that sync can detect a concurrent one.
 	idx        logfile.OffsetIndex
 	tidx       logfile.TimeIndex
 	txn        txnIndex
-	lastBatch  headerSum // see lastBatchSum
+	lastBatch  headerSum // lastBatch is the cache of lastBatchSum.
 	recent     *recent
 	logfile.IndexProgress
 
-	// For the active segment, under the log's mutex.
+	// These fields mostly concern the active segment. Log.mu guards them.
 	createdMs    int64
 	firstTs      int64 // largest timestamp of the first append; -1 if none
-	begunMs      int64 // the clock at the first append; 0 if an earlier process has made that
+	begunMs      int64 // begunMs is the time of the first append, or 0 if that was before Open.
 	jitterMs     int64
 	flushed      bool  // sealed, and synced with its indexes
-	appending    bool  // see beginAppends; until it is sealed
-	hasProducers bool  // a batch that was appended, or read by the start, has a producer id
+	appending    bool  // appending is true from beginAppends until seal.
+	hasProducers bool  // hasProducers is true if a batch appended or read by Open has a producer id.
 	tooLong      bool  // the file may be longer than its records: it was preallocated, or truncated without a sync
 	zeroedTo     int64 // end of the zeros after the records, if there are any; see zeroAhead
 
-	savedSuccessor int64 // what the file of successors says; guarded by Log.structure
+	savedSuccessor int64 // savedSuccessor is NEXT in the successors file. Log.structure guards it.
 }
 
 // segmentFile is an open segment file. The segment and each slice of it hold a reference.
@@ -78,12 +78,12 @@ type segmentFile struct {
 	refs  atomic.Int32
 	files *OpenFiles
 
-	cuts atomic.Int32 // truncations since it was opened
-	kept atomic.Int64 // bytes below this position survived all of them
+	cuts atomic.Int32 // cuts counts the truncations since the file was opened.
+	kept atomic.Int64 // kept is the lowest position at which the file was truncated.
 }
 
-// cut is called before a truncation. Slices from before end there: later appends overwrite the rest, and a response must not
-// mix old and new records.
+// cut shortens all existing slices of the file to position. It must be called before the file is
+// truncated: later appends reuse the space, and a response must not mix old and new records.
 func (f *segmentFile) cut(position int64) {
 	if f.cuts.Load() == 0 || position < f.kept.Load() {
 		f.kept.Store(position)
@@ -126,7 +126,8 @@ func (s *segment) acquireLocked() (*segmentFile, error) {
 	return s.acquireUnused()
 }
 
-// acquireUnused is acquire for background work, which does not count as use.
+// acquireUnused is like acquireLocked, but does not mark the segment as used, so background work
+// does not keep it from being swept.
 func (s *segment) acquireUnused() (*segmentFile, error) {
 	if s.gone {
 		return nil, errGone
@@ -164,7 +165,8 @@ func (s *segment) closeFile() {
 	}
 }
 
-// closeIdle closes the file unless a slice uses it: the slice would keep the file open, and must learn of truncations.
+// closeIdle closes the file unless a slice still uses it. A slice must share the segment's current
+// segmentFile, or it would miss truncations.
 func (s *segment) closeIdle() {
 	if s.file != nil && s.file.refs.Load() == 1 {
 		s.closeFile()
@@ -237,7 +239,8 @@ func createSegment(fsys vfs.FS, files *OpenFiles, dir string, base int64, cfg *C
 	return s, nil
 }
 
-// seal ends the appends: it adds the largest timestamp to the time index, and writes both indexes. sync makes them durable.
+// seal finishes a segment: it adds the largest timestamp to the time index, and writes both indexes
+// without syncing them.
 func (s *segment) seal() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -264,6 +267,8 @@ func (s *segment) sync(sealed bool) error {
 				return err
 			}
 		}
+		// syncIndex has released mu. If the segment was truncated and sealed again meanwhile, its
+		// indexes need another sync.
 		s.dirtyIndex = s.dirtyIndex && s.seals != seals
 	}
 	if s.gone {
@@ -274,7 +279,7 @@ func (s *segment) sync(sealed bool) error {
 
 func (s *segment) syncRecords() error {
 	if logio.SyncsLater(s.fs) {
-		return nil // without opening the file
+		return nil // The deferred sync of the whole disk covers this file.
 	}
 	s.mu.Lock()
 	f, err := s.acquireUnused()
@@ -286,7 +291,8 @@ func (s *segment) syncRecords() error {
 	return logio.SyncOpen(f)
 }
 
-// syncIndex syncs an index file. mu is held, except during the fsync: on a busy disk readers and retention would wait for long.
+// syncIndex syncs an index file. The caller holds mu. syncIndex releases mu during the fsync, so
+// that readers and retention do not wait for a busy disk.
 func (s *segment) syncIndex(suffix string) error {
 	if s.gone {
 		return errGone
@@ -328,8 +334,8 @@ func (s *segment) fits(offset int64) bool {
 	return offset-s.base >= 0 && offset-s.base <= math.MaxInt32
 }
 
-// truncate truncates the file at the position of the batch that holds an offset, and the indexes too. The segment becomes the
-// active one. The log's mutex is held.
+// truncate durably cuts the file at position, removes the index entries at or above offset, and
+// prepares the segment for appends. Log.mu is held.
 func (s *segment) truncate(position, offset int64, now time.Time) error {
 	f, err := s.acquire()
 	if err != nil {
@@ -344,11 +350,14 @@ func (s *segment) truncate(position, offset int64, now time.Time) error {
 	s.useSavedChecksum()
 	s.lastBatch = headerSum{}
 	s.savedSuccessor = 0
+	// Hide the bytes from new readers and from existing slices before they change.
 	s.size.Store(min(s.size.Load(), position))
 	f.cut(position)
 	err = f.Truncate(position)
 	if err == nil {
-		// Without a sync, a power failure could bring the old records back before new ones.
+		// Sync before any new append. Otherwise a power failure could undo the truncation and keep
+		// only some of the new pages, which mixes removed batches with new ones, all with valid
+		// checksums.
 		err = logio.SyncOpen(f)
 	}
 	if err != nil {

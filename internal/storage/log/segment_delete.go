@@ -7,8 +7,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A deleted segment's file must not become the next segment, though its blocks are on the disk already. The old batches would lie
-// behind the end of the new ones, with right checksums. After a crash Kafka's recovery, and ours, would take them for records. And readers may still have the file open.
+// The file of a deleted segment is never reused for a new segment, although that would save
+// allocating blocks. The old batches would follow the new ones with valid checksums, and recovery,
+// ours or Kafka's, could take them for records. Also, readers may still have the file open.
 
 // dropSegments deletes the files of segments: it renames them now, in the given order, and removes them after
 // file.delete.delay.ms.
@@ -33,8 +34,9 @@ func (l *Log) dropSegments(list []*segment) error {
 	return nil
 }
 
-// dropOldest is dropSegments for the first segments of a log. A power failure may undo any of the renames before a sync. If it brought
-// back a segment without the next one, consumers would skip the records of that. So each rename is synced before the next.
+// dropOldest is like dropSegments, but syncs after each segment. Use it for the first segments of a
+// log. A power failure may undo any subset of unsynced renames, and if it restored a segment
+// without its successor, consumers would silently skip the successor's records.
 func (l *Log) dropOldest(list []*segment) error {
 	for i := range list {
 		if err := l.dropSegments(list[i : i+1]); err != nil {
@@ -42,7 +44,9 @@ func (l *Log) dropOldest(list []*segment) error {
 		}
 		err := logio.RetryBriefly(func() error { return l.fs.SyncDir(l.dir) })
 		if logio.Retriable(err) {
-			return l.dropSegments(list[i+1:]) // if they stayed, the next deletion would leave a hole even without a power failure
+			// Delete the rest without syncs. They have already left the list, so if their files
+			// stayed, the next deletion would create a hole even without a power failure.
+			return l.dropSegments(list[i+1:])
 		}
 		if err != nil {
 			return err

@@ -23,8 +23,9 @@ func (s *segment) beginAppends() error {
 	return s.prepareIndexes()
 }
 
-// prepareIndexes brings the index files of an active segment up to date. A time index without entries gets the zeros of one, which
-// take no space: they tell a recovery that the segment may have had records, see syncEmptied.
+// prepareIndexes updates the index files of a segment that is about to be appended to. An empty
+// time index is extended by one sparse entry of zeros, from which recovery learns that the segment
+// may have had records; see syncEmptied.
 func (s *segment) prepareIndexes() error {
 	err := s.writeIndexes(false)
 	if err == nil && len(s.tidx.Entries) == 0 {
@@ -35,7 +36,8 @@ func (s *segment) prepareIndexes() error {
 	return err
 }
 
-// writeIndexes makes the index files hold the entries and nothing else. Without sync it does not touch a file that already does.
+// writeIndexes makes the index files match the entries in memory. Unless sync is true, it skips a
+// file that is already up to date.
 func (s *segment) writeIndexes(sync bool) error {
 	if x := &s.idx; sync || !x.Holds(len(x.Entries)) {
 		if err := x.Extend(s.fs, s.path(logfile.IndexSuffix), x.Encode(nil, x.Written), logfile.OffsetEntrySize, sync); err != nil {
@@ -58,7 +60,7 @@ func (s *segment) saveIndexes() error {
 	return s.writeIndexes(false)
 }
 
-// largestTimestamp is the largest timestamp in the segment; -1 if there is none.
+// largestTimestamp returns the largest timestamp in the segment; -1 if there is none.
 func (s *segment) largestTimestamp() (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,7 +71,7 @@ func (s *segment) largestTimestamp() (int64, error) {
 		return 0, err
 	}
 	if s.trust.holes && len(s.trust.damaged) > 0 {
-		return 0, s.trust.damaged[0] // it may be there
+		return 0, s.trust.damaged[0] // The largest timestamp may be in the damaged range.
 	}
 	return s.MaxTs.TimestampMs, nil
 }
@@ -112,7 +114,7 @@ func (s *segment) loadIndexes() error {
 		return err
 	}
 	if len(s.tidx.Entries) == 0 && s.size.Load() > 0 {
-		// Only a segment without any timestamp has none.
+		// A time index is rightly empty only if no batch has a timestamp, so rebuild it to be sure.
 		return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "the time index is empty")
 	}
 	s.MaxTs = s.tidx.Last()
@@ -138,7 +140,7 @@ func (s *segment) compareIndexes() error {
 			return logio.Corruptf(s.path(logfile.IndexSuffix), "entry %v: no batch there ends at that offset", e)
 		}
 	}
-	// Retention uses the largest timestamp.
+	// Verify the last time entry now, because retention deletes the segment based on it.
 	last := s.tidx.Last()
 	if !s.hasTimestamp(w, s.idx.Lookup(int64(last.Offset)-1), size, last) {
 		return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "entry %v: no batch that ends at that offset has that timestamp", last)
@@ -147,7 +149,7 @@ func (s *segment) compareIndexes() error {
 	for pos := s.idx.Floor(math.MaxInt64); pos < size; {
 		b, bytes, err := w.Header(pos, size)
 		if err != nil {
-			return nil // for others to find
+			return nil // A read or the scrub will report the damage.
 		}
 		if b.MaxTimestamp() > last.TimestampMs {
 			return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "it ends with %v, and the batch at offset %d has timestamp %d", last, b.BaseOffset(), b.MaxTimestamp())
@@ -175,7 +177,8 @@ func (s *segment) rebuild() error {
 			continue
 		}
 		b, bytes, err := w.Check(pos, limit)
-		if logio.Retriable(err) || logio.IsDiskFailure(err) { // that says nothing about the records
+		// An I/O error does not mean that the records are damaged.
+		if logio.Retriable(err) || logio.IsDiskFailure(err) {
 			return err
 		}
 		if err != nil {
@@ -188,7 +191,8 @@ func (s *segment) rebuild() error {
 	return s.writeIndexes(true)
 }
 
-// findMaxTimestamp searches for a larger timestamp after the last entry of the time index.
+// findMaxTimestamp recomputes the largest timestamp after a truncation, from the last time index
+// entry and the batches after it.
 func (s *segment) findMaxTimestamp(f *segmentFile, limit int64) error {
 	s.MaxTs = s.tidx.Last()
 	_, err := logfile.EachHeader(f, logfile.ScanChunk, s.idx.Lookup(int64(max(s.MaxTs.Offset, 0))), limit, func(b record.Batch) bool {
@@ -200,8 +204,8 @@ func (s *segment) findMaxTimestamp(f *segmentFile, limit int64) error {
 	return err
 }
 
-// lastHeader returns the header of the batch that ends at a position above 0. It does not load the indexes, and leaves no file open.
-// mu is held, or the log is being opened.
+// lastHeader returns the header of the batch that ends at the position end, which must be positive.
+// It neither loads the indexes nor leaves the file open. mu is held, or the log is being opened.
 func (s *segment) lastHeader(end int64) (record.Batch, error) {
 	if s.file == nil {
 		defer s.closeIdle()
@@ -222,7 +226,8 @@ func (s *segment) lastHeader(end int64) (record.Batch, error) {
 	return last, err
 }
 
-// indexedBefore returns the position of a batch before a position near the end of the segment; 0 if the index has none.
+// indexedBefore returns the position of an indexed batch that begins before the position end, or 0.
+// If the index is not loaded, it considers only the file's last entry.
 func (s *segment) indexedBefore(end int64) int64 {
 	if s.loaded {
 		return s.idx.Floor(end - 1)

@@ -10,15 +10,16 @@ import (
 // not search the file. It is nil in a segment without appends since it was opened.
 type recent struct {
 	places [recentBatches]place
-	next   int // where the next one goes
+	next   int // next counts the added batches; places is a ring buffer.
 }
 
-// recentBatches limits the memory when ten thousand partitions are written in turn.
+// recentBatches is the number of positions kept per segment. It is small, because a node may have
+// ten thousand active segments.
 const recentBatches = 32
 
-// place is the position of a batch, relative to its segment. size is 0 if there is none.
+// place locates a batch within its segment. An unused place has size 0.
 type place struct {
-	first, last int32 // offsets
+	first, last int32 // first and last are offsets relative to the segment's base offset.
 	position    int32
 	size        int32
 }
@@ -38,7 +39,8 @@ func (r *recent) at(offset, limit int64) (place, bool) {
 	if r == nil {
 		return place{}, false
 	}
-	for i := r.next - 1; i >= 0 && i >= r.next-recentBatches; i-- { // usually one of the last
+	// Search backwards, because readers usually want one of the newest batches.
+	for i := r.next - 1; i >= 0 && i >= r.next-recentBatches; i-- {
 		p := r.places[i%recentBatches]
 		if offset > int64(p.last) {
 			break
@@ -50,7 +52,8 @@ func (r *recent) at(offset, limit int64) (place, bool) {
 	return place{}, false
 }
 
-// before returns the last batch that ends at or before a position and has only offsets below a relative one.
+// before returns the last batch that ends at or before the position stop, and lies below the
+// relative offset limit.
 func (r *recent) before(stop, limit int64) (place, bool) {
 	if r == nil {
 		return place{}, false

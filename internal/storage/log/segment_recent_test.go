@@ -8,7 +8,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// TestReadersOfTheEndLookIntoNoFile: where the last batches lie is known from their appends.
+// The positions of the latest batches are known from their appends.
 func TestReadersOfTheEndLookIntoNoFile(t *testing.T) {
 	f := newFixture(t)
 	fault := f.faulty()

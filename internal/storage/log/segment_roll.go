@@ -21,8 +21,8 @@ func (l *Log) segmentFor(size int, info *AppendInfo, cfg *Config, nowMs int64) (
 	return l.roll(max(info.FirstOffset, l.next), cfg)
 }
 
-// segmentAgeMs returns the age of a segment: by its timestamps if it has some, so that a copied log is rolled like the original;
-// otherwise by the clock.
+// segmentAgeMs returns the age of the active segment. It uses record timestamps if there are any,
+// so that a follower rolls where its leader did, and otherwise the clock.
 func (l *Log) segmentAgeMs(s *segment, maxTimestampMs, nowMs int64) int64 {
 	if s.firstTs >= 0 && maxTimestampMs >= 0 {
 		return maxTimestampMs - s.firstTs
@@ -30,8 +30,9 @@ func (l *Log) segmentAgeMs(s *segment, maxTimestampMs, nowMs int64) int64 {
 	return nowMs - s.createdMs
 }
 
-// RollIfOld seals the active segment if its first record was appended more than segment.ms ago. Otherwise only the next append would,
-// which may never come. The clock counts, so that old timestamps make no small segments, and future ones delay nothing.
+// RollIfOld seals the active segment if its first record was appended more than segment.ms ago.
+// Without this call, an idle log would never roll. It uses the clock instead of record timestamps,
+// so that old timestamps do not cause small segments, and future timestamps do not delay the roll.
 func (l *Log) RollIfOld() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,7 +45,8 @@ func (l *Log) RollIfOld() error {
 	return l.writeFailed(err)
 }
 
-// firstAppendMs is an estimate after a restart, when createdMs is the time of the last write.
+// firstAppendMs returns the time of the segment's first append. After a restart it is an estimate,
+// from the first timestamp and the file's modification time.
 func (s *segment) firstAppendMs() int64 {
 	switch {
 	case s.begunMs != 0:
@@ -104,11 +106,13 @@ func (l *Log) syncFirstName() error {
 	return nil
 }
 
-// onlyNames is an offset for Options.Flusher below which there is no record: only the names of a new log are to be synced.
+// onlyNames is a special offset for Options.Flusher. It requests only a sync of a new log's
+// directory.
 const onlyNames = 0
 
-// prepareRoll has the flusher call syncFirstNameEarly while the segment fills. In roll the appends would wait for it, and a busy disk takes
-// hundreds of milliseconds. before is the size of the segment before the last append. mu is held.
+// prepareRoll requests a background call of syncFirstNameEarly when the segment of a never flushed
+// log is one eighth full. Otherwise roll would do that sync, and block appends for hundreds of
+// milliseconds on a busy disk. before is the segment's size before the last append. mu is held.
 func (l *Log) prepareRoll(s *segment, before int64, cfg *Config) {
 	if mark := int64(cfg.SegmentBytes / 8); before < mark && s.written >= mark && l.flush.neverFlushed.Load() && l.o.Flusher != nil {
 		l.o.Flusher(l, onlyNames)
@@ -116,7 +120,7 @@ func (l *Log) prepareRoll(s *segment, before int64, cfg *Config) {
 }
 
 func (l *Log) syncFirstNameEarly() error {
-	l.structure.Lock() // the directory stays where it is
+	l.structure.Lock() // Keep the directory from being renamed.
 	defer l.structure.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return err
@@ -127,14 +131,15 @@ func (l *Log) syncFirstNameEarly() error {
 	return nil
 }
 
-// trimForRoll removes zeros after the records, and syncs that before there is a segment at the recovery point: after that, a
-// crash recovery does not read the old segment.
+// trimForRoll removes the preallocated zeros from the end of old. If the recovery point has already
+// reached base, it also syncs the file: once the new segment exists, recovery skips old, and would
+// not remove the zeros.
 func (l *Log) trimForRoll(old *segment, base int64) error {
 	if trimmed, err := old.trim(); err != nil || !trimmed || l.flush.point.Load() < base {
 		return err
 	}
 	if err := old.sync(false); err != nil {
-		old.tooLong = true // for the next try
+		old.tooLong = true // Make the next roll trim and sync again.
 		return l.syncFailed(err)
 	}
 	return nil
@@ -145,8 +150,9 @@ func (l *Log) sealForRoll(old *segment, base int64) error {
 		return err
 	}
 	if l.flush.point.Load() >= base {
-		// A recovery point at or above a segment's base offset says that the segments before it are on disk with their indexes.
-		// With flush.messages=1 the records are; this syncs the indexes.
+		// Recovery skips the segments that end at or below the recovery point, and trusts their
+		// indexes. Here the records are already flushed, as with flush.messages=1, so the indexes
+		// must be synced now.
 		if err := old.sync(true); err != nil {
 			return l.syncFailed(err)
 		}

@@ -5,16 +5,16 @@ import (
 	"sync"
 )
 
-// sealedTotals are running totals over the sealed segments of one list, so that questions about size and time need not visit them
-// all. They are computed on demand, and again for each new list.
+// sealedTotals caches prefix sums and maxima over the sealed segments of one published list, so
+// that queries by size or time need not visit every segment. The values are computed on demand.
 type sealedTotals struct {
 	of *[]*segment
 
 	summed sync.Once
 	bytes  []int64 // bytes[i] is the size of the segments before the i-th
 
-	mu        sync.Mutex // taken before a segment's
-	largestMs []int64    // largestMs[i] is the largest timestamp up to and including the i-th segment; as far as searches have come
+	mu        sync.Mutex // mu guards largestMs. It is taken before segment.mu.
+	largestMs []int64    // largestMs[i] is the largest timestamp in the segments 0 to i; filled lazily.
 }
 
 // totalsOf returns the totals of a list that was published.
@@ -30,7 +30,8 @@ func (l *Log) totalsOf(list *[]*segment) *sealedTotals {
 // sealedBytes returns the size of the sealed segments (*published)[from:to].
 func (l *Log) sealedBytes(published *[]*segment, from, to int) (n int64) {
 	list := *published
-	// With flush.messages=1 a sealed segment grows until the end offset has left it.
+	// With flush.messages=1, the published size of a sealed segment can still grow until the end
+	// offset has passed it, so it must not be cached yet.
 	if from >= to || l.end.Load() < list[len(list)-1].base {
 		for i := from; i < to; i++ {
 			n += list[i].size.Load()
@@ -47,8 +48,9 @@ func (l *Log) sealedBytes(published *[]*segment, from, to int) (n int64) {
 	return t.bytes[to] - t.bytes[from]
 }
 
-// olderThan returns how many sealed segments from the first on are known to have only timestamps below ts, and the largest of
-// those; -1 if there is none. It stops at a segment that cannot be read, and leaves the error to the caller who needs that segment.
+// olderThan returns how many leading sealed segments contain only timestamps below ts, and their
+// largest timestamp, or -1. It stops silently at an unreadable segment; a caller that needs that
+// segment gets the error when it reads it.
 func (t *sealedTotals) olderThan(ts int64) (n int, largestMs int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

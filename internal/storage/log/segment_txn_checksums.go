@@ -11,17 +11,23 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// gregor-txn-checksums, in the directory of a partition with transactions, has the checksums of transaction indexes that
-// were known to be right. A segment gets an entry when it is rolled, compacted or verified, and when the log is closed. Its last
-// entry counts. Entries are 20 bytes:
+// The file gregor-txn-checksums stores the checksums of a partition's verified transaction indexes,
+// so that they need not be compared with the batches after each restart. A segment gets an entry
+// when it is rolled, compacted or verified, and when the log is closed. The last entry for a
+// segment wins. An entry has 20 bytes:
 //
-//	int64 base offset, int64 size of the segment, uint32 crc32c of the index (0 without one) xor that of the last batch's header
+//	int64  base offset
+//	int64  size of the segment
+//	uint32 crc32c of the index (0 if there is none) XOR crc32c of the last batch's header
 //
-// The size alone does not identify a segment, which may have been truncated and filled again. The header of the last batch does: it has
-// the offset, the leader epoch and the checksum. Older versions leave that part out, so their entries and these do not match each other.
+// The size alone does not identify a segment, which may have been truncated and refilled. The last
+// header does, because it contains an offset, a leader epoch and a checksum. Older releases omit
+// the header's checksum, so their entries never match.
 //
-// The file only saves work. An entry is believed only if both the segment and the index match it. If it is lost or damaged, or
-// stale because Apache Kafka or an older version has run, the batches decide. So the file is never synced, and its errors are ignored.
+// An entry is used only if both the segment and the index match it. Otherwise the index is compared
+// with the batches. So a lost, damaged or stale file only costs time; it is never synced, and its
+// errors are ignored.
+
 const txnChecksumSize = 20
 
 type txnChecksum struct {
@@ -39,7 +45,8 @@ func decodeTxnChecksum(b [txnChecksumSize]byte) txnChecksum {
 	return txnChecksum{int64(binary.BigEndian.Uint64(b[:])), int64(binary.BigEndian.Uint64(b[8:])), binary.BigEndian.Uint32(b[16:])}
 }
 
-// loadTxnChecksums tells the segments of a log that is being opened which indexes are right. names are the files in its directory.
+// loadTxnChecksums assigns the saved checksums to the segments while the log is being opened. names
+// lists the log's directory.
 func (l *Log) loadTxnChecksums(list []*segment, names []fs.DirEntry) {
 	var b []byte
 	if hasFile(names, logfile.TxnChecksumFile) {
@@ -56,12 +63,13 @@ func (l *Log) loadTxnChecksums(list []*segment, names []fs.DirEntry) {
 		if s.savedTxns.segmentBytes != s.written {
 			s.savedTxns = txnChecksum{}
 		}
-		s.txn = txnIndex{verified: s.written == 0, saved: s.savedTxns} // an empty segment needs no entry
+		s.txn = txnIndex{verified: s.written == 0, saved: s.savedTxns} // An empty segment needs no saved checksum.
 	}
 }
 
-// useSavedChecksum takes the checksum of the index from the entry that the start has found. It comes before the first use of the
-// index, so that a start need not read all segments. mu is held.
+// useSavedChecksum derives the expected checksum of the transaction index from the entry that Open
+// has loaded. That needs the segment's last batch, so it is deferred until just before the index is
+// first used. mu is held.
 func (s *segment) useSavedChecksum() {
 	saved := s.txn.saved
 	s.txn.saved = txnChecksum{}
@@ -78,7 +86,8 @@ type headerSum struct {
 	sum uint32
 }
 
-// lastBatchSum returns the headerSum at a position; false if the batch cannot be read. mu is held.
+// lastBatchSum returns the checksum of the header of the batch that ends at position end, or false
+// if that header cannot be read. mu is held.
 func (s *segment) lastBatchSum(end int64) (uint32, bool) {
 	if end == 0 {
 		return 0, true
@@ -93,8 +102,8 @@ func (s *segment) lastBatchSum(end int64) (uint32, bool) {
 	return s.lastBatch.sum, true
 }
 
-// saveTxnChecksums adds the entries of some segments that the file lacks. When most entries are stale, it writes the file anew. mu
-// is held.
+// saveTxnChecksums appends the new or changed entries of the given segments to the file. It
+// rewrites the file when most of its entries are stale. mu is held.
 func (l *Log) saveTxnChecksums(segments ...*segment) {
 	var b []byte
 	for _, s := range segments {
@@ -133,14 +142,16 @@ func encodeTxnChecksums(list []*segment) (b []byte) {
 	return b
 }
 
-// txnChecksum returns the entry of a segment that has transactions and a verified index. The log's mutex is held.
+// txnChecksum returns the segment's entry for the checksum file. ok is false unless the segment has
+// transactions and a verified index. Log.mu is held.
 func (s *segment) txnChecksum() (_ txnChecksum, ok bool) {
 	if !s.trust.transactional.Load() && s.savedTxns.segmentBytes == 0 {
 		return txnChecksum{}, false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.txn.saved.segmentBytes == s.written && !s.txn.loaded { // nothing has changed since the start
+	// Neither the segment nor its index has been touched since Open.
+	if s.txn.saved.segmentBytes == s.written && !s.txn.loaded {
 		return s.savedTxns, true
 	}
 	s.useSavedChecksum()

@@ -18,12 +18,14 @@ type txnIndex struct {
 	loaded    bool
 	unwritten int  // number of entries at the end that are not yet in the file
 	dirty     bool // changed since the last sync
-	verified  bool // the list matches the batches; while it is not loaded: a file with the checksum sum does
-	sum       uint32
-	saved     txnChecksum // until useSavedChecksum
+	// verified is true if list is known to match the batches. While the list is not loaded, it
+	// means that the file can be trusted if its checksum equals sum.
+	verified bool
+	sum      uint32
+	saved    txnChecksum // saved is the entry that Open has loaded, until useSavedChecksum consumes it.
 }
 
-// checksum returns the crc32c of the file that has the list.
+// checksum returns the CRC-32C of the encoded index.
 func (x *txnIndex) checksum() uint32 {
 	if !x.loaded {
 		return x.sum
@@ -55,8 +57,9 @@ func (x *txnIndex) load(fsys vfs.FS, path string, base int64) error {
 	return nil
 }
 
-// ready loads the list before an abort marker is written, because add must not fail after that. A damaged file is emptied; its
-// entries are rebuilt before somebody uses them.
+// ready loads the index before an abort marker is written, because add must not fail after that
+// write. It empties a damaged file, and leaves the index unverified, so that it is rebuilt before
+// any reader uses it.
 func (x *txnIndex) ready(fsys vfs.FS, path string, base int64) error {
 	err := x.load(fsys, path, base)
 	if errors.Is(err, ErrCorrupt) {
@@ -67,8 +70,9 @@ func (x *txnIndex) ready(fsys vfs.FS, path string, base int64) error {
 	return err
 }
 
-// add appends an entry to the list and the file. After a temporary error, the file gets the entry with the next one or with the
-// next sync, and so before the recovery point passes it. A crash before that rebuilds the index.
+// add appends an entry to the list and to the file. It tolerates a temporary write error: the next
+// add or sync writes the entry, and until the segment is sealed and synced, recovery rebuilds its
+// index after a crash.
 func (x *txnIndex) add(fsys vfs.FS, path string, base int64, t logfile.AbortedTxn) error {
 	if err := x.ready(fsys, path, base); err != nil {
 		return err
@@ -90,7 +94,8 @@ func (x *txnIndex) write(fsys vfs.FS, path string) error {
 	has := len(x.list) - x.unwritten
 	b := logfile.EncodeTxnIndex(x.list[has:])
 	err := logio.UpdateFile(fsys, path, func(f vfs.File) error {
-		if has == 0 { // it may have old entries
+		// The file may still contain the entries from before a rebuild.
+		if has == 0 {
 			if err := f.Truncate(0); err != nil {
 				return err
 			}
@@ -135,7 +140,8 @@ func (x *txnIndex) sync(fsys vfs.FS, path string) error {
 	return nil
 }
 
-// overlapping adds the entries that a reader of [from, to) needs. done says that no later segment can have another.
+// overlapping appends to dst the aborted transactions that overlap the offsets [from, to). done is
+// true if no later segment can contain another such transaction.
 func (x *txnIndex) overlapping(dst []logfile.AbortedTxn, from, to int64) (_ []logfile.AbortedTxn, done bool) {
 	first, _ := slices.BinarySearchFunc(x.list, from, compareMarker)
 	for _, t := range x.list[first:] {
@@ -161,8 +167,8 @@ func (s *segment) loadTxns() error {
 	return s.txn.load(s.fs, s.path(logfile.TxnIndexSuffix), s.base)
 }
 
-// aborted adds a segment's entries that a reader of [from, to) needs. done says that no later segment can have another. Error:
-// errGone if the segment was deleted.
+// aborted loads the segment's transaction index, and returns the result of its method overlapping.
+// It returns errGone if the segment has been deleted.
 func (s *segment) aborted(dst []logfile.AbortedTxn, from, to int64) (_ []logfile.AbortedTxn, done bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,15 +12,16 @@ import (
 // The zeros are like those of Kafka's preallocate=true. They are removed when the segment is rolled and when the log is closed.
 // After a crash recovery removes them, ours and Kafka's, because no batch begins with zeros.
 const (
-	maxZeroBytes    = 256 << 10 // written at once
+	maxZeroBytes    = 256 << 10 // maxZeroBytes limits the zeros that are written ahead at once.
 	zeroBlock       = 4 << 10
-	maxZeroedAppend = 32 << 10 // for a larger append the file's metadata matters little
+	maxZeroedAppend = 32 << 10 // A larger append gains too little from the zeros.
 )
 
 var zeros [maxZeroBytes + zeroBlock]byte
 
-// zeroAhead writes zeros after the place of the next append, unless there are enough. It writes as many as the segment has
-// bytes, so that a segment with a few records stays small. The log's mutex is held.
+// zeroAhead writes zeros beyond the next append of the given size, unless that append fits into the
+// existing zeros. It at most doubles the file, rounded up to a block, so that a segment with few
+// records stays small. Log.mu is held.
 func (s *segment) zeroAhead(f vfs.File, bytes int, cfg *Config) error {
 	end := s.written + int64(bytes)
 	if cfg.FlushMessages != 1 || end <= s.zeroedTo || bytes > maxZeroedAppend {
@@ -34,7 +35,7 @@ func (s *segment) zeroAhead(f vfs.File, bytes int, cfg *Config) error {
 	if _, err := f.WriteAt(zeros[:to-end], end); err != nil {
 		s.zeroedTo = 0
 		if terr := f.Truncate(s.written); terr == nil && logio.IsNoSpace(err) {
-			return nil // there may be room for the records
+			return nil // The records may still fit without the zeros.
 		}
 		return err
 	}

@@ -68,7 +68,7 @@ func TestNoZerosAhead(t *testing.T) {
 	}
 }
 
-// After a crash the zeros are cut off without a word.
+// After a crash, recovery removes the zeros without a warning.
 func TestZerosAfterACrash(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)

@@ -11,14 +11,16 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// TruncateTo truncates the log so that it ends at an offset: a follower has records that its leader does not have. It removes
-// nothing if the log ends there or before, except leader epochs without records. If the offset is inside a batch, the whole
-// batch is removed, and the follower fetches it again. Below the local start the log becomes empty at its log start.
+// TruncateTo removes the records at and above offset, which a follower does when it has diverged
+// from its leader. If offset is inside a batch, the whole batch is removed. If the log ends at or
+// below offset, only leader epochs without records are removed. If offset is in the remote part,
+// the log becomes empty at its start offset.
 func (l *Log) TruncateTo(offset int64) error {
 	return l.truncateTo(offset, func(list []*segment) error { return l.truncateAndDrop(list, offset) })
 }
 
-// truncateTo locks the log, and calls remove with its segments if it has records from an offset on.
+// truncateTo locks the log, and calls remove with the segments if there are records at or above
+// offset.
 func (l *Log) truncateTo(offset int64, remove func(list []*segment) error) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -31,8 +33,8 @@ func (l *Log) truncateTo(offset int64, remove func(list []*segment) error) error
 		return fmt.Errorf("%w: cannot truncate %s to %d", ErrOffsetOutOfRange, l.dir, offset)
 	}
 	if offset >= l.next {
-		// A leader without appends in its epoch left an entry at the end. The epoch may belong to another leader, or to no
-		// other log.
+		// If this replica led an epoch without appending, an entry remains at the log end. Remove
+		// it, because the records fetched next may belong to an older epoch.
 		return l.writeFailed(l.epochs.truncateFromEnd(l.next))
 	}
 	return remove(*l.segments.Load())
@@ -45,10 +47,12 @@ func (l *Log) truncateAndDrop(list []*segment, offset int64) error {
 	return l.truncate(list, floor(list, offset), offset, l.dropSegments)
 }
 
-// truncateAll is a truncation that removes all segments. mu is held.
+// truncateAll removes all segments, and continues at offset. mu is held.
 //
-// The log cannot end inside its remote part, because the producers' state there is unknown. Nor may it start there: if it became the
-// leader, it would delete the remote records below. So it ends at its start, and its leader tells it where to continue.
+// A log with a remote part continues at no more than its start offset. It cannot end inside the
+// remote part, because the producer state there is unknown. Nor may it start there, because as the
+// leader it would delete the remote records below. The current leader later tells it where to
+// continue.
 func (l *Log) truncateAll(offset int64, drop func([]*segment) error) error {
 	if l.HasRemotePart() {
 		offset = min(offset, l.start.Load())
@@ -56,13 +60,17 @@ func (l *Log) truncateAll(offset int64, drop func([]*segment) error) error {
 	return l.restartAt(offset, drop)
 }
 
-// truncate begins with the steps that can fail with a temporary error. Until the checkpoint is lowered, the log is unchanged.
-// The i-th segment becomes the last one, and drop gets those after it. mu is held.
+// truncate cuts list[i] at offset, and removes the later segments through drop. It first does the
+// steps that can fail without changing any record, so that a temporary error there leaves the log
+// in use. mu is held.
 func (l *Log) truncate(list []*segment, i int, offset int64, drop func([]*segment) error) error {
 	position, end, last, err := list[i].positionOf(offset)
 	if err == nil {
 		end = max(end, min(offset, l.start.Load()))
 		l.noteGap(last, end)
+		// The checkpoint must be lowered before any file changes. New records will reuse the
+		// truncated offsets. Under the old recovery point, recovery would trust them without their
+		// having been synced, and would report a torn write among them as damage.
 		err = l.lowerPoint(end)
 	}
 	if err == nil {
@@ -82,14 +90,19 @@ func (l *Log) truncationNotBegun(err error) error {
 	return l.truncateFailed(err)
 }
 
-// truncateSegments truncates the i-th segment at a position, and removes the segments after it. The log then ends at end.
+// truncateSegments cuts list[i] at position, and removes the later segments, so that the log ends
+// at the offset end. The steps are ordered so that recovery after a crash finds a prefix of the old
+// log, which the follower then truncates again.
 func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop func([]*segment) error) error {
 	defer l.damage.rewrites.Add(1)
+	// Lower the offsets first, so that no new read reaches the bytes that are about to change. A
+	// read in progress detects the change through the revision, which the deferred call raises.
 	l.lowerEnd(end)
 	l.start.Store(min(l.start.Load(), end))
 	l.setSegments(list[:i+1])
-	// A snapshot proves that the records below it are on disk, see lostBefore. It is removed first: after a power failure it
-	// would prove that for segments that are removed here, and later for records that are not yet appended.
+	// A snapshot proves to recovery that no record below it was lost; see lostBefore. So the
+	// snapshots above end must be durably gone first. Otherwise a power failure could leave one
+	// that vouches for a gap among the removed segments, or for records that are appended later.
 	snapshots := l.forgetSnapshots(func(offset int64) bool { return offset > end })
 	if err := l.removeSnapshotFiles(snapshots); err != nil {
 		return err
@@ -99,12 +112,14 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 			return err
 		}
 	}
-	// The last first: a crash must not leave a hole.
+	// Remove the last segment first, so that a kill leaves no hole.
 	later := slices.Clone(list[i+1:])
 	slices.Reverse(later)
 	if err := drop(later); err != nil {
 		return err
 	}
+	// The removals must be durable before the file is cut. Otherwise a power failure could bring
+	// back a diverged segment behind the records that are appended next.
 	if len(later) > 0 {
 		if err := l.fs.SyncDir(l.dir); err != nil {
 			return err
@@ -114,6 +129,9 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 		return err
 	}
 	l.unmarkTruncation()
+	// Trim the epochs after the records. Open drops epochs beyond the log end, whereas records that
+	// outlived their epochs would seem to belong to an older epoch, which could hide the
+	// divergence.
 	if err := l.epochs.truncateFromEnd(end); err != nil {
 		return err
 	}
@@ -124,9 +142,12 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 	return l.lowerRemoteNote()
 }
 
-// lowerPoint lowers the recovery point, also in the checkpoint: otherwise, after a crash, the next appended records would count
-// as flushed. A recovery point that is too low is harmless. mu is held.
+// lowerPoint lowers the recovery point and the compaction progress to end, in memory and in the
+// checkpoints. Values that are too low are harmless, so the truncation may still fail afterwards.
+// mu is held.
 func (l *Log) lowerPoint(end int64) error {
+	// This keeps a running flush from raising the recovery point again, and stops a running
+	// compaction.
 	l.truncations++
 	l.flush.lower(end)
 	if l.compactedTo.Load() > end {
@@ -138,7 +159,8 @@ func (l *Log) lowerPoint(end int64) error {
 	return nil
 }
 
-// lowerEnd lowers all other offsets that lie after the new end. mu is held.
+// lowerEnd sets the log end offset, and caps the high watermark and the other offsets in memory at
+// it. mu is held.
 func (l *Log) lowerEnd(end int64) {
 	l.next = end
 	l.end.Store(min(l.end.Load(), end))
@@ -153,8 +175,9 @@ func (l *Log) lowerEnd(end int64) {
 	}
 }
 
-// positionOf finds the batch that holds an offset, or the first one after it. It returns its position, where the log ends after
-// a truncation there, and the offset after the last remaining record of the segment. The last two differ in a compacted log.
+// positionOf finds the first batch that ends at or after offset. It returns that batch's position,
+// the log end offset after a truncation there, and the offset after the last record before that
+// position. end and last differ if compaction has left a gap.
 func (s *segment) positionOf(offset int64) (position, end, last int64, err error) {
 	end, last = offset, s.base
 	position, err = s.headersNear(offset-1, s.writtenBytes(), func(b record.Batch) bool {
@@ -187,10 +210,12 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	return l.restartAt(offset, l.dropSegments)
 }
 
-// restartAt gives all segments to drop, and replaces them with an empty one. mu is held.
+// restartAt removes all segments through drop, and continues with an empty segment at offset. mu is
+// held.
 func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	list := *l.segments.Load()
-	// Records below the offset are valid, so what a power failure leaves of them must have no hole. That takes the order of replaceAll.
+	// Segments below offset that reappear after a power failure would be served, so they must not
+	// have a hole. Only the slower order of replaceAll guarantees that.
 	mayLeaveHole := offset > list[0].base && len(list) > 1
 	if l.remote.possible.Load() || mayLeaveHole {
 		return l.replaceAll(RemoteState{Start: offset, End: offset}, nil, nil, drop)
@@ -234,7 +259,7 @@ func (l *Log) truncateFailed(err error) error {
 	return l.Err()
 }
 
-// reloadProducers restores the producers' state at a lower end of the log. mu is held.
+// reloadProducers rebuilds the producer state after a truncation to end. mu is held.
 func (l *Log) reloadProducers(end int64) error {
 	if err := l.removeSnapshots(func(offset int64) bool { return offset > end }); err != nil {
 		return err
@@ -267,7 +292,8 @@ func (l *Log) restoreProducers(end, highWatermark int64) error {
 	return l.replayProducers(from, end)
 }
 
-// findUnreplicated finds the transactions that ended between two offsets.
+// findUnreplicated replays the log from an earlier snapshot to find the transactions that ended
+// between highWatermark and end, and adds them to the producer state.
 func (l *Log) findUnreplicated(highWatermark, end int64) error {
 	state := l.producers
 	l.producers = producer.Table{}
@@ -313,7 +339,9 @@ func (s *segment) positionNear(offset int64) int64 {
 	return s.idx.Lookup(offset - s.base)
 }
 
-// walkBatches is walkHeaders for the bytes below limit. It needs no lock.
+// walkBatches calls do with the header of each batch that overlaps the offsets [from, end) and lies
+// below the position limit. That includes a batch that begins before from: the log start offset may
+// be inside a batch whose transaction is still open. The caller need not hold Log.mu.
 func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
 	f, err := s.acquire()
 	if err != nil {
@@ -332,7 +360,8 @@ func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *
 			return nil
 		}
 		if b.NextOffset() > from {
-			if pos < own { // written by an earlier process: it may be damaged
+			// These bytes are not verified yet, so check the checksum.
+			if pos < own {
 				if b, _, err = w.Check(pos, limit); err != nil {
 					return corruptBatch(s, err)
 				}
@@ -349,8 +378,8 @@ func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *
 // gap is a range of offsets without records.
 type gap struct{ from, to int64 }
 
-// noteGap stores the gap at the end of a truncated log. It is called before the truncation lowers the recovery point. mu is
-// held.
+// noteGap records that a truncated log has no records in [from, to), just below its end offset. It
+// must be called before the truncation lowers the recovery point. mu is held.
 func (l *Log) noteGap(from, to int64) {
 	if g := l.gap.Load(); g != nil && l.RecoveryPoint() <= g.to {
 		from = min(from, g.from)
@@ -358,7 +387,8 @@ func (l *Log) noteGap(from, to int64) {
 	l.gap.Store(&gap{from, to})
 }
 
-// beforeGap lowers an offset in the gap that a truncation left to the end of the last record.
+// beforeGap returns offset, or the end of the last record if offset lies in the gap that a
+// truncation has left.
 //
 // After a truncation inside a gap of a compacted log, the records end before the log end offset,
 // and a restart would continue at the end of the records. If the checkpointed recovery point lay

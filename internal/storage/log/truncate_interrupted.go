@@ -10,15 +10,19 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A process may be killed after a truncation has cut a file, and before it has synced that. The next start sees the short file in the
-// page cache, and does not sync what only a kill has left. A later power failure would bring the removed records back, even between
-// new ones. So an empty file says that a truncation runs, and a start that finds it makes up for the syncs.
+// truncatingFile is an empty file that exists while a truncation runs. If Open finds it, Open does
+// the truncation's syncs.
 //
-// The file itself needs no sync: after a power failure the start sees what is on disk. Its suffix makes any start remove it.
+// A process may be killed after it has cut a file, but before it has synced the file. The next
+// process sees the short file in the page cache, and normally syncs nothing after a mere kill. A
+// later power failure could then bring back the removed records, even between new ones.
+//
+// The marker itself needs no sync, because after a power failure Open sees the real content of the
+// disk. Its .tmp suffix makes every release remove it.
 const truncatingFile = "gregor-truncating" + vfs.TmpSuffix
 
-// markTruncation is called before a truncation changes a file. A disk that has no room even for an empty file must not stop the
-// truncation that frees it.
+// markTruncation creates truncatingFile, before a truncation changes any segment. It ignores a full
+// disk, which must not prevent the truncation that frees space.
 func (l *Log) markTruncation() error {
 	f, err := l.fs.Create(filepath.Join(l.dir, truncatingFile))
 	if logio.IsNoSpace(err) {
@@ -30,13 +34,15 @@ func (l *Log) markTruncation() error {
 	return f.Close()
 }
 
-// unmarkTruncation is called when the truncation is on disk.
+// unmarkTruncation removes truncatingFile once the truncation is durable.
 func (l *Log) unmarkTruncation() {
-	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, truncatingFile)) // a mark that stays costs the next start two syncs
+	// A leftover marker only costs the next Open two syncs.
+	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, truncatingFile))
 }
 
-// syncInterruptedTruncation syncs what a truncation of the last process has done. names are the files in the log's directory, sorted.
-// A truncation cuts a file only after it has removed all later segments.
+// syncInterruptedTruncation makes the changes of a truncation durable that a kill has interrupted.
+// names is the sorted listing of the log's directory. Only the last segment needs a sync, because a
+// truncation removes all later segments before it cuts a file.
 func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 	if !hasFile(names, truncatingFile) {
 		return nil
@@ -52,10 +58,12 @@ func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 	return nil
 }
 
-// settingAsideFile says that a truncation is setting whole segments aside. A truncation first lowers the recovery point and removes the
-// snapshots, so after a power failure the gaps of a compaction look like lost records. The start then sets aside what follows a gap,
-// and does not delete it. The file stays until such a truncation has ended or the broker has stopped cleanly, because
-// the power may fail again.
+// settingAsideFile is an empty file that exists while a truncation sets whole segments aside.
+//
+// A truncation first lowers the recovery point and removes snapshots. After a power failure at that
+// point, gaps from compaction look like lost records, and recovery would delete the segments after
+// them. With this marker, recovery sets these segments aside instead. The power may fail again, so
+// the marker stays until such a truncation completes or the broker has stopped cleanly.
 const settingAsideFile = "gregor-setting-aside"
 
 func (l *Log) markSettingAside() error {
@@ -66,7 +74,8 @@ func (l *Log) markSettingAside() error {
 }
 
 func (l *Log) unmarkSettingAside() {
-	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, settingAsideFile)) // a mark that stays only keeps more records
+	// A leftover marker only makes recovery keep more records.
+	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, settingAsideFile))
 }
 
 func (l *Log) wasSettingAside() bool { return vfs.Exists(l.fs, filepath.Join(l.dir, settingAsideFile)) }

@@ -12,25 +12,30 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A follower removes what its leader does not have. If those records were committed, the leader is an empty or an older copy,
-// and this replica may have the last one. So the truncation keeps them, as segment files in a directory that is set aside.
+// A follower removes the records that its leader lacks. If these records were committed, the leader
+// has an empty or outdated log, and this replica may hold their last copy. So the truncation sets
+// them aside, as segment files in a separate directory.
 //
-// The records below the high watermark are committed. After a stop that was not clean, the high watermark comes from a
-// checkpoint that may be seconds old, so all records that the start found may be committed: they are unconfirmed, until the
-// high watermark passes them. A follower that can prove from the metadata that they were never committed uses TruncateTo instead.
+// Records below the high watermark are committed. After a crash, the high watermark comes from a
+// checkpoint that may be seconds old, so any recovered record may be committed. Such records are
+// "unconfirmed" until the high watermark passes them. A follower that can prove from the metadata
+// that they were never committed uses TruncateTo instead.
 
-// TruncateAndKeep is TruncateTo, but sets aside what it removes if any of that may be committed. reason is for the operator.
-// If the disk has no space for that, the error is ErrNoSpace, and the log stays as it is.
+// TruncateAndKeep is like TruncateTo, but sets the removed records aside if any of them may be
+// committed. reason is shown to the operator. If the disk has no room for that, it returns
+// ErrNoSpace and leaves the log unchanged.
 func (l *Log) TruncateAndKeep(offset int64, reason string) error {
 	return l.truncateKeepingBelow(offset, reason, func() int64 { return max(l.highWatermark.Load(), l.unconfirmed.Load()) })
 }
 
-// TruncateAndKeepAll is TruncateAndKeep, but also sets aside records that were acknowledged only with acks=1.
+// TruncateAndKeepAll is like TruncateAndKeep, but also sets aside uncommitted records, which may
+// have been acknowledged with acks=1.
 func (l *Log) TruncateAndKeepAll(offset int64, reason string) error {
 	return l.truncateKeepingBelow(offset, reason, l.end.Load)
 }
 
-// truncateKeepingBelow sets aside what it removes if any of that is below a limit, which it asks for with mu held.
+// truncateKeepingBelow truncates the log, and sets the removed records aside if any of them is
+// below limit(). It calls limit with mu held.
 func (l *Log) truncateKeepingBelow(offset int64, reason string, limit func() int64) error {
 	return l.truncateTo(offset, func(list []*segment) error {
 		if max(offset, l.start.Load()) >= limit() {
@@ -40,10 +45,12 @@ func (l *Log) truncateKeepingBelow(offset int64, reason string, limit func() int
 	})
 }
 
-// Unconfirmed reports whether the log has records above its high watermark that may be committed all the same.
+// Unconfirmed reports whether records above the high watermark may be committed, because the high
+// watermark comes from a checkpoint before a crash.
 func (l *Log) Unconfirmed() bool { return l.unconfirmed.Load() > l.highWatermark.Load() }
 
-// truncateAndKeep copies the removed part of the segment that stays, and renames the segments that go. mu is held.
+// truncateAndKeep truncates the log, and sets the removed records aside. It copies the tail of the
+// segment that is cut, and moves the later segments. mu is held.
 func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) error {
 	i, position, first := floor(list, offset), int64(0), offset
 	if i >= 0 {
@@ -52,13 +59,17 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 			return l.truncationNotBegun(err)
 		}
 	}
-	// The first segment of a log with a remote part stays, even if it is empty: the log ends there.
+	// A log with a remote part keeps its first segment even if it becomes empty, because that
+	// segment marks where the remote part ends.
 	split := position > 0 || i == 0 && l.HasRemotePart()
-	if !split && i >= 0 { // the whole segment goes
+	// The cut is at the start of list[i], so the whole segment can be moved.
+	if !split && i >= 0 {
 		offset = max(first, min(offset, l.start.Load()))
 		i--
 	}
 	end := l.next
+	// The directory and the copied tail are durable before the log changes. So after a crash at any
+	// point, each record is in the log, in the new directory, or in both.
 	aside := l.newAsideDir()
 	err := aside.create(logfile.AsideNote{Reason: reason, LogStartOffset: l.start.Load(), HighWatermark: l.highWatermark.Load()}, list[i+1:])
 	if err == nil && split {
@@ -77,7 +88,9 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 	} else {
 		err = l.truncate(list, i, offset, aside.take)
 	}
-	if err != nil && l.Err() == nil { // the log is unchanged
+	// If the log is still online, the truncation has not begun, and the copy is not needed. If it
+	// went offline, the directory may hold the only copy, and must stay.
+	if err != nil && l.Err() == nil {
 		aside.discard()
 		return err
 	}
@@ -99,8 +112,9 @@ func (l *Log) newAsideDir() asideDir {
 	return asideDir{l: l, path: logfile.NewRetiredPath(filepath.Dir(l.dir), l.Name(), logfile.StrayDirSuffix)}
 }
 
-// create makes the directory, and syncs the segments that take will move into it. The note is on disk before the topic id, so
-// that a part of a log is never taken for a stray log that can come back.
+// create creates the directory, and syncs the segments that take will move into it. It writes the
+// note before the topic id, because a directory with an id and no note would count as a complete
+// stray log, and could be restored.
 func (a asideDir) create(note logfile.AsideNote, whole []*segment) error {
 	l := a.l
 	for _, s := range whole {
@@ -124,13 +138,14 @@ func (a asideDir) create(note logfile.AsideNote, whole []*segment) error {
 // copyBytes is how much copyFrom reads and writes at a time.
 const copyBytes = 1 << 20
 
-// copyFrom copies the batches of a segment from a position on, as a segment with a base offset.
+// copyFrom durably copies the batches of s from position on into a new segment with the given base
+// offset.
 func (a asideDir) copyFrom(s *segment, position, base int64) error {
 	bytes := s.writtenBytes() - position
 	if bytes <= 0 {
 		return nil
 	}
-	// Otherwise each try would fill the disk for the other logs.
+	// Check the space first, or every retry would briefly fill the disk for the other logs.
 	if free, _, err := a.l.fs.FreeBytes(a.path); err == nil && free < bytes {
 		return fmt.Errorf("%w: %d bytes are needed", ErrNoSpace, bytes)
 	}
@@ -151,8 +166,8 @@ func (a asideDir) copyFrom(s *segment, position, base int64) error {
 	return to.Commit()
 }
 
-// take is dropSegments, but moves the records here. The last segment goes first, so that a crash leaves no hole in the log. The
-// new names are on disk before the caller syncs the removal of the old ones.
+// take is like Log.dropSegments, but moves the .log files into the directory. It moves the last
+// segment first, so that a kill leaves no hole in the log.
 func (a asideDir) take(list []*segment) error {
 	if len(list) == 0 {
 		return nil
@@ -165,16 +180,21 @@ func (a asideDir) take(list []*segment) error {
 			return err
 		}
 	}
+	// Sync the new names before the caller syncs the removal of the old names, so that a power
+	// failure cannot lose both.
 	if err := a.l.fs.SyncDir(a.path); err != nil {
 		return err
 	}
 	return a.l.dropSegments(list)
 }
 
-// discard removes the directory while the log still has all its records.
+// discard removes the directory. It may be called only while the log still contains all the
+// records.
 func (a asideDir) discard() {
-	if a.l.fs.RemoveAll(a.path) != nil { // without a free descriptor
+	// RemoveAll needs a free descriptor, but a rename does not. The next start removes a -delete
+	// directory.
+	if a.l.fs.RemoveAll(a.path) != nil {
 		name := a.l.Name()
-		_ = a.l.fs.Rename(a.path, logfile.NewRetiredPath(filepath.Dir(a.path), name, logfile.DeleteDirSuffix)) // for the next start
+		_ = a.l.fs.Rename(a.path, logfile.NewRetiredPath(filepath.Dir(a.path), name, logfile.DeleteDirSuffix))
 	}
 }

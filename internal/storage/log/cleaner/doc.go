@@ -1,9 +1,14 @@
-// Package cleaner is the part of compaction that knows records and no files: which offset each key has last, which
-// transactions were aborted, and what is left of a batch. Package log reads the segments, writes the new ones and puts
-// them in place.
+// Package cleaner decides which records compaction keeps. It tracks the latest offset of each key
+// and the aborted transactions, and filters batches. It accesses no files: package log reads the
+// segments, passes their batches to a [Filter] in order, and installs the result.
 //
-// The rules are those of Apache Kafka's log cleaner: a record is kept if its key has no later one in the part of the log
-// that the offset map was made of; a tombstone, and the marker of a transaction of which nothing else is left, stays until
-// its delete horizon has passed (KIP-534); the records of an aborted transaction are removed; the last batch of a producer that may
-// still write is kept without records, for its sequence number. Offsets never change.
+// The rules are those of Apache Kafka's log cleaner:
+//
+//   - A record is kept unless the [OffsetMap] has a later record with the same key.
+//   - The records of an aborted transaction are removed.
+//   - A tombstone, or the marker of a transaction with no records left, is kept until its delete
+//     horizon has passed (KIP-534).
+//   - The last batch of an active producer is kept, if necessary without records, to preserve its
+//     sequence number.
+//   - Offsets never change.
 package cleaner

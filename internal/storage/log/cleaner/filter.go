@@ -8,34 +8,38 @@ import (
 
 // Producer is a producer that may still write. Its last batch is kept.
 type Producer struct {
-	Epoch      int16
-	LastOffset int64 // of its last batch of data; -1 if there is none, then its last marker is kept
+	Epoch int16
+	// LastOffset is the last offset of the producer's last data batch. If it is -1, the producer's
+	// markers of the current epoch are kept instead.
+	LastOffset int64
 }
 
-// Filter returns what compaction keeps of each batch. The batches must come in order, from the log's beginning on.
+// Filter removes obsolete records from batches. It must see the batches in order, from the start of
+// the log.
 type Filter struct {
 	Map          *OffsetMap
 	Transactions *Transactions
-	Producers    map[int64]Producer // by id
+	Producers    map[int64]Producer // Producers holds the active producers by id.
 
 	NowMs             int64
 	DeleteRetentionMs int64 // delete.retention.ms: how long tombstones and markers are kept
-	Level             int   // of compression; 0: the codec's default
+	Level             int   // Level is the compression level, or 0 for the codec's default.
 
 	Stats Stats
 
 	builder *record.Builder
-	keep    []bool // for each record of the current batch
+	keep    []bool // keep[i] is true if record i of the current batch is kept.
 }
 
 // Stats counts the records of a cleaning.
 type Stats struct {
 	ReadRecords, KeptRecords int64
-	InvalidRecords           int64 // without a key
+	InvalidRecords           int64 // InvalidRecords counts the records removed for having no key.
 }
 
-// Batch returns what is kept of a batch: the batch itself, a new one with the same offsets, which is valid until the next call,
-// or nil. For a damaged batch it returns the error of Batch.Records.
+// Batch filters one batch. It returns b if nothing changes, nil if nothing remains, and otherwise a
+// new batch with the same offsets, which is valid until the next call. It returns an error if the
+// records cannot be decoded.
 func (f *Filter) Batch(b record.Batch) (record.Batch, error) {
 	discard, emptyMarker := false, false
 	if b.IsControl() {
@@ -61,7 +65,8 @@ func (f *Filter) Batch(b record.Batch) (record.Batch, error) {
 	return f.rest(b, emptyMarker, keepEmpty)
 }
 
-// lastOfProducer reports whether a batch has a producer's last sequence number, or its epoch.
+// lastOfProducer reports whether b must be kept to preserve an active producer's last sequence
+// number or epoch.
 func (f *Filter) lastOfProducer(b record.Batch) bool {
 	p, known := f.Producers[b.ProducerID()]
 	switch {
@@ -73,7 +78,7 @@ func (f *Filter) lastOfProducer(b record.Batch) bool {
 	return b.IsControl() && b.ProducerEpoch() == p.Epoch
 }
 
-// rest filters the records of a batch.
+// rest filters the individual records of a batch that is not discarded as a whole.
 func (f *Filter) rest(b record.Batch, emptyMarker, keepEmpty bool) (record.Batch, error) {
 	kept, tombstones, last := 0, false, b.BaseOffset()-1
 	f.keep = f.keep[:0]

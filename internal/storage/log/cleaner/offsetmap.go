@@ -13,28 +13,29 @@ type OffsetMap struct {
 	slots []slot
 	size  int
 	limit int   // largest number of keys
-	last  int64 // the last offset that it covers; -1 if none
+	last  int64 // last is the result of LastOffset.
 
-	// replaced has a bit for each offset from first on, as far as it reaches: Put has seen a later record of its key. That saves
-	// these records a second search in slots, which is much larger than the processor's cache.
+	// replaced is a bitmap over the offsets from first on. A bit is set if Put has seen a later
+	// record with the same key. For offsets within the bitmap, Superseded avoids a lookup in slots,
+	// which is much larger than the CPU cache.
 	replaced []byte
 	first    int64
 }
 
 type slot struct {
 	hash [2]uint64
-	next int64 // the key's last offset, and one more; 0: empty
+	next int64 // next is the key's last offset plus one, or 0 for an empty slot.
 }
 
 const (
-	slotBytes = 24 + 1 // with a byte of replaced
+	slotBytes = 24 + 1 // slotBytes is the size of a slot plus its byte in the bitmap.
 
 	// MinMapKeys is the smallest capacity of a map.
 	MinMapKeys = 8
 )
 
-// NewOffsetMap returns a map for up to keys keys, or as many as fit into the bytes with the load factor (0 to 1, see
-// log.cleaner.io.buffer.load.factor).
+// NewOffsetMap returns a map for the given number of keys, or for as many as fit into the given
+// bytes. loadFactor is log.cleaner.io.buffer.load.factor, between 0 and 1.
 func NewOffsetMap(keys int64, bytes int64, loadFactor float64) *OffsetMap {
 	if !(loadFactor > 0 && loadFactor <= 1) {
 		loadFactor = 0.9
@@ -56,7 +57,7 @@ func (m *OffsetMap) Bytes() int64 { return int64(len(m.slots)) * slotBytes }
 // LastOffset returns the last offset that the map covers: all records up to there were added. It is -1 at first.
 func (m *OffsetMap) LastOffset() int64 { return m.last }
 
-// Cover says that all records up to an offset were added.
+// Cover records that all keys up to and including offset have been added.
 func (m *OffsetMap) Cover(offset int64) { m.last = max(m.last, offset) }
 
 // find returns the slot of a key, or the empty one where it belongs.
@@ -108,7 +109,8 @@ func (m *OffsetMap) Superseded(key []byte, offset int64) bool {
 	return offset < m.Get(key)
 }
 
-// replacedBit returns the place of an offset in replaced; nil if it has none.
+// replacedBit returns the byte and the mask for offset in the bitmap. b is nil if offset is outside
+// the bitmap.
 func (m *OffsetMap) replacedBit(offset int64) (b *byte, bit byte) {
 	if i := uint64(offset - m.first); i/8 < uint64(len(m.replaced)) {
 		return &m.replaced[i/8], 1 << (i % 8)

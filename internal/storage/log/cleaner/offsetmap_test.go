@@ -7,7 +7,7 @@ import (
 	"gregor/test/kit"
 )
 
-// Records before the map, within the reach of its bits, and beyond them.
+// The test covers offsets below the map, within its bitmap, and beyond the bitmap.
 func TestSuperseded(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	random := rand.New(rand.NewPCG(kit.Seed(), 2))

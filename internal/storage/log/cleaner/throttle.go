@@ -9,21 +9,22 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// Throttle limits the rate of reads and writes of all cleanings of a node together.
+// Throttle limits the combined I/O rate of the goroutines that share it.
 type Throttle struct {
 	rate func() float64 // bytes per second; 0 or less: no limit
 
 	mu   sync.Mutex
-	free time.Time // earliest time of the next bytes
+	free time.Time // free is the earliest time at which the next Wait may return.
 }
 
 // NewThrottle returns a throttle. It calls rate each time, so the rate may change.
 func NewThrottle(rate func() float64) *Throttle { return &Throttle{rate: rate} }
 
-// maxWait limits one wait, so that a higher rate takes effect soon.
+// maxWait is the interval at which a long Wait checks whether the limit has been lifted.
 const maxWait = time.Second
 
-// Wait returns when n more bytes are within the rate. Error: that of ctx.
+// Wait blocks until n more bytes are within the rate, or until ctx ends. It returns ctx.Err(). A
+// nil Throttle never blocks.
 func (t *Throttle) Wait(ctx context.Context, n int) error {
 	if t == nil {
 		return ctx.Err()

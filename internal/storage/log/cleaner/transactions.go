@@ -15,15 +15,15 @@ type Aborted struct {
 // Transactions tracks the transactions while the batches of a log are read in order: which batches were aborted, and which
 // markers are no longer needed.
 type Transactions struct {
-	waiting   []Aborted                 // not yet begun, by first offset
-	aborted   map[int64]*ongoingAborted // by producer id
+	waiting   []Aborted                 // waiting holds the aborted transactions not reached yet, by first offset.
+	aborted   map[int64]*ongoingAborted // aborted holds the aborted transactions in progress, by producer id.
 	committed map[int64]struct{}        // producers with a batch of a committed transaction
 	kept      []Aborted                 // transactions whose marker is kept, for the new transaction index
 }
 
 type ongoingAborted struct {
 	txn  Aborted
-	seen bool // a batch of it still exists
+	seen bool // seen is true if the log still contains a batch of the transaction.
 }
 
 // NewTransactions returns the state for the beginning of a log.
@@ -72,8 +72,9 @@ func (t *Transactions) RolledBack(b record.Batch) bool {
 	return false
 }
 
-// Ended reports whether all records of a control batch's transaction are gone. It returns false for an empty control batch,
-// which is what remains of a marker, and for one that is no transaction marker, which must stay.
+// Ended processes a control batch, and reports whether no records of its transaction remain. It
+// returns true for a control batch that an earlier compaction has emptied. It returns false for a
+// control record that is not a transaction marker, because such a record must be kept.
 func (t *Transactions) Ended(b record.Batch) (empty bool, err error) {
 	t.begin(b.LastOffset())
 	for r, err := range b.Records() {

@@ -20,28 +20,30 @@ type background struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
-	begun  chan struct{} // closed when OpenDirs has succeeded
+	begun  chan struct{} // closed when Open has succeeded
 
 	mu      sync.Mutex
 	stopped bool
 
-	flushMs  atomic.Bool  // a log has or had a flush.ms; until then flushDue need not visit the logs
-	sweeping atomic.Int32 // directories whose sweepers are at work
+	flushMs  atomic.Bool  // flushMs is true once any log has had a flush.ms, and enables flushDue.
+	sweeping atomic.Int32 // sweeping counts the directories that are closing idle files right now.
 
-	periodic []*periodic // when stepped
+	periodic []*periodic // periodic holds the tasks for Step. It is used only with Options.Stepped.
 }
 
 // dirWork is the background work of one directory.
 type dirWork struct {
 	wg   sync.WaitGroup
-	turn chan struct{} // full while work of inTurn runs
+	turn chan struct{} // turn is the semaphore that serializes the work of inTurn.
 
-	removes []removal          // not sorted; guarded by background.mu
+	removes []removal          // removes holds the scheduled removals, unsorted. background.mu guards it.
 	flushes map[*log.Log]int64 // the logs to flush soon, and up to which offset; guarded by background.mu
 
 	wakeRemover, wakeFlusher, wakeSweeper chan struct{}
 
-	provisional int // logs without their topics' settings at the last retention check; only that check uses it
+	// provisional is the number of logs that lacked their topic's settings at the last retention
+	// check. Only that check uses it.
+	provisional int
 }
 
 // periodic is a task that [Dirs.Step] repeats.
@@ -120,8 +122,8 @@ func (b *background) beginIn(dir *logDir) {
 	b.every(dir, o.ProducerCheckInterval, func() { b.eachLog(dir, func(l *log.Log) { l.Maintenance().ExpireProducers() }) })
 }
 
-// awaitBegin waits until OpenDirs has succeeded, and returns false if it has failed. A stepped task runs on its caller's
-// goroutine, so it does not wait.
+// awaitBegin waits until Open has finished, and reports whether it succeeded. With Options.Stepped
+// it returns true at once, because the task runs on the goroutine of Open itself.
 func (b *background) awaitBegin() bool {
 	if b.d.o.Stepped {
 		return true
@@ -153,10 +155,12 @@ func (b *background) runAmong(wg *sync.WaitGroup, do func()) {
 	}
 }
 
-// runIn is run for work that needs only the disk of one directory.
+// runIn is like run, but for work that touches only one directory. Close waits for such work
+// separately for each directory.
 func (b *background) runIn(dir *logDir, do func()) { b.runAmong(&dir.work.wg, do) }
 
-// inTurn is runIn for work that reads much: only one runs at a time on a disk. The work must end when its context does.
+// inTurn is like runIn, but runs only one such function at a time in each directory. It is meant
+// for work that reads a lot. work must return when its context ends.
 func (b *background) inTurn(dir *logDir, work func(context.Context)) {
 	b.runIn(dir, func() {
 		select {
@@ -184,7 +188,7 @@ func (b *background) stop() {
 	}
 }
 
-// every runs work of a directory in each interval. dir may be nil when the directories are stepped.
+// every calls do once per interval. dir may be nil only with Options.Stepped.
 func (b *background) every(dir *logDir, interval time.Duration, do func()) {
 	b.repeat(dir, interval, func() time.Duration {
 		do()
@@ -192,7 +196,8 @@ func (b *background) every(dir *logDir, interval time.Duration, do func()) {
 	})
 }
 
-// repeat runs work after the time first. The work returns the time from its start to that of its next run.
+// repeat calls do after the delay first, and then repeatedly. do returns the interval from the
+// start of this call to the start of the next.
 func (b *background) repeat(dir *logDir, first time.Duration, do func() time.Duration) {
 	if b.d.o.Stepped {
 		b.periodic = append(b.periodic, &periodic{b.d.o.Clock().Add(first), do})
@@ -241,12 +246,14 @@ func (b *background) saveIndexes(dir *logDir) {
 	})
 }
 
-// saveFollowedStarts prepares the checkpoint of the log starts, which counts only as far as the leader epochs confirm it.
+// saveFollowedStarts writes the leader epochs of followers whose log start offset has moved. It
+// must precede the checkpoint of the start offsets, because log.Open trusts that checkpoint only as
+// far as the epochs confirm it.
 func (b *background) saveFollowedStarts(dir *logDir) {
 	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().SaveFollowedStart()) })
 }
 
-// retention deletes old segments, and returns when to do so again.
+// retention deletes the old segments of a directory, and returns the delay until the next check.
 func (b *background) retention(dir *logDir) (next time.Duration) {
 	b.d.reviewSoon(dir)
 	logs, provisional := 0, 0
@@ -265,14 +272,17 @@ func (b *background) retention(dir *logDir) (next time.Duration) {
 		b.d.slog.Info("retention and compaction wait for the settings of topics", "logs", provisional, "dir", dir.path)
 	}
 	dir.work.provisional = provisional
-	if logs > 0 && provisional == logs { // the broker still waits for the metadata, so this was not the first check yet
+	// If no log has its settings, the broker is still waiting for the metadata. Check again soon,
+	// instead of after a whole interval.
+	if logs > 0 && provisional == logs {
 		return min(max(b.d.o.InitialTaskDelay, time.Second), b.d.o.RetentionCheckInterval)
 	}
 	return b.d.o.RetentionCheckInterval
 }
 
-// minIdle is the shortest time after which a segment counts as idle. An idle one is synced and closed, and its next reader verifies it
-// again, so a short log.retention.check.interval.ms must not decide that.
+// minIdle is the shortest time after which an unused segment counts as idle. An idle segment is
+// synced and closed, and must be verified again on its next read, so a short
+// log.retention.check.interval.ms must not shorten this time.
 const minIdle = 10 * time.Second
 
 // releaseIdle releases the segments that were not used since its last call.
@@ -294,7 +304,9 @@ func (b *background) sweeper(dir *logDir) {
 		for round := 0; round < 2 && files.NearLimit(); round++ {
 			b.sweep(dir)
 		}
-		// Those who are woken in vain ask for the next sweep at once, which would spin while a slower disk has the open files.
+		// Wake the goroutines that wait for a descriptor only if one is free, or if this was the
+		// last running sweep. Otherwise they would request another sweep at once, and spin while a
+		// slower disk holds the open files.
 		if b.sweeping.Add(-1) == 0 || !files.Full() {
 			files.Swept()
 		}
@@ -324,8 +336,8 @@ func (b *background) sweep(dir *logDir) {
 	}
 }
 
-// removeAfter runs a removal after a delay. When the directories are closed before that, the next start removes the files, which it
-// recognizes by their names.
+// removeAfter schedules the removal of files. If Close comes first, the removal is dropped; the
+// next start recognizes the files by their names, and removes them.
 func (b *background) removeAfter(dir *logDir, delay time.Duration, do func()) {
 	b.mu.Lock()
 	dir.work.removes = append(dir.work.removes, removal{b.d.o.Clock().Add(delay), do})
@@ -366,7 +378,7 @@ func (b *background) removeDue(dir *logDir) time.Duration {
 	b.mu.Unlock()
 	for _, do := range due {
 		if b.ctx.Err() != nil {
-			break // the next start finds them: see removeAfter
+			break // The next start removes the remaining files.
 		}
 		do()
 	}
@@ -406,7 +418,7 @@ func (b *background) takeFlushes(dir *logDir) map[*log.Log]int64 {
 	return logs
 }
 
-// flushDue flushes the logs with flush.ms.
+// flushDue flushes the logs whose flush.ms has elapsed.
 func (b *background) flushDue(dir *logDir) {
 	if !b.flushMs.Load() {
 		return
@@ -415,8 +427,8 @@ func (b *background) flushDue(dir *logDir) {
 	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().FlushIfDue(now)) })
 }
 
-// reportFlush logs why a flush failed. The flush is repeated: for a rolled segment with the next one, otherwise in the next
-// interval.
+// reportFlush logs the error of a background flush, if any. The next roll or the next interval
+// retries the flush.
 func (b *background) reportFlush(dir *logDir, l *log.Log, err error) {
 	if b.d.needsWarning(dir, err) {
 		b.d.slog.Warn("flush failed", "dir", l.Dir(), "error", err)

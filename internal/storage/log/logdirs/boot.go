@@ -8,17 +8,20 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// After a start, the recovered records may be in the page cache only. This file syncs them before others rely on them, and
-// notes when that is done.
+// Recovered records may be only in the page cache. This file syncs them before anything relies on
+// them, and records when that is done.
 //
-// The lock file of a directory contains the boot id with which all its logs were recovered and synced. If that is the current
-// boot id, the machine has not lost power since, and damage cannot come from a crash. If a start is killed before it is done,
-// the old id stays, and the next start repeats the whole recovery.
+// The lock file of a directory stores the boot id under which all its logs were last recovered and
+// synced. If that is the current boot id, the machine has not lost power since, so a crash can only
+// have torn the last write. If a start is killed before it finishes, the old id remains, and the
+// next start repeats the whole recovery.
 
-// bootSyncFailed is the prefix of the boot id after a disk failure: see Options.PagesLost.
+// bootSyncFailed precedes the boot id in the lock file after a disk failure; see
+// log.Options.PagesLost.
 const bootSyncFailed = "sync-failed "
 
-// readBoot reads the boot id of the last process. The directory is locked.
+// readBoot compares the boot id in the lock file with the current boot id, now. The directory must
+// be locked.
 func (dir *logDir) readBoot(owner vfs.Owner, now string) {
 	boot, failed := strings.CutPrefix(owner.BootID+" ", bootSyncFailed)
 	dir.pagesLost = failed
@@ -27,8 +30,9 @@ func (dir *logDir) readBoot(owner vfs.Owner, now string) {
 	dir.noBoot = owner.BootID == ""
 }
 
-// adoptNewDir notes the current boot id in a directory that no broker has used. If it has logs, somebody has copied them there.
-// They have no recovery points, so a recovery as after a power failure would remove everything behind the first damage.
+// adoptNewDir records the current boot id in a directory that no broker has used. Any logs in it
+// were copied there, and have no recovery points. Recovering them as after a power failure would
+// delete everything after the first damaged batch.
 func (d *Dirs) adoptNewDir(dir *logDir) error {
 	if !dir.isNew || !dir.noBoot {
 		return nil
@@ -41,15 +45,16 @@ func (d *Dirs) adoptNewDir(dir *logDir) error {
 	return nil
 }
 
-// notePagesLost makes the next start write the records again that may not be on disk. The file need not be synced: after a
-// reboot the page cache is empty anyway.
+// notePagesLost marks the lock file, so that the next start rewrites all records above the recovery
+// points. The mark needs no sync, because it concerns the page cache, which a reboot empties
+// anyway.
 func (d *Dirs) notePagesLost(dir *logDir) {
 	boot := bootSyncFailed
 	if dir.bootRecorded.Load() {
 		boot += d.fs.BootID()
 	}
 	if dir.lock != nil {
-		_ = dir.lock.NoteBoot(boot) // on a disk that has failed
+		_ = dir.lock.NoteBoot(boot) // Best effort, since the disk has failed.
 	}
 }
 
@@ -57,7 +62,9 @@ func (d *Dirs) notePagesLost(dir *logDir) {
 func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	list := slices.DeleteFunc(d.list(dir), func(p placed) bool { return !p.l.Maintenance().Status().NeedsSync })
 	if len(list) >= manyLogs && dir.sameBoot && !dir.pagesLost {
-		dir.late.Begin() // only the process has ended, so nothing is written, and the order of the syncs does not matter
+		// After a mere kill, SyncRecovered only syncs files and writes nothing. So the order of the
+		// syncs does not matter, and one sync of the disk can replace them.
+		dir.late.Begin()
 	}
 	threads := syncThreads
 	if d.o.Stepped {
@@ -94,19 +101,22 @@ func (d *Dirs) writeBoot(dir *logDir) error {
 		return nil
 	}
 	if err := dir.lock.NoteBoot(d.fs.BootID()); logio.Retriable(err) {
-		return nil // the next start recovers once more
+		return nil // Without the boot id, the next start merely repeats the recovery.
 	} else if err != nil {
 		return err
 	}
 	dir.bootRecorded.Store(true)
-	if dir.offline() != nil { // meanwhile
+	// If the directory has failed concurrently, the write above may have overwritten the mark of
+	// notePagesLost.
+	if dir.offline() != nil {
 		d.notePagesLost(dir)
 	}
 	return nil
 }
 
-// noteRecovered is called when the log at a path has been opened and synced, or is gone from the disk. After the last closed log, a kill
-// must no longer look like a power failure, whose recovery truncates intact records behind damage.
+// noteRecovered records that the log at path has been opened and synced, or has been removed. When
+// no unrecovered log remains, it writes the boot id. Otherwise the next kill would look like a
+// power failure, after which recovery truncates intact records that follow damage.
 func (d *Dirs) noteRecovered(dir *logDir, path string) {
 	d.mu.Lock()
 	isLast := dir.unrecovered[path] && len(dir.unrecovered) == 1

@@ -13,13 +13,16 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The usual file systems of macOS and Windows ignore case: the path orders-0 leads to the directory Orders-0. The controller refuses
-// such a topic, but it may be older than this broker's registration, or come from a controller that does not check.
+// The default file systems of macOS and Windows ignore case, so the path orders-0 can lead to the
+// directory Orders-0. The controller refuses to create such a topic, but the topic may predate this
+// broker's registration, or come from a controller without that check.
 //
-// Logs are loaded under the names that their directory lists, and these keep their case. So a partition could reach the files of another
-// only when it takes a new path: when its log is created, brought back or moved. Each of these calls checkCase first.
+// Loading is safe, because directory listings preserve case. A partition can reach the files of
+// another topic only when it gets a new path: when its log is created, restored or moved. Each of
+// these operations calls checkCase first.
 
-// errCaseCollision: the directory of a partition would be that of another topic.
+// errCaseCollision means that a partition's path leads to the directory of a topic whose name
+// differs only in case.
 var errCaseCollision = errors.New("the file system ignores upper and lower case")
 
 func caseCollision(dir *logDir, key ident.TopicPartition, other string) error {
@@ -61,8 +64,8 @@ func (d *Dirs) checkCase(dir *logDir, key ident.TopicPartition) error {
 	return collision
 }
 
-// checkCaseOfUnopened is checkCase for the logs that have a path but perhaps no directory: those that are being created, and broken ones.
-// mu is held.
+// checkCaseOfUnopened is like checkCase, but compares with the logs that are broken or being
+// created, which may have no directory on disk. mu is held.
 func (d *Dirs) checkCaseOfUnopened(dir *logDir, key ident.TopicPartition) error {
 	for other, place := range d.making {
 		if place == dir && differsOnlyInCase(other, key) && d.ignoresCase(dir) {

@@ -43,11 +43,11 @@ func (s Severity) String() string {
 // Finding is a problem with a file of a log directory.
 type Finding struct {
 	Severity  Severity
-	Topic     string // empty: a file of the directory itself
+	Topic     string // Topic is empty if the file belongs to no partition.
 	Partition int32
 	File      string
-	Position  int64 // in the file, in bytes; -1 if unknown
-	Offset    int64 // of the first affected record; -1 if unknown
+	Position  int64 // Position is the byte position in File, or -1 if unknown.
+	Offset    int64 // Offset is the offset of the first affected record, or -1 if unknown.
 	Problem   string
 }
 
@@ -65,9 +65,10 @@ func (c *Checked) Add(o Checked) {
 	c.Bytes += o.Bytes
 }
 
-// Check reads every file of a log directory that no process uses, and reports problems to found, one call at a time. It changes
-// nothing. It checks the checksums, sizes and offsets of batches, but not the records inside. It reads as many partitions at
-// the same time as workers says. Errors: a *vfs.LockedError if a process uses the directory, or an error of reading.
+// Check verifies every file of a log directory that is not in use, and changes nothing. It checks
+// the checksums, sizes and offsets of batches, but not the records inside them. It reads up to
+// workers partitions concurrently, and calls found for each problem, one call at a time. It returns
+// a *vfs.LockedError if a process uses the directory.
 func Check(ctx context.Context, fsys vfs.FS, dir string, workers int, found func(Finding)) (Checked, error) {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {
@@ -118,8 +119,8 @@ func Check(ctx context.Context, fsys vfs.FS, dir string, workers int, found func
 	return total, fail
 }
 
-// partitionOf returns the topic and partition of a directory name, also of a future replica. A directory that is about to be
-// deleted has none.
+// partitionOf parses the directory name of a current, future or stray log. ok is false for a
+// directory that is about to be deleted.
 func partitionOf(name string) (topic string, partition int32, ok bool) {
 	if strings.HasSuffix(name, logfile.DeleteDirSuffix) {
 		return "", 0, false
@@ -167,7 +168,7 @@ func (c *checker) checkDirFiles(names []fs.DirEntry) error {
 	return nil
 }
 
-// file reads a small file, and reports the error that check returns for it.
+// file reads a small file, and reports a Finding if check rejects its content.
 func (c *checker) file(path string, severity Severity, where Finding, check func([]byte) error) error {
 	b, err := logio.ReadFile(c.fs, path)
 	if err != nil {
@@ -180,7 +181,7 @@ func (c *checker) file(path string, severity Severity, where Finding, check func
 	return nil
 }
 
-// problem is an error's text without the path, which the Finding has in another field.
+// problem returns the text of err without the path, which Finding.File already contains.
 func problem(path string, err error) string {
 	return strings.TrimPrefix(strings.TrimPrefix(err.Error(), log.ErrCorrupt.Error()+": "), path+": ")
 }
@@ -218,7 +219,7 @@ type partitionCheck struct {
 	bases    []int64
 	recovery int64
 	next     int64 // the lowest offset that the next batch may have
-	torn     bool  // the log ends before the remaining segments
+	torn     bool  // torn is true once a torn write was found, which ends the log.
 	sum      Checked
 }
 
@@ -245,7 +246,7 @@ func (p *partitionCheck) segment(ctx context.Context, i int, base int64, files m
 		p.report(Lost, path, 0, base, fmt.Sprintf("the segment starts at offset %d, the one before reaches to %d", base, p.next-1))
 	}
 	p.next = max(p.next, base)
-	ends := map[int32]int32{} // position of each batch, by its last offset, relative to base
+	ends := map[int32]int32{} // ends maps each batch's relative last offset to its position.
 	pos, bad, err := p.walk(ctx, f, size, func(b record.Batch, pos int64) error {
 		if b.BaseOffset() < p.next || b.LastOffsetDelta() < 0 || b.LastOffset()-base > 1<<31-1 {
 			return fmt.Errorf("%w: offsets %d to %d after offset %d", log.ErrCorrupt, b.BaseOffset(), b.LastOffset(), p.next-1)
@@ -265,7 +266,8 @@ func (p *partitionCheck) segment(ctx context.Context, i int, base int64, files m
 	return p.indexes(base, pos, ends, files)
 }
 
-// walk checks and counts the batches of a file up to the first bad one. do may find more wrong with a batch.
+// walk verifies and counts the batches of a file, and stops at the first invalid batch. do can
+// reject a batch by returning ErrCorrupt.
 func (p *partitionCheck) walk(ctx context.Context, f vfs.File, size int64, do func(b record.Batch, pos int64) error) (pos int64, bad, err error) {
 	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
@@ -293,7 +295,7 @@ func (p *partitionCheck) walk(ctx context.Context, f vfs.File, size int64, do fu
 // reportBadBatch reports a batch that cannot be read: as a torn write if a crash can leave it there, otherwise as damage.
 func (p *partitionCheck) reportBadBatch(f vfs.File, path string, i int, pos, size int64, cause error) error {
 	if !p.clean && p.next >= p.recovery && p.last(i) && logfile.IsZeroed(f, pos, size) {
-		return nil // zeroAhead, or preallocate
+		return nil // Trailing zeros are preallocated space.
 	}
 	text := problem(path, cause)
 	severity := Lost
@@ -358,7 +360,8 @@ func (p *partitionCheck) indexes(base, size int64, ends map[int32]int32, files m
 	return nil
 }
 
-// checkOtherFiles checks the files without a segment.
+// checkOtherFiles checks snapshots, leader epochs and partition.metadata, and reports indexes that
+// have no segment.
 func (p *partitionCheck) checkOtherFiles(ctx context.Context, names []fs.DirEntry) error {
 	for _, e := range names {
 		path := filepath.Join(p.dir, e.Name())

@@ -16,7 +16,6 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// What is wrong is found, and told apart: what is lost, what a crash leaves, what is made anew.
 func TestCheck(t *testing.T) {
 	one := int64(len(logtest.BatchAt(1, "0")))
 	first, second := "/a/orders-3/00000000000000000000", "/a/orders-3/00000000000000000005"
@@ -118,7 +117,6 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// A directory that a broker uses is left alone; a check that is not wanted any more ends.
 func TestCheckRefused(t *testing.T) {
 	f := newDirsFixture(t)
 	f.o.Paths = []string{"/a"}

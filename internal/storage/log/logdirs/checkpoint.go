@@ -39,9 +39,12 @@ func (d *Dirs) checkpointLowered(dir *logDir) error {
 	return d.writeCheckpoint(dir, logfile.CleanerCheckpoint)
 }
 
-// writeCheckpoint writes a checkpoint file if an offset has changed. value returns the offset of a log, or -1 for none. Each
-// log remembers its last checkpointed offset: most of ten thousand logs are idle.
+// writeCheckpoint rewrites a checkpoint file if any of its offsets has changed. It first compares
+// with the offsets written last, which is cheap when thousands of logs are idle.
 func (d *Dirs) writeCheckpoint(dir *logDir, kind logfile.CheckpointKind) error {
+	// Read the offsets under this lock. Otherwise a periodic checkpoint that had read a recovery
+	// point before a truncation could overwrite the lower value that the truncation has just
+	// written.
 	dir.checkpoints.Lock()
 	defer dir.checkpoints.Unlock()
 	list, broken := d.list(dir), d.brokenOffsets(dir, kind)
@@ -86,8 +89,9 @@ func (d *Dirs) writeCheckpoint(dir *logDir, kind logfile.CheckpointKind) error {
 	return dir.offline()
 }
 
-// brokenOffsets returns the checkpointed offsets of logs that could not be opened. They stay in the checkpoint: without the
-// recovery point the next start would take damage for a torn write, and without the log start it would serve deleted records.
+// brokenOffsets returns the checkpoint entries of the logs that are not open. These entries must be
+// preserved: without its recovery point, a log's damage would be mistaken for a torn write, and
+// without its start offset the log would serve deleted records.
 func (d *Dirs) brokenOffsets(dir *logDir, kind logfile.CheckpointKind) logfile.OffsetCheckpoint {
 	c := logfile.OffsetCheckpoint{}
 	for key, b := range d.closedLogs(dir) {
@@ -98,8 +102,9 @@ func (d *Dirs) brokenOffsets(dir *logDir, kind logfile.CheckpointKind) logfile.O
 	return c
 }
 
-// syncNewNames syncs the names of new logs before a checkpoint first says that they have records. Otherwise a log that a power
-// failure has taken would look like one that was removed. dir.checkpoints is held.
+// syncNewNames syncs the log directory before the high watermark checkpoint first shows that a new
+// log has records. Otherwise a power failure could keep the checkpoint and lose the log's
+// directory, which would look as if an operator had removed it. dir.checkpoints is held.
 func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
 	for i, p := range list {
 		if offsets[i] > 0 && p.checkpointed[logfile.HighWatermarkCheckpoint] <= 0 && p.l.Maintenance().Status().NeverFlushed {
@@ -109,11 +114,11 @@ func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
 	return nil
 }
 
-// noneWritten is logDir.written while nothing is known about the files.
+// noneWritten is the value of logDir.written while the content of the checkpoint files is unknown.
 var noneWritten = [logfile.CheckpointKinds]int{-1, -1, -1, -1}
 
-// rewriteCheckpoints writes all checkpoints. writeCheckpoint counts the logs that are not open, but does not notice when one has
-// replaced another.
+// rewriteCheckpoints writes all checkpoints unconditionally. It is needed because writeCheckpoint
+// only counts the logs that are not open, and so misses that one such log has replaced another.
 func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
 	dir.checkpoints.Lock()
 	dir.written = noneWritten
@@ -138,8 +143,10 @@ func (d *Dirs) readCheckpoints(dir *logDir) (c checkpoints, err error) {
 	return c, nil
 }
 
-// adoptCheckpoints notes what the files say, so that a start writes only those that differ from the loaded logs. That needs a clean
-// stop: otherwise a file may not be on disk yet. One without entries may be missing or damaged.
+// adoptCheckpoints records the content of the checkpoint files, so that startup rewrites only the
+// files that differ from the loaded logs. It does so only after a clean stop, because otherwise a
+// file may not be durable. A checkpoint without entries is always rewritten, because its file may
+// be missing or damaged.
 func (d *Dirs) adoptCheckpoints(dir *logDir, c checkpoints) {
 	dir.checkpoints.Lock()
 	defer dir.checkpoints.Unlock()
@@ -156,7 +163,7 @@ func (d *Dirs) adoptCheckpoints(dir *logDir, c checkpoints) {
 	}
 }
 
-// of returns the offsets of one log.
+// of returns the checkpoint entries of one partition.
 func (c checkpoints) of(key ident.TopicPartition) logfile.Offsets {
 	offsets := noOffsets
 	for kind := range c {

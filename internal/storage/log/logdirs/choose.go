@@ -8,8 +8,10 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// Plan returns the id of the directory whose disk the work on a partition will need, without touching a disk; zero if all are offline.
-// That is where its log is, or else the directory with the id wanted, or else the best one. Until Unplan, Create keeps to that choice.
+// Plan returns the id of the directory that holds, or will hold, the log of a partition. For a new
+// log it chooses the directory wanted if that is online, and otherwise the best directory; Create
+// follows that choice until Unplan. Plan does no I/O. It returns zero if all directories are
+// offline.
 func (d *Dirs) Plan(name ident.TopicPartition, wanted [16]byte) [16]byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -73,7 +75,9 @@ func (d *Dirs) choose(id [16]byte) (*logDir, error) {
 	return best, nil
 }
 
-// isBetter compares two places for a new log. All are cordoned only while the controller does not know it yet. mu is held.
+// isBetter reports whether a is a better directory for a new log than b. A cordoned directory is
+// the last resort, for the case that the controller does not yet know that all directories are
+// cordoned. mu is held.
 func (d *Dirs) isBetter(a, b *logDir) bool {
 	return cmp.Or(
 		compareBool(d.isCordoned(a), d.isCordoned(b)),

@@ -182,7 +182,7 @@ func newCleanCrash(crashAt int, groups bool) *cleanCrash {
 
 func (c *cleanCrash) faults() vfs.FS { return c.faultsOn(c.disk) }
 
-// faultsOn is a disk that fails at the change with the number crashAt and from then on.
+// faultsOn returns a disk that fails at the change with the number crashAt and from then on.
 func (c *cleanCrash) faultsOn(disk *vfstest.Mem) vfs.FS {
 	c.changes = 0
 	return &vfs.Fault{FS: disk, Hook: func(op vfs.Op, _ string) error {
@@ -213,7 +213,8 @@ func TestCompactionCrashAtEveryChange(t *testing.T) {
 	}
 }
 
-// crashAtEveryChange ends it at the change first and each step-th behind it.
+// crashAtEveryChange crashes at the disk operation number first, and at every step-th operation
+// after it.
 func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 	whole := newCleanCrash(-1, groups)
 	if err := whole.run(whole.faults()); err != nil {
@@ -238,7 +239,8 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 		check("power failure", c.disk.Crash(nil), c.flushed)
 		for seed := range kit.Seeds(kit.Size(1, 3)) {
 			disk := c.disk.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
-			// Ending the start at each of its changes takes the most time, so the gate does it after every fifth change.
+			// Crashing the restart at each of its operations is slow, so a normal run does it only
+			// for every fifth crash.
 			if seed == kit.Seed() && at%kit.Size(5, 1) == 0 && len(leftovers(disk)) > 0 {
 				c.crashStart(disk, func(what string, disk *vfstest.Mem) { check(fmt.Sprint("seed ", seed, ", ", what), disk, c.flushed) })
 			}

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// CleanerConfig is the configuration of a node's cleaner. A change takes effect with the next log.
+// CleanerConfig configures the log cleaner of a node. A change applies from the next compaction on.
 type CleanerConfig struct {
 	Disabled       bool          // log.cleaner.enable is false
 	Threads        int           // log.cleaner.threads: logs that are compacted at the same time
@@ -22,12 +22,13 @@ type CleanerConfig struct {
 	Backoff        time.Duration // log.cleaner.backoff.ms: pause when no log needs cleaning
 }
 
-// DefaultCleanerConfig is Kafka's default.
+// DefaultCleanerConfig returns Apache Kafka's defaults.
 func DefaultCleanerConfig() CleanerConfig {
 	return CleanerConfig{Threads: 1, DedupeBytes: 128 << 20, LoadFactor: 0.9, IOBytes: 512 << 10, Backoff: 15 * time.Second}
 }
 
-// cleanerPool is the cleaner of a node. One goroutine chooses the dirtiest log, others clean.
+// cleanerPool compacts the logs of a node. One goroutine picks the dirtiest logs, and starts a
+// goroutine for each compaction.
 type cleanerPool struct {
 	d        *Dirs
 	throttle *cleaner.Throttle
@@ -84,7 +85,9 @@ func (p *cleanerPool) run() {
 			}
 			running++
 			go func() {
-				target.dir.watchdog.Await(func() { p.clean(target, dirt, cfg) }) // a hung disk keeps no thread
+				// Await returns if the disk hangs, which frees this thread's slot for the other
+				// disks.
+				target.dir.watchdog.Await(func() { p.clean(target, dirt, cfg) })
 				done <- struct{}{}
 			}()
 		}
@@ -92,8 +95,8 @@ func (p *cleanerPool) run() {
 	}
 }
 
-// dirtiest returns the log with the largest dirty ratio among those that need cleaning, and marks it as running. The caller
-// cleans it.
+// dirtiest returns the log with the largest dirty ratio among the logs that are due, or the zero
+// value. It marks the log as compacting, so the caller must pass it to clean.
 func (p *cleanerPool) dirtiest() (placed, log.Dirtiness) {
 	d := p.d
 	config := d.cleanerConfig()
@@ -126,7 +129,7 @@ func (p *cleanerPool) dirtiest() (placed, log.Dirtiness) {
 	return best, most
 }
 
-// measure returns the dirty part of a log that may be cleaned now, and whether it should be.
+// measure returns the dirty part of a log, and whether the log should be compacted now.
 func (p *cleanerPool) measure(target placed, config CleanerConfig, now time.Time) (dirt log.Dirtiness, due bool) {
 	l, cfg := target.l, target.l.Config()
 	if cfg.IsProvisional() || l.Err() != nil || target.compacting.Load() {
@@ -136,7 +139,8 @@ func (p *cleanerPool) measure(target placed, config CleanerConfig, now time.Time
 		target.cleanFailure.Store(nil)
 		return log.Dirtiness{}, false
 	}
-	// As in Kafka, compaction waits for a move to another directory. It could remove the tombstone of a value that is already copied.
+	// As in Kafka, a log is not compacted while it moves to another directory. Compaction could
+	// remove a tombstone that is not copied yet, and the copy would keep the deleted value.
 	if f := p.d.Future(l.Topic(), l.Partition()); f != nil && f.Err() == nil {
 		return log.Dirtiness{}, false
 	}
@@ -156,7 +160,7 @@ func (p *cleanerPool) measure(target placed, config CleanerConfig, now time.Time
 	return dirt, true
 }
 
-// clean cleans one log and saves how far.
+// clean compacts one log, and writes its progress to the cleaner's checkpoint.
 func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig) {
 	d, l := p.d, target.l
 	defer target.compacting.Store(false)
@@ -185,12 +189,14 @@ func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig
 	}
 }
 
-// cleanFailure is why the last compaction of a log has failed.
+// cleanFailure records why the last compaction of a log failed.
 type cleanFailure struct {
 	err       error
-	retryAtMs int64               // for a temporary error; otherwise 0
-	under     log.CleanConditions // any other error would only recur while these are the same
-	config    CleanerConfig
+	retryAtMs int64 // retryAtMs is the time of the next attempt, or 0 if err is not retriable.
+	// under and config are the conditions of the failed attempt. If err is not retriable, the next
+	// attempt waits until one of them changes.
+	under  log.CleanConditions
+	config CleanerConfig
 }
 
 // mayRetry reports whether another compaction is worth a try.
@@ -201,7 +207,7 @@ func (f *cleanFailure) mayRetry(now log.CleanConditions, config CleanerConfig, n
 	return now != f.under || config != f.config
 }
 
-// compactionFailure returns why a log that should be compacted is not; nil if there is no such failure.
+// compactionFailure returns the failure that keeps the log from being compacted, or nil.
 func (p placed) compactionFailure() *cleanFailure {
 	f := p.cleanFailure.Load()
 	if f == nil || !p.l.Config().CleanupCompact || p.l.Segments() == 1 {
@@ -210,7 +216,8 @@ func (p placed) compactionFailure() *cleanFailure {
 	return f
 }
 
-// failed notes why a log was not compacted. under are the conditions from before the attempt, so that no change is missed.
+// failed records and logs a failed compaction. The caller must have read under before the attempt,
+// so that a change during the attempt leads to a retry.
 func (p *cleanerPool) failed(target placed, under log.CleanConditions, config CleanerConfig, err error) {
 	l := target.l
 	if errors.Is(err, log.ErrCleanStopped) || errors.Is(err, context.Canceled) || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrDirOffline) {
@@ -230,8 +237,8 @@ func (p *cleanerPool) failed(target placed, under log.CleanConditions, config Cl
 	}
 }
 
-// findDamage reads a log in which the cleaner has met a bad batch. Only a range that is known is repaired, and the scrub may not reach
-// it for days.
+// findDamage scrubs a log in which the cleaner has met an invalid batch. Damage is repaired only
+// once its exact range is known, and the periodic scrub may not reach this log for days.
 func (p *cleanerPool) findDamage(l *log.Log) {
 	b := &p.d.background
 	b.run(func() {

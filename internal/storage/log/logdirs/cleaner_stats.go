@@ -9,13 +9,13 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// cleanerCounters are what the cleaner of a node counts.
+// cleanerCounters holds the counters behind CleanerStats.
 type cleanerCounters struct {
 	compactions, failures   atomic.Int64
 	readBytes, removedBytes atomic.Int64
 
-	lookedMs atomic.Int64  // when it last looked for a log to compact
-	dirtiest atomic.Uint64 // the bits of the largest dirty ratio that it saw then
+	lookedMs atomic.Int64  // lookedMs is the time of the last search for a log to compact.
+	dirtiest atomic.Uint64 // dirtiest is the largest dirty ratio in the last search, as float64 bits.
 	last     atomic.Pointer[lastCompaction]
 }
 
@@ -36,27 +36,29 @@ func (c *cleanerCounters) noteSearch(now time.Time, dirtiest float64) {
 	c.dirtiest.Store(math.Float64bits(dirtiest))
 }
 
-// CleanerStats are the figures of a node's cleaner.
+// CleanerStats holds the metrics of a node's log cleaner.
 type CleanerStats struct {
-	Compactions, Failures   int64
-	ReadBytes, RemovedBytes int64 // of the segments that were compacted
+	Compactions, Failures int64
+	// ReadBytes is the original size of all compacted segments, and RemovedBytes is the space
+	// saved.
+	ReadBytes, RemovedBytes int64
 
-	SinceLook     time.Duration // since it last looked for a log to compact
-	MaxDirtyRatio float64       // of the logs that it could compact then
-	LastTook      time.Duration // the last compaction
-	LastKeptRatio float64       // the share of the bytes that it kept
+	SinceLook     time.Duration // SinceLook is the time since the last search for a log to compact.
+	MaxDirtyRatio float64       // MaxDirtyRatio is the largest dirty ratio in the last search.
+	LastTook      time.Duration // LastTook is the duration of the last compaction.
+	LastKeptRatio float64       // LastKeptRatio is the share of bytes that the last compaction kept.
 
-	Uncleanable []UncleanableLogs // for each log directory
+	Uncleanable []UncleanableLogs // Uncleanable has one entry for each log directory.
 }
 
 // UncleanableLogs counts the logs of a directory whose last compaction has failed.
 type UncleanableLogs struct {
 	Dir   string
 	Logs  int64
-	Bytes int64 // of their sealed segments that are not compacted
+	Bytes int64 // Bytes is the size of the dirty sealed segments of these logs.
 }
 
-// CleanerStats returns the figures of the cleaner.
+// CleanerStats returns the current metrics of the log cleaner.
 func (d *Dirs) CleanerStats() CleanerStats {
 	c := &d.cleaner.stats
 	stats := CleanerStats{

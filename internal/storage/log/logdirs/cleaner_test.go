@@ -95,7 +95,8 @@ func TestCompactionBesideAppendsAndReads(t *testing.T) {
 			dirt, err := l.Maintenance().Dirtiness(d.o.Clock())
 			return err == nil && !dirt.Due(l.Config()) && !d.logs[l.Name()].compacting.Load()
 		})
-		// Of half of what is left compaction may not have heard yet (min.cleanable.dirty.ratio); all of it had 59,000 bytes.
+		// Up to half of the remaining bytes may still be dirty (min.cleanable.dirty.ratio). Without
+		// compaction the log would have 59,000 bytes.
 		if size := l.Size(); l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint) < rounds/2 || size > rounds*70 {
 			t.Errorf("compacted up to %d of %d, %d bytes are left", l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint), l.EndOffset(), size)
 		}

@@ -12,14 +12,17 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Close stops the background work, closes all logs, writes checkpoints and markers, and unlocks the directories. A directory
-// where something failed gets no marker, so the next start recovers it.
+// Close stops the background work, closes all logs, writes the checkpoints and the clean shutdown
+// markers, and unlocks the directories. A directory in which anything failed gets no marker, so the
+// next start recovers it.
 //
-// A directory whose disk hangs is an error. It stays locked, and is closed if the disk answers while this process still runs.
+// Close returns an error for a directory whose disk hangs. That directory stays locked, and is
+// closed later if the disk responds while this process still runs.
 func (d *Dirs) Close() error {
 	defer d.stopWatchdogs()
 	d.background.interrupt()
-	// Work that all directories share may be stuck on one disk. It finds the other logs closed when it goes on.
+	// The cleaner and the scrub serve all directories, and may be stuck on a hung disk. It is safe
+	// not to wait for them then: when they resume, they find the logs closed.
 	vfs.AwaitAll(d.watchdogs(), d.background.wg.Wait)
 	errs := make([]error, len(d.dirs))
 	logio.Parallel(len(d.dirs), d.dirThreads(), func(i int) { errs[i] = d.closeUnlessHung(d.dirs[i]) })
@@ -38,7 +41,8 @@ func (d *Dirs) closeUnlessHung(dir *logDir) error {
 	return err
 }
 
-// KeepMetadataDirLocked lets the directory of the metadata log stay locked after Close, until a channel is closed.
+// KeepMetadataDirLocked makes Close leave the directory of the metadata log locked until the given
+// channel is closed.
 func (d *Dirs) KeepMetadataDirLocked(until <-chan struct{}) { d.metadataClosed = until }
 
 func (d *Dirs) unlockClosed(dir *logDir) {
@@ -54,10 +58,16 @@ func (d *Dirs) unlockClosed(dir *logDir) {
 	}
 }
 
+// closeDir closes the logs of one directory. Each file that it writes vouches for the earlier ones,
+// so they become durable in this order: the logs, the checkpoints, the clean shutdown marker, and
+// the lists of segments. A crash before the marker only causes a normal recovery.
 func (d *Dirs) closeDir(dir *logDir) error {
+	// Unlock last, so that no other process can load the directory while this process still writes.
 	defer d.unlockClosed(dir)
 	list := d.list(dir)
-	sortPlaced(list) // the logs of a topic are neighbours on the disk, so their writes merge and share blocks of inodes
+	// The logs of a topic are neighbours on disk, so closing them in order lets the kernel merge
+	// writes.
+	sortPlaced(list)
 	if dir.offline() == nil {
 		dir.late.Begin()
 	}
@@ -73,12 +83,14 @@ func (d *Dirs) closeDir(dir *logDir) error {
 		}
 	})
 	stopWriting()
+	// The logs have skipped their fsyncs, so their recovery points are true only after this sync of
+	// the whole disk. No checkpoint may be written before it has succeeded.
 	lateErr := dir.late.Close()
 	if lateErr != nil {
 		d.notePagesLost(dir)
 	}
 	if err := dir.offline(); err != nil {
-		return nil // known, and reported when it failed
+		return nil // The failure was reported when the directory went offline.
 	}
 	// Closed logs still know their offsets, which the checkpoints need.
 	err := errors.Join(append(slices.DeleteFunc(errs, func(err error) bool { return err == nil }), lateErr)...)
@@ -88,6 +100,8 @@ func (d *Dirs) closeDir(dir *logDir) error {
 	if err != nil {
 		return err
 	}
+	// The marker covers the whole directory. A log that was never opened may still end in a torn
+	// write from an earlier crash, and the marker would make the next start skip its recovery.
 	if d.hasBroken(dir) {
 		d.slog.Warn("a log could not be opened: the next start recovers all logs of the directory", "dir", dir.path)
 		return nil
@@ -107,7 +121,8 @@ func (d *Dirs) closeDir(dir *logDir) error {
 	return nil
 }
 
-// dirThreads is how many directories are opened and closed at the same time: all, because they are on different disks.
+// dirThreads returns how many directories are opened or closed concurrently. That is normally all
+// of them, because each has its own disk.
 func (d *Dirs) dirThreads() int {
 	if d.o.Stepped {
 		return 1
@@ -149,8 +164,9 @@ func (d *Dirs) closedLogs(dir *logDir) map[ident.TopicPartition]brokenLog {
 	return closed
 }
 
-// noteUnconfirmed tells the next start if a high watermark is not to be trusted although the stop is clean. The sync of the
-// marker of that stop covers the file.
+// noteUnconfirmed creates a file that warns the next start that some log may have committed records
+// above its high watermark; see log.Log.Unconfirmed. If no log does, it removes the file. The
+// directory sync for the clean shutdown marker makes the change durable.
 func (d *Dirs) noteUnconfirmed(dir *logDir, list []placed) error {
 	path := filepath.Join(dir.path, logfile.UnconfirmedFile)
 	if slices.ContainsFunc(list, func(p placed) bool { return p.l.Unconfirmed() }) {

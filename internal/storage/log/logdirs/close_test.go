@@ -24,7 +24,7 @@ type syncingDisk struct {
 	*vfs.Fault
 	mem   *vfstest.Mem
 	syncs int
-	fails int // the how manieth sync of the whole disk fails from now on; 0: none
+	fails int // fails is n if the n-th next sync of the whole disk fails, or 0.
 }
 
 func newSyncingDisk(mem *vfstest.Mem) *syncingDisk {

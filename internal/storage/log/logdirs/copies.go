@@ -10,19 +10,21 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// A partition can be in several log directories: a disk was away while the replica was created again, or somebody has copied
-// it. The start opens none of the copies, because only the metadata says which one is right.
+// A partition can have logs in several directories, if the replica was recreated while a disk was
+// absent, or if an operator has copied it. Startup opens none of these copies, because choosing the
+// right one needs the metadata.
 
-// Placement is what the metadata says about a replica on this node.
+// Placement describes a replica of this node according to the cluster metadata.
 type Placement struct {
 	ident.TopicPartition
 	TopicID [16]byte
-	Dir     [16]byte // the id of its log directory; anything else if that is unknown
+	Dir     [16]byte // Dir is the id of the assigned log directory. It need not match any directory.
 	Sole    bool     // the partition has no other replica
 }
 
-// Select prepares the use of a replica's log if the start has not opened it. Logs of other topics with the same name become
-// stray logs. Of several copies it opens the best one, and sets the others aside. Get and Broken then tell the result.
+// Select resolves a partition whose log was not opened at startup. It marks logs with another topic
+// id as stray. If there are several copies, it opens the best copy and sets the others aside. Use
+// Get and Broken to see the result.
 func (d *Dirs) Select(p Placement) error {
 	d.mu.Lock()
 	_, broken := d.broken[p.TopicPartition]
@@ -37,23 +39,24 @@ func (d *Dirs) Select(p Placement) error {
 	}
 	b, err := d.brokenOf(p.Topic, p.Partition)
 	if err != nil {
-		return nil // it was opened meanwhile, or its directory has failed
+		return nil // The log has been opened meanwhile, or its directory has failed.
 	}
 	b.wantedID = p.TopicID
 	d.mu.Lock()
 	d.broken[p.TopicPartition] = b
 	d.mu.Unlock()
 	if errors.Is(b.err, errIDInDoubt) {
-		_, _ = d.reopen(p.TopicPartition) // Get and Broken tell the result
+		_, _ = d.reopen(p.TopicPartition) // The caller sees the result through Get and Broken.
 		return nil
 	}
 	if id, err := logfile.ReadTopicID(d.fs, b.path); err != nil || isOfTopic(id, p.TopicID) {
-		return nil // Broken says what is wrong
+		return nil // The log stays broken, and Broken returns the reason.
 	}
 	return d.setAside(logfile.ReasonStray, p.TopicPartition)
 }
 
-// isOfTopic reports whether a log with a topic id belongs to a topic. A log without one belongs to the topic of its name.
+// isOfTopic reports whether a log with the topic id id belongs to topic. A log without an id is
+// assumed to belong to the topic of the same name.
 func isOfTopic(id, topic [16]byte) bool { return id == topic || id == [16]byte{} }
 
 // candidate is one of the copies of a partition.
@@ -61,11 +64,11 @@ type candidate struct {
 	brokenLog
 	logfile.Summary
 	ofTopic bool
-	inDoubt bool // see errIDInDoubt
+	inDoubt bool // inDoubt is true if the topic id was lost and cannot be safely restored.
 }
 
-// selectCopy sets all copies aside except the best one, and opens that. After an error or a crash, the copies that are left
-// give the same result. moving is held.
+// selectCopy opens the best copy, after setting all others aside. If an error or a crash interrupts
+// it, a retry chooses the same copy. The partition's lock in Dirs.moving is held.
 func (d *Dirs) selectCopy(p Placement) error {
 	list, err := d.candidates(p)
 	if err != nil {
@@ -111,7 +114,8 @@ func (d *Dirs) candidates(p Placement) ([]candidate, error) {
 		}
 		list = append(list, c)
 	}
-	// A copy whose id is in doubt gives way to the topic's records, but not to an empty log.
+	// A copy whose topic id is in doubt loses against a copy that certainly has records of the
+	// topic, but not against an empty log.
 	if slices.ContainsFunc(list, func(c candidate) bool { return c.ofTopic && !c.inDoubt && c.End > 0 }) {
 		for i, c := range list {
 			list[i].ofTopic = c.ofTopic && !c.inDoubt
@@ -136,13 +140,14 @@ func (d *Dirs) candidateOf(b brokenLog) (candidate, error) {
 	return c, err
 }
 
-// compare orders copies, the best one last.
+// compare orders copies from worst to best.
 //
-// With other replicas, the order is that of an election: the later leader epoch, then the longer log. The copy that the
-// metadata names has followed the leader last, so it loses only if it has not caught up with the other one.
+// If the partition has other replicas, the later leader epoch wins, and then the longer log, as in
+// an election. The copy in the assigned directory has followed the leader most recently, so it
+// loses only if it has not caught up with the other copy.
 //
-// A sole replica was created again at offset 0 while its disk was away. Its later epoch does not show that it has the earlier
-// records, so the longer log wins.
+// A sole replica that was recreated while its disk was absent has restarted at offset 0. Its later
+// epoch does not imply that it has the earlier records, so the longer log wins.
 func (p Placement) compare(a, b candidate) int {
 	epoch := cmp.Compare(a.LastEpoch, b.LastEpoch)
 	if p.Sole {
@@ -162,7 +167,7 @@ func compareBool(a, b bool) int {
 	return -1
 }
 
-// setCopyAside sets one of several copies aside. moving is held.
+// setCopyAside sets one of several copies aside. The partition's lock in Dirs.moving is held.
 func (d *Dirs) setCopyAside(name ident.TopicPartition, b brokenLog, reason string) error {
 	l := removedLog{TopicPartition: name, dir: b.dir, path: b.path, offsets: b.offsets}
 	if err := d.writeNote(&l, reason); err != nil {

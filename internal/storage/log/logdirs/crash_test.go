@@ -35,8 +35,8 @@ type crashRun struct {
 	deleted bool
 }
 
-// crashStep is how far the points are apart that a run is ended at. It ends at every one of them; under the race detector,
-// for which one is as good as the next, at every 64th: the gate does both.
+// crashStep is the number of disk operations between two crash points. The race detector needs only
+// a sample.
 var crashStep = map[bool]int{false: 1, true: 64}[kit.Race]
 
 func newCrashRun(crashAt int, flushes, preallocate bool) *crashRun {

@@ -107,8 +107,8 @@ func noise(n int, rnd *rand.Rand) []byte {
 	return b
 }
 
-// TestDamagedFiles does everything to every file that only repeats what the records say, after a clean end and after a kill.
-// The log is what it was: what is damaged was made anew, or it is refused with advice.
+// The test damages each file that can be derived from the records, after a clean stop and after a
+// kill. The log must either read as before, or be refused with advice.
 func TestDamagedFiles(t *testing.T) {
 	if kit.Race {
 		t.Skip("this takes many seconds under the race detector; the gate runs this package without it too")

@@ -25,8 +25,8 @@ func TestLogWithoutDamageLeavesTheListOfDamagedLogs(t *testing.T) {
 	}
 }
 
-// TestScrubFinds: the pass over everything finds damage that nobody reads, tells of the log, and takes only the directory
-// offline that cannot be read, while everything else goes on.
+// The scrub finds and reports damage that no consumer reads. Only a directory that cannot be read
+// goes offline.
 func TestScrubFinds(t *testing.T) {
 	f := newDirsFixture(t)
 	failing := ""

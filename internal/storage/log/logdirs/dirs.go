@@ -24,62 +24,74 @@ import (
 )
 
 var (
-	// ErrLocked: another process uses the log directory.
+	// ErrLocked means that another process uses the log directory.
 	ErrLocked = errors.New("log directory in use")
-	// ErrExists: the partition already has a log on this node.
+	// ErrExists means that the partition already has a log on this node.
 	ErrExists = errors.New("log exists")
 )
 
-// Options are the options of LockDirs and OpenDirs. Durations of 0 mean Kafka's default.
+// Options configure Lock and Open. An interval of 0 selects the default.
 type Options struct {
 	Paths     []string // log.dirs
-	ClusterID string   // written to meta.properties; empty: taken from there
+	ClusterID string   // ClusterID is written to meta.properties. If empty, it is read from that file.
 	NodeID    int32
-	// ZooKeeper says that the cluster's metadata is in ZooKeeper. Then meta.properties has version 0, as Apache Kafka 3.9
-	// writes it.
+	// ZooKeeper is true if the cluster's metadata is in ZooKeeper. In that case meta.properties has
+	// version 0, as Apache Kafka 3.9 writes it.
 	ZooKeeper bool
-	// MetadataDir is the directory of the metadata log. If it is one of Paths, LockDirs creates it when it is missing, so that
+	// MetadataDir is the directory of the metadata log. If it is one of Paths, Lock creates it when it is missing, so that
 	// the caller can format and use it before Open. Other missing directories are created by Open.
 	MetadataDir string
 
-	Config *log.Config // the broker's defaults; logs are loaded with a provisional copy, see Config.Provisional
+	// Config holds the broker's defaults. Logs are loaded with a provisional copy; see
+	// log.Config.Provisional.
+	Config *log.Config
 	Clock  func() time.Time
 	FS     vfs.FS
 	Logger *slog.Logger
 
-	RecoveryThreads         int                  // num.recovery.threads.per.data.dir; 0: 2
-	ProducerExpirationMs    int64                // producer.id.expiration.ms
-	ProducerCheckInterval   time.Duration        // producer.id.expiration.check.interval.ms
-	RetentionCheckInterval  time.Duration        // log.retention.check.interval.ms
-	InitialTaskDelay        time.Duration        // log.initial.task.delay.ms
-	CheckpointInterval      time.Duration        // log.flush.offset.checkpoint.interval.ms
-	StartCheckpointInterval time.Duration        // log.flush.start.offset.checkpoint.interval.ms
-	HighWatermarkInterval   time.Duration        // replica.high.watermark.checkpoint.interval.ms
-	FlushCheckInterval      time.Duration        // how often flush.ms is checked
-	Cleaner                 func() CleanerConfig // nil: Kafka's defaults
-	MaxOpenFiles            int64                // limit of open segment files; 0: half of the process's limit
-	Reserve                 func() int64         // free bytes of each disk that clients may not use; nil, or below 0: 1 %, up to 1 GB
-	Cordoned                func() []string      // paths of directories that get no new logs unless a request names them; nil: none
-	Ballast                 int64                // size of a file in each directory that is deleted when the disk is full; 0: none
+	RecoveryThreads         int           // num.recovery.threads.per.data.dir; the default is 2
+	ProducerExpirationMs    int64         // producer.id.expiration.ms
+	ProducerCheckInterval   time.Duration // producer.id.expiration.check.interval.ms
+	RetentionCheckInterval  time.Duration // log.retention.check.interval.ms
+	InitialTaskDelay        time.Duration // log.initial.task.delay.ms
+	CheckpointInterval      time.Duration // log.flush.offset.checkpoint.interval.ms
+	StartCheckpointInterval time.Duration // log.flush.start.offset.checkpoint.interval.ms
+	HighWatermarkInterval   time.Duration // replica.high.watermark.checkpoint.interval.ms
+	FlushCheckInterval      time.Duration // how often flush.ms is checked
+	// Cleaner returns the current settings of the log cleaner. If nil, Kafka's defaults apply.
+	Cleaner func() CleanerConfig
+	// MaxOpenFiles limits the open segment files. The default is half of the process's limit.
+	MaxOpenFiles int64
+	// Reserve returns the free bytes of each disk that clients may not use. If it is nil or returns
+	// a negative value, the reserve is 1% of the disk, up to 1 GB.
+	Reserve func() int64
+	// Cordoned returns the paths of the directories that get new logs only on explicit request. It
+	// may be nil.
+	Cordoned func() []string
+	// Ballast is the size of a file in each directory that is deleted to make room when the disk is
+	// full. If 0, there is no such file.
+	Ballast int64
 
-	// Scrub returns the read rate of the scrub in bytes per second for all directories, 0 for no scrub, and the time between
-	// the starts of two passes. nil: no scrub.
+	// Scrub returns the scrub's read rate for all directories together, and the time between the
+	// starts of two passes. A nil function or a rate of 0 disables the scrub.
 	Scrub func() (bytesPerSecond int64, interval time.Duration)
 
-	// HangTimeout is log.dir.hang.timeout.ms; 0: no disk ever counts as hung. See [vfs.Watchdog], which uses WatchdogFS, or else FS.
+	// HangTimeout is log.dir.hang.timeout.ms. If it is 0, no disk ever counts as hung. The
+	// [vfs.Watchdog] probes the disk through WatchdogFS, or through FS if WatchdogFS is nil.
 	HangTimeout time.Duration
 	WatchdogFS  vfs.FS
 	// HangChanged is called on its own goroutine when a disk has begun or ceased to hang.
 	HangChanged func(hung bool)
 
-	// Tiered says that the broker has tiered storage; see Options.Tiered.
+	// Tiered is true if the broker has tiered storage; see log.Options.Tiered.
 	Tiered bool
 
-	// Stepped says that there are no background goroutines: the caller calls Step. Simulations use it.
+	// Stepped disables the background goroutines, so that a simulation can run their work by
+	// calling Step.
 	Stepped bool
 
-	// Offline is called once for each directory that fails, on its own goroutine. It is not called if OpenDirs fails,
-	// which waits for these goroutines. So it may wait until OpenDirs has returned.
+	// Offline is called once for each directory that fails, on its own goroutine. It is called only
+	// if Open succeeds, so it may safely block until Open has returned.
 	Offline func(d Dir, err error)
 
 	// LogFailed is called on its own goroutine for each log that fails while its directory works. Reopen may bring the log
@@ -91,14 +103,14 @@ type Options struct {
 type Dir struct {
 	Path        string
 	ID          [16]byte // directory.id of meta.properties
-	Err         error    // why it is offline; nil: in use
-	Hung        bool     // its disk does not answer at present
-	Free, Total int64    // bytes of its file system; -1 if unknown
+	Err         error    // Err is the reason why the directory is offline, or nil.
+	Hung        bool     // Hung is true while the disk does not respond.
+	Free, Total int64    // Free and Total are the bytes of the file system, or -1 if unknown.
 	Logs        int
-	Cordoned    bool // takes no new logs unless it is named
+	Cordoned    bool // Cordoned is true if the directory gets new logs only on explicit request.
 }
 
-// Dirs holds the log directories of one node, their logs and the background work. It is safe for concurrent use. OpenDirs
+// Dirs holds the log directories of one node, their logs and the background work. It is safe for concurrent use. Open
 // returns it; the caller must call Close.
 type Dirs struct {
 	o           Options
@@ -109,25 +121,25 @@ type Dirs struct {
 	brokerEpoch atomic.Int64
 	last        lastRun
 	files       log.OpenFiles
-	loadConfig  *log.Config // of logs that are loaded from disk; provisional
+	loadConfig  *log.Config // loadConfig is the provisional configuration for logs loaded from disk.
 
 	moving nameLocks // held to create, open, rename or delete the directory of a log
 
-	mu      sync.Mutex // guards the maps; no log is called with it held
+	mu      sync.Mutex // mu guards the maps. It must not be held while waiting for a log in use.
 	logs    map[ident.TopicPartition]placed
 	futures map[ident.TopicPartition]placed // copies on their way to another directory
 	broken  map[ident.TopicPartition]brokenLog
-	making  map[ident.TopicPartition]*logDir // logs that Create is about to make
-	planned map[ident.TopicPartition]*logDir // see Plan
+	making  map[ident.TopicPartition]*logDir // making holds the logs that are being created.
+	planned map[ident.TopicPartition]*logDir // planned holds the directories that Plan has chosen for new logs.
 	notOpen notOpen
 
-	damaged        map[*log.Log]struct{} // guarded by mu; see Damaged
+	damaged        map[*log.Log]struct{} // damaged holds the logs that have reported damage. mu guards it.
 	repairedRanges atomic.Int64
 
 	refusals health.Recent // writes that a full disk has refused
-	failures health.Recent // of other work with files
+	failures health.Recent // failures holds recent failures of background file operations.
 
-	metadataClosed <-chan struct{} // see KeepMetadataDirLocked
+	metadataClosed <-chan struct{} // metadataClosed delays unlocking the metadata log's directory.
 
 	stopWatchdogs func()
 	background    background
@@ -135,14 +147,17 @@ type Dirs struct {
 	scrubbing     scrubState
 }
 
-// notOpen is what the directories have, or should have, besides open and broken logs. Dirs.mu guards the maps.
+// notOpen tracks the logs that are neither open nor broken. Dirs.mu guards the maps.
 type notOpen struct {
-	copies  map[ident.TopicPartition][]brokenLog  // of partitions in several directories: see dirs_copies.go
-	missing map[ident.TopicPartition]brokenLog    // see dirs_missing.go
-	strays  map[ident.TopicIDPartition][]strayLog // see dirs_stray.go
+	// copies holds the logs of partitions that were found in several directories.
+	copies map[ident.TopicPartition][]brokenLog
+	// missing holds the logs that had records and have disappeared.
+	missing map[ident.TopicPartition]brokenLog
+	// strays holds the set-aside logs that can be restored.
+	strays map[ident.TopicIDPartition][]strayLog
 
-	dirMissing atomic.Bool           // see DirMayBeMissing
-	trash      atomic.Pointer[Trash] // see SetTrash
+	dirMissing atomic.Bool           // dirMissing is the result of DirMayBeMissing.
+	trash      atomic.Pointer[Trash] // trash is nil until SetTrash is called.
 }
 
 // placed is an open log together with its log directory. The zero value means that there is no log.
@@ -164,16 +179,16 @@ type logState struct {
 
 func (d *logDir) place(l *log.Log) placed { return placed{l, d, &logState{checkpointed: noOffsets}} }
 
-// brokenLog is a partition whose log could not be opened. Its files are not changed.
+// brokenLog describes a log that is not open, with everything needed to open it later.
 type brokenLog struct {
 	path                 string
 	dir                  *logDir
 	err                  error
-	offsets              logfile.Offsets     // for the checkpoints; -1: none
-	clean                bool                // see Options.CleanShutdown
-	writtenByThisProcess bool                // this process has written to it
-	atStop               logfile.SegmentList // see Options.atStop
-	minEnd               int64               // the log was in use with this high watermark, so it must reach it
+	offsets              logfile.Offsets     // offsets are the log's checkpoint entries, which must be preserved.
+	clean                bool                // clean is true if the log was closed by a clean shutdown.
+	writtenByThisProcess bool                // writtenByThisProcess rules out a power failure since the last write.
+	atStop               logfile.SegmentList // atStop lists the segments at the last clean stop, if known.
+	minEnd               int64               // minEnd is the committed offset that the reopened log must reach.
 
 	wantedID [16]byte // the topic id in the metadata; zero before Select
 }
@@ -181,7 +196,7 @@ type brokenLog struct {
 // errNotOpened is the error of a brokenLog that nobody has tried to open yet.
 var errNotOpened = errors.New("the log has not been opened yet")
 
-// noOffsets is for a log without checkpointed offsets.
+// noOffsets are the offsets of a log that has no entry in any checkpoint.
 var noOffsets = logfile.Offsets{-1, -1, -1, -1}
 
 // logDir is one log directory.
@@ -189,8 +204,8 @@ type logDir struct {
 	path     string
 	id       [16]byte
 	lock     vfs.Lock
-	meta     *logfile.MetaProperties // as it was found; nil: the directory was not formatted
-	sameBoot bool                    // was recovered since the machine booted: see recover_sync.go
+	meta     *logfile.MetaProperties // meta is meta.properties as found at startup, or nil if there was none.
+	sameBoot bool                    // sameBoot is true if the logs were already recovered since the last reboot.
 
 	dirHistory
 
@@ -198,7 +213,7 @@ type logDir struct {
 	work     dirWork
 	watchdog *vfs.Watchdog
 
-	pagesLost    bool        // see Options.PagesLost
+	pagesLost    bool        // pagesLost is true if the disk failed in the last run; see log.Options.PagesLost.
 	notSynced    atomic.Bool // a log could not be synced after the recovery
 	bootRecorded atomic.Bool // the lock file has the current boot id
 
@@ -206,17 +221,17 @@ type logDir struct {
 
 	dirSpace
 
-	planned int // see Plan; Dirs.mu guards it
-	logs    int // open, broken or being created; Dirs.mu guards it
+	planned int // planned counts the new logs that Plan has assigned here. Dirs.mu guards it.
+	logs    int // logs counts the logs that are open, broken or being created. Dirs.mu guards it.
 
-	fs   vfs.FS          // of its logs
+	fs   vfs.FS          // fs is the file system that the logs in this directory use.
 	late *logio.LateSync // nil if the file system cannot sync a whole disk
 
-	checkpoints sync.Mutex                   // guards written, and Log.checkpointed of the logs here
-	written     [logfile.CheckpointKinds]int // entries of each file; -1 before it is written
+	checkpoints sync.Mutex                   // checkpoints guards written, and logState.checkpointed of each log here.
+	written     [logfile.CheckpointKinds]int // written counts each checkpoint's entries; -1 if unknown.
 }
 
-// pathOf is the path of a partition's directory.
+// pathOf returns the path of a partition's directory.
 func (d *logDir) pathOf(key ident.TopicPartition) string {
 	return filepath.Join(d.path, key.String())
 }
@@ -228,10 +243,10 @@ func (d *logDir) offline() error {
 	return nil
 }
 
-// ClusterID is the cluster id from meta.properties, or from the options at the first start.
+// ClusterID returns the cluster id from meta.properties, or from the options at the first start.
 func (d *Dirs) ClusterID() string { return d.clusterID }
 
-// Dirs lists all directories, also offline ones.
+// Dirs lists all directories, including offline ones.
 func (d *Dirs) Dirs() []Dir {
 	list := make([]Dir, 0, len(d.dirs))
 	for _, dir := range d.dirs {
@@ -284,7 +299,7 @@ func (d *Dirs) Broken(topic string, partition int32) error {
 	return d.broken[key].err
 }
 
-// All lists the logs in no order.
+// All yields the open logs, in no particular order.
 func (d *Dirs) All() iter.Seq[*log.Log] {
 	return func(yield func(*log.Log) bool) {
 		for _, p := range d.current() {
@@ -295,7 +310,7 @@ func (d *Dirs) All() iter.Seq[*log.Log] {
 	}
 }
 
-// current returns the logs of all directories, without future ones.
+// current returns the open logs of all directories, excluding future logs.
 func (d *Dirs) current() []placed {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -306,7 +321,8 @@ func (d *Dirs) current() []placed {
 	return list
 }
 
-// list returns the logs of one directory, or of all, with the future ones.
+// list returns the open logs of dir, including future logs. If dir is nil, it returns the logs of
+// all directories.
 func (d *Dirs) list(dir *logDir) []placed {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -341,9 +357,12 @@ func (d *Dirs) DirOf(l *log.Log) [16]byte {
 	return [16]byte{}
 }
 
-// Create creates a log: in the directory with the id dir, or if that is zero in the directory with the fewest logs that is not
-// cordoned. The log is not on disk before its first flush. Errors: ErrExists; ErrDirOffline if the directory, or all, are
-// offline; the error of a log on disk that cannot be opened; ErrNoSpace.
+// Create creates a log in the directory with the id dir. If dir is zero, it uses the choice of
+// Plan, or the usable directory with the fewest logs. The log is not durable before its first
+// flush.
+//
+// Errors: ErrExists, ErrNoSpace, ErrDirOffline if the requested directory or all directories are
+// offline, and the error of an existing log that cannot be opened.
 func (d *Dirs) Create(topic string, id [16]byte, partition int32, dir [16]byte, c *log.Config) (*log.Log, error) {
 	key := ident.TopicPartition{Topic: topic, Partition: partition}
 	defer d.moving.lock(key)()
@@ -388,7 +407,8 @@ func (d *Dirs) reserve(key ident.TopicPartition, dir [16]byte) (*logDir, error) 
 	return place, err
 }
 
-// make creates a log, or opens the one of its topic that is already there.
+// make creates a log. If its directory already exists and belongs to the same topic, make opens
+// that log instead.
 func (d *Dirs) make(place *logDir, key ident.TopicPartition, id [16]byte, c *log.Config) (*log.Log, error) {
 	if err := d.forgetMissing(key); err != nil {
 		return nil, err

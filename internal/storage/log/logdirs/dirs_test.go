@@ -219,7 +219,7 @@ func TestDeleteLog(t *testing.T) {
 		if retired() != 1 {
 			t.Fatal(retired())
 		}
-		// One of the same name is another: it inherits no recovery point.
+		// A new log of the same name must not inherit the recovery point.
 		if b, err := logio.ReadFile(f.disk, "/a/recovery-point-offset-checkpoint"); err != nil || string(b) != "0\n0\n" {
 			t.Fatalf("%q %v", b, err)
 		}
@@ -403,7 +403,7 @@ func TestBackground(t *testing.T) {
 // pass lets time pass in a bubble of synctest.
 func pass(d time.Duration) { <-time.After(d) }
 
-// A full disk is said once a minute, not with each append that it refuses, and it takes no directory offline.
+// A full disk is logged once a minute, not for each refused append, and takes no directory offline.
 func TestFullDiskIsSaid(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)

@@ -14,9 +14,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// TestErrorsThatPass has each access to the disk of a log's life fail in turn, once, with an error that passes, and with it those
-// of the next few tries. Callers are told to try again and do; the directory stays in use, no acknowledged record is lost, and a
-// restart finds the same.
+// Each disk access in the life of a log fails in turn with a temporary error, as do the next few
+// attempts. The directory must stay online, no acknowledged record may be lost, and a restart must
+// find the same records.
 func TestErrorsThatPass(t *testing.T) {
 	for _, c := range []struct {
 		errno syscall.Errno
@@ -52,7 +52,7 @@ func TestErrorsThatPass(t *testing.T) {
 	}
 }
 
-// passingLife is what a broker does with a log, by a caller that tries again what may succeed later.
+// passingLife uses a log as a broker does, and retries after temporary errors.
 type passingLife struct {
 	t       *testing.T
 	fs      vfs.FS

@@ -15,18 +15,19 @@ func (d *Dirs) failsDir(dir *logDir, err error) bool {
 	return logio.IsDiskFailure(err) && (!logio.MayConcernOneLog(err) || !d.isWritable(dir))
 }
 
-// isWritable reports whether a log directory is still there, and takes new files.
+// isWritable reports whether a log directory still exists and accepts new files.
 func (d *Dirs) isWritable(dir *logDir) bool {
 	_, err := d.fs.Stat(logfile.MetaPropertiesPath(dir.path))
 	if err == nil {
 		probe := filepath.Join(dir.path, logfile.ProbeFile)
 		err = vfs.WriteFile(d.fs, probe, nil, vfs.Unsynced)
-		_ = logio.RemoveFile(d.fs, probe) // an empty file does no harm
+		_ = logio.RemoveFile(d.fs, probe) // A leftover probe file is harmless.
 	}
 	return !logio.IsDiskFailure(err)
 }
 
-// handleError returns an error with one log in the form for callers, and takes its directory offline if that has failed.
+// handleError classifies the error of an operation on one log, and returns the error for the
+// caller. It reports a full disk, and takes the directory offline if the disk has failed.
 func (d *Dirs) handleError(dir *logDir, err error) error {
 	if logio.IsNoSpace(err) {
 		d.logDiskFull(dir, err)
@@ -70,7 +71,8 @@ func (d *Dirs) logFailed(l *log.Log, cause error) {
 	}
 }
 
-// probe checks that a directory still exists. When it was removed, or its disk unmounted, writes to open files succeed but are lost.
+// probe takes a directory offline if its meta.properties has disappeared. After a directory is
+// removed or its disk is unmounted, writes to open files still succeed, but are lost.
 func (d *Dirs) probe(dir *logDir) {
 	if dir.offline() != nil {
 		return

@@ -13,7 +13,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// refusing makes the file system of a fixture ask the function that it returns, which lets everything through at first.
+// refusing installs a hook in the fixture's file system, and returns a pointer to the hook. At
+// first the hook allows every operation.
 func (f *dirsFixture) refusing() *func(op vfs.Op, name string) error {
 	fault := &vfs.Fault{FS: f.disk, Hook: func(vfs.Op, string) error { return nil }}
 	f.o.FS = fault

@@ -14,18 +14,17 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A future log is a copy of a log that is moved to another log directory of the same node (KIP-113). Its directory is named
-// T-P.<32 hex digits>-future. When the copy is complete, Promote replaces the log with it. The old directory becomes T-P.<the
-// same digits>-delete:
+// A future log is the copy of a log that is moving to another directory of the same node (KIP-113).
+// Its directory is named TOPIC-PARTITION.ID-future, where ID is 32 hex digits. When the copy is
+// complete, Promote installs it in three steps:
 //
-// 1. The future log is flushed and closed.
+//  1. The future log is flushed and closed.
+//  2. The current log is renamed to TOPIC-PARTITION.ID-delete with the same ID, and the rename is
+//     synced.
+//  3. The future log is renamed to TOPIC-PARTITION, and the rename is synced.
 //
-// 2. The current one is renamed to -delete, and the rename is synced.
-//
-// 3. The future one is renamed to T-P, and the rename is synced.
-//
-// After a crash before step 2 both logs exist, and the copying continues. After a crash between 2 and 3 there is a -future and
-// a -delete directory with the same digits: the future log is complete, and finishMoves does step 3.
+// After a crash before step 2, both logs exist and copying continues. After a crash between steps 2
+// and 3, the matching IDs prove that the future log is complete, and finishMoves does step 3.
 
 // Future returns a partition's future log, or nil.
 func (d *Dirs) Future(topic string, partition int32) *log.Log {
@@ -80,8 +79,8 @@ func (d *Dirs) CreateFuture(topic string, partition int32, dir [16]byte) (*log.L
 	return l, nil
 }
 
-// makeFuture creates an empty copy of a log. The name of its directory has no room for the longest names of topics, so such a
-// name goes into a file.
+// makeFuture creates an empty future log. A very long topic name is shortened in the directory's
+// name, so the full name is stored in a file.
 func (d *Dirs) makeFuture(place *logDir, of *log.Log) (*log.Log, error) {
 	name := of.Name()
 	if err := d.checkCase(place, name); err != nil {
@@ -119,7 +118,7 @@ func (d *Dirs) DeleteFuture(topic string, partition int32) error {
 	return d.deleteFuture(topic, partition)
 }
 
-// deleteFuture is DeleteFuture with moving held.
+// deleteFuture is like DeleteFuture, but the caller holds the partition's lock in Dirs.moving.
 func (d *Dirs) deleteFuture(topic string, partition int32) error {
 	key := ident.TopicPartition{Topic: topic, Partition: partition}
 	d.mu.Lock()
@@ -137,10 +136,11 @@ func (d *Dirs) deleteFuture(topic string, partition int32) error {
 	return d.retire(f.dir, []removedLog{l})
 }
 
-// Promote replaces a partition's log with its future log. The caller makes sure that both have the same records, and that
-// nobody writes to either; a future log with another end is refused. Readers of the old log get ErrClosed. The new log takes over the
-// high watermark, and what the old one had only in memory. After an error the partition may have no log until the node restarts; then
-// Get returns nil.
+// Promote replaces a partition's log with its future log. The caller must ensure that both contain
+// the same records, and that nobody writes to either; Promote refuses a future log with a different
+// end offset. The new log inherits the high watermark and the old log's state in memory. Readers of
+// the old log get ErrClosed. After an error, Get may return nil for the partition until the node
+// restarts.
 func (d *Dirs) Promote(topic string, partition int32) (*log.Log, error) {
 	key := ident.TopicPartition{Topic: topic, Partition: partition}
 	defer d.moving.lock(key)()
@@ -203,6 +203,8 @@ func (d *Dirs) swap(current, future placed, key ident.TopicPartition, retired st
 	if err := logio.RetryBriefly(func() error { return current.l.Maintenance().MoveAway(retired) }); err != nil {
 		return nil, err
 	}
+	// The two renames are on different disks. If only the second survived a power failure, the
+	// partition would have two logs, so the first must be durable before the second begins.
 	if err := d.syncNamesOf(current.dir); err != nil {
 		return nil, err
 	}
@@ -233,8 +235,9 @@ func (d *Dirs) syncNamesOf(dir *logDir) error {
 	return err
 }
 
-// finishMoves finishes moves that a crash interrupted, before the logs are loaded. It returns in how many directories each
-// partition has a log then. The error is a shortage of the system.
+// finishMoves completes the moves between directories that a crash interrupted. It returns, for
+// each partition, the number of directories that contain its log. It returns an error only if the
+// process lacks descriptors or memory.
 func (d *Dirs) finishMoves() (places map[ident.TopicPartition]int, err error) {
 	type move struct {
 		key    ident.TopicPartition
@@ -256,7 +259,7 @@ func (d *Dirs) finishMoves() (places map[ident.TopicPartition]int, err error) {
 			return nil, logio.AsRetriable(err)
 		}
 		if err != nil {
-			d.fail(dir, err) // without its names a second copy of a log would not be noticed
+			d.fail(dir, err) // Without the listing, a second copy of a log would go unnoticed.
 			continue
 		}
 		for _, e := range names {

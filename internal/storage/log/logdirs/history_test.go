@@ -63,12 +63,13 @@ func (h *history) failf(format string, args ...any) {
 	h.t.Fatalf("%s\n%s", fmt.Sprintf(format, args...), strings.Join(h.steps, "\n"))
 }
 
-// hook ends the process when the fuse has burnt down.
+// hook kills the process when h.fuse reaches zero.
 func (h *history) hook(op vfs.Op, name string) error {
 	if !op.Changes() {
 		return nil
 	}
-	// The process does not end between a sync that fails and the note of it, which is the one write without a defence.
+	// Do not kill the process between a failed sync and the mark in the lock file. Nothing protects
+	// that window.
 	if h.fuse > 0 && !h.dead && !strings.HasSuffix(name, logfile.LockFile) {
 		h.fuse--
 		h.dead = h.fuse == 0

@@ -8,10 +8,12 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A directory whose disk hangs is not offline: no call has failed, so nothing is lost, and each call goes on when the disk answers. Its
-// logs stay open. Only those who also serve other disks must not wait for it.
+// A directory whose disk hangs is not offline. No system call has failed, so nothing is lost, and
+// each call continues when the disk responds. The logs stay open. However, goroutines that also
+// serve other disks must not wait for a hung disk.
 
-// startWatchdogs runs the watchdogs until stop. They outlast the background work, because a disk may begin to hang while it is closed.
+// startWatchdogs runs the watchdogs until stop is called. They outlive the background work, because
+// a disk may begin to hang during Close.
 func (d *Dirs) startWatchdogs() (stop func()) {
 	stopped := make(chan struct{})
 	var running sync.WaitGroup
@@ -46,7 +48,7 @@ func (d *Dirs) hangChanged(dir *logDir) {
 	}
 }
 
-// Hung lists the ids of the directories whose disks hang. It touches no disk.
+// Hung lists the ids of the directories whose disks hang. It does no I/O.
 func (d *Dirs) Hung() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.watchdog.Hung() })
 }
@@ -60,7 +62,7 @@ func (d *Dirs) idsWhere(matches func(*logDir) bool) (ids [][16]byte) {
 	return ids
 }
 
-// AnyWorks reports whether a directory is left that is online and does not hang. It touches no disk.
+// AnyWorks reports whether a directory is left that is online and does not hang. It does no I/O.
 func (d *Dirs) AnyWorks() bool {
 	return slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return dir.offline() == nil && !dir.watchdog.Hung() })
 }

@@ -12,45 +12,57 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The controller trusts a broker's logs according to how its last run ended. This file finds that out. A marker or a boot id
-// alone proves little, because the operator may have removed, copied or restored files while the broker was down.
+// The controller decides whether a broker's logs are complete from how the broker's last run ended.
+// This file determines that. A clean shutdown marker or a boot id is not enough, because the
+// operator may have removed, copied or restored files while the broker was down.
 
-// lastRun is what the start has found out about the last process.
+// lastRun summarizes how the previous process ended, over all directories.
 type lastRun struct {
-	stopEpoch   int64        // see PreviousBrokerEpoch
-	intactSince int64        // see IntactSince
-	notedSince  atomic.Int64 // the same for the next start, as the run files have it
+	stopEpoch   int64        // stopEpoch is the result of PreviousBrokerEpoch.
+	intactSince int64        // intactSince is the result of IntactSince.
+	notedSince  atomic.Int64 // notedSince is the IntactSince that the run files store for the next start.
 }
 
-// dirHistory is what the start has found out about the last run in one directory.
+// dirHistory holds the evidence about the previous process in one directory, and the files that
+// leave such evidence for the next process.
 type dirHistory struct {
-	noBoot      bool                            // its lock file had no boot id
-	isNew       bool                            // it had no checkpoints, so no broker has used it as it is
-	clean       bool                            // it had the marker of a clean shutdown
-	stopEpoch   int64                           // of that marker
-	lastRun     *runRecord                      // nil if the machine was restarted since, or nothing is known
-	changed     atomic.Bool                     // a log is missing, shorter than it was, or another copy
-	unconfirmed bool                            // it had unconfirmedFile
-	atStop      map[string]logfile.SegmentList  // by the names of the partitions' directories; nil after the start
-	identities  map[ident.TopicPartition]string // of the logs before they were loaded; nil after the start
-	lastRunFile runFile                         // written only during the start, see noteChanged
+	noBoot      bool        // noBoot is true if the lock file contained no boot id.
+	isNew       bool        // isNew is true if there was no recovery point checkpoint.
+	clean       bool        // clean is true if there was a clean shutdown marker.
+	stopEpoch   int64       // stopEpoch is the broker epoch in the clean shutdown marker.
+	lastRun     *runRecord  // lastRun is the previous run file, or nil if it is missing or predates a reboot.
+	changed     atomic.Bool // changed is true if a log is missing, shortened, or replaced by a copy.
+	unconfirmed bool        // unconfirmed is true if logfile.UnconfirmedFile existed.
+	// atStop lists the segments at the last clean stop, by directory name. It is nil after startup.
+	atStop map[string]logfile.SegmentList
+	// identities holds each log's logIdentity from before it was loaded. It is nil after startup.
+	identities map[ident.TopicPartition]string
+	// lastRunFile is the previous process's run file, in which startup records losses; see
+	// noteChanged.
+	lastRunFile runFile
 	run         runFile
-	lastNewIDs  map[string]idLine // nil unless the power may have failed
-	newIDs      newIDs
+	// lastNewIDs holds the topic ids of the logs that were never flushed. It is read only if the
+	// power may have failed.
+	lastNewIDs map[string]idLine
+	newIDs     newIDs
 
-	epochsShowStart bool // see leaveEmptyList
+	// epochsShowStart is true if each log's leader epochs begin at its start offset; see
+	// leaveEmptyList.
+	epochsShowStart bool
 	overdueEpochs   overdueEpochs
 
-	unrecovered map[string]bool // the paths of the closed logs for which writeBoot waits; guarded by Dirs.mu
+	// unrecovered holds the paths of the unopened logs that keep writeBoot from recording the boot
+	// id. Dirs.mu guards it.
+	unrecovered map[string]bool
 }
 
-// PreviousBrokerEpoch is the broker epoch of the last stop if that was clean (KIP-966), else -1. It was clean if all
+// PreviousBrokerEpoch returns the broker epoch of the last stop if that was clean (KIP-966), else -1. It was clean if all
 // directories have markers with that epoch, and no log is missing or shorter than it was.
 func (d *Dirs) PreviousBrokerEpoch() int64 { return d.last.stopEpoch }
 
-// IntactSince is the earliest broker epoch since which the logs have lost nothing, because only the process has ended, however
-// often: the machine was not restarted, the files are the same and not copies, and no log is missing, torn, or shorter than it
-// was. It is -1 if that is not so, or if the system cannot tell.
+// IntactSince returns the earliest broker epoch since which the logs have provably lost nothing, or
+// -1. The process may have been killed any number of times since. But the machine has not rebooted,
+// no file has been replaced by a copy, and no log is missing, torn or shortened.
 func (d *Dirs) IntactSince() int64 { return d.last.intactSince }
 
 // SetBrokerEpoch sets the epoch of the broker's registration, for PreviousBrokerEpoch and IntactSince of the next start.
@@ -65,15 +77,18 @@ func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	}
 }
 
-// noteChanged ends the time since which the logs are intact. It must come before the start removes the traces of a loss, because the
-// start may be killed before it has said what it found. One that is killed without having found a loss leaves the logs intact, so that
-// no election waits because of that kill.
+// noteChanged records that the logs are no longer intact, in memory and in the previous run file.
+//
+// It must be called before recovery removes the evidence of a loss. Otherwise this process could be
+// killed in between, and the next start would report the logs as intact. The run file is not
+// invalidated up front, so that a kill during a start that found no loss delays no election.
 func (h *dirHistory) noteChanged() {
 	h.changed.Store(true)
 	h.lastRunFile.setSince(-1)
 }
 
-// compareWithCheckpoints notes a log that has lost records. Those below the recovery point were on disk, so a crash cannot have lost them.
+// compareWithCheckpoints marks the directory as changed if a loaded log has lost records. It also
+// warns if the log ends below its recovery point, which no crash can cause.
 func (d *Dirs) compareWithCheckpoints(dir *logDir, l *log.Log, offsets logfile.Offsets) {
 	end, point := l.EndOffset(), offsets[logfile.RecoveryPointCheckpoint]
 	if end < point {
@@ -85,13 +100,17 @@ func (d *Dirs) compareWithCheckpoints(dir *logDir, l *log.Log, offsets logfile.O
 	}
 }
 
-// evaluateLastRun is called when all logs are loaded. It begins the run files of this process.
+// evaluateLastRun computes PreviousBrokerEpoch and IntactSince once all logs are loaded, and starts
+// the run files of this process.
 func (d *Dirs) evaluateLastRun(unclean bool) {
 	dirs := d.dirsIdentity()
 	stopEpoch, since := d.dirs[0].stopEpoch, int64(-1)
 	if r := d.dirs[0].lastRun; r != nil {
 		since = r.since
 	}
+	// The controller applies the result to all replicas of the broker, and may elect one of them
+	// because of it. So every directory must agree: a single disk that was restored or shortened
+	// makes the whole run count as unclean.
 	for _, dir := range d.dirs {
 		whole := !unclean && dir.offline() == nil && !dir.changed.Load() && !d.hasBroken(dir)
 		if !whole || !dir.clean || dir.stopEpoch != stopEpoch {
@@ -114,7 +133,8 @@ func (d *Dirs) evaluateLastRun(unclean bool) {
 	}
 }
 
-// dirsIdentity stands for the set of log directories, and differs if one of them is a copy.
+// dirsIdentity returns a string that identifies the set of log directories. The string changes if a
+// directory is replaced by a copy.
 func (d *Dirs) dirsIdentity() string {
 	var words []string
 	for _, dir := range d.dirs {
@@ -128,7 +148,8 @@ func (d *Dirs) dirsIdentity() string {
 	return strings.Join(words, ",")
 }
 
-// readIdentities asks for the identity of each log of a directory, once for the old run file and the new one.
+// readIdentities caches the logIdentity of each log in a directory. The identities are compared
+// with the old run file, and written to the new one.
 func (d *Dirs) readIdentities(dir *logDir, keys []ident.TopicPartition, threads int) {
 	words := make([]string, len(keys))
 	logio.Parallel(len(keys), threads, func(i int) { words[i] = logIdentity(d.fs, dir.pathOf(keys[i])) })
@@ -138,7 +159,7 @@ func (d *Dirs) readIdentities(dir *logDir, keys []ident.TopicPartition, threads 
 	}
 }
 
-// identityAtStart is the identity that a log had before it was loaded.
+// identityAtStart returns the identity that a log had before it was loaded.
 func (d *Dirs) identityAtStart(dir *logDir, key ident.TopicPartition) string {
 	if identity, ok := dir.identities[key]; ok {
 		return identity
@@ -146,7 +167,7 @@ func (d *Dirs) identityAtStart(dir *logDir, key ident.TopicPartition) string {
 	return logIdentity(d.fs, dir.pathOf(key))
 }
 
-// logIdentities returns the logs of a directory for its run file.
+// logIdentities returns the identity of each log in a directory, by name, for the new run file.
 func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 	logs := make(map[string]string, len(dir.identities))
 	for _, p := range d.current() {
@@ -160,13 +181,14 @@ func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 		}
 	}
 	for _, b := range d.closedLogs(dir) {
-		logs[filepath.Base(b.path)] = missingIdentity // until it is opened
+		logs[filepath.Base(b.path)] = missingIdentity // reopen adds the real identity.
 	}
 	return logs
 }
 
-// isMovedIn reports whether the last process is known not to have had a log in this directory. The checkpoints of a clean stop list all
-// logs, and after a kill the run file does. A directory gets its first checkpoint before its first log.
+// isMovedIn reports whether the previous process certainly did not have the log b in this
+// directory. After a clean stop the checkpoints list all logs, and after a kill the run file does.
+// A directory without checkpoints never had a log.
 func (dir *logDir) isMovedIn(b brokenLog) bool {
 	if b.offsets != noOffsets || b.writtenByThisProcess {
 		return false

@@ -15,8 +15,11 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// loadDirs loads the logs of all directories. Errors: a shortage of the system; that of a directory if all have failed.
+// loadDirs loads the logs of all directories. It fails only if the process lacks descriptors or
+// memory, or if all directories are offline.
 func (d *Dirs) loadDirs() error {
+	// This must precede the loading, which schedules the removal of the -delete directories that
+	// prove a move complete.
 	places, err := d.finishMoves()
 	if err != nil {
 		return err
@@ -30,8 +33,9 @@ func (d *Dirs) loadDirs() error {
 	return cmp.Or(errors.Join(errs...), d.anyOnline())
 }
 
-// loadDir loads the logs of one directory. places counts the logs of each partition in all directories. It returns a shortage
-// of the system; another error takes the directory offline.
+// loadDir loads the logs of one directory. places counts the logs of each partition in all
+// directories. It returns an error if the process lacks descriptors or memory, and tolerates a full
+// disk. Any other error takes the directory offline.
 func (d *Dirs) loadDir(dir *logDir, places map[ident.TopicPartition]int) error {
 	begun := d.o.Clock()
 	n, err := d.loadLogs(dir, places)
@@ -39,14 +43,21 @@ func (d *Dirs) loadDir(dir *logDir, places map[ident.TopicPartition]int) error {
 		err = d.syncRecoveredLogs(dir)
 	}
 	if err == nil {
-		// A later partition of the same name must not inherit the entry of one that is gone.
+		// Drop the entries of logs that are gone, which a later partition of the same name would
+		// inherit. This also lowers the recovery point of a log that has become shorter, before new
+		// records could count as flushed.
 		err = d.checkpoint(dir)
 	}
 	if err == nil {
-		// After a kill, an id may still be only in the page cache. Without the same boot id, the recovery has flushed each log with records.
+		// After a reboot, recovery has flushed every log with records, including its topic id.
+		// After a mere kill, an id may still be only in the page cache, so the file of new ids must
+		// stay.
 		if !dir.sameBoot {
 			d.forgetNewIDs(dir)
 		}
+		// The boot id comes last. It tells the next start that no log has traces of a power
+		// failure, so that an invalid batch before intact batches is damage. If this process is
+		// killed earlier, the old id remains, and the next start repeats the recovery.
 		err = d.writeBoot(dir)
 	}
 	if logio.IsShortage(err) {
@@ -79,6 +90,7 @@ func (d *Dirs) loadLogs(dir *logDir, places map[ident.TopicPartition]int) (int, 
 	}
 	threads := d.loadThreads(dir, len(keys))
 	d.readIdentities(dir, keys, threads)
+	// Look for missing logs before any checkpoint is rewritten, which would drop their entries.
 	d.findMissing(dir, c, here, places)
 	logio.Parallel(len(keys), threads, func(i int) {
 		key := keys[i]
@@ -100,14 +112,16 @@ func (d *Dirs) loadLogs(dir *logDir, places map[ident.TopicPartition]int) (int, 
 }
 
 const (
-	// manyLogs is the number of logs from which a start spends most of its time waiting for small reads and syncs.
+	// manyLogs is the number of logs at which small reads and syncs begin to dominate the startup
+	// time.
 	manyLogs = 100
-	// cleanLoadThreads is how many of them are loaded at the same time after a clean stop.
+	// cleanLoadThreads is the number of logs that are loaded concurrently after a clean stop.
 	cleanLoadThreads = 8
 )
 
-// loadThreads is how many logs of a directory are loaded at the same time. num.recovery.threads.per.data.dir limits the reading of
-// whole segments. A closed log needs only a few blocks, and a disk reads many of those at once.
+// loadThreads returns how many logs of a directory are loaded concurrently. It may exceed
+// num.recovery.threads.per.data.dir, which is meant for reading whole segments: a cleanly closed
+// log needs only a few blocks, and a disk serves many such reads in parallel.
 func (d *Dirs) loadThreads(dir *logDir, logs int) int {
 	if d.o.Stepped || !dir.clean || logs < manyLogs {
 		return d.o.RecoveryThreads
@@ -115,7 +129,8 @@ func (d *Dirs) loadThreads(dir *logDir, logs int) int {
 	return max(d.o.RecoveryThreads, cleanLoadThreads)
 }
 
-// listLogs returns the logs of a directory, and the paths of its future logs. It handles the directories that are not served.
+// listLogs returns the partitions in a directory, and the paths of its future logs. It also
+// schedules the removal of deleted logs, and registers stray logs.
 func (d *Dirs) listLogs(dir *logDir) (keys []ident.TopicPartition, futures map[ident.TopicPartition]string, err error) {
 	names, err := d.fs.ReadDir(dir.path)
 	if err != nil {
@@ -145,7 +160,8 @@ func (d *Dirs) listLogs(dir *logDir) (keys []ident.TopicPartition, futures map[i
 	return keys, futures, nil
 }
 
-// openWith opens a log that is on disk, with what the checkpoints and the directory say about it.
+// openWith opens an existing log, with options derived from its checkpoint entries and from the
+// history of its directory.
 func (d *Dirs) openWith(key ident.TopicPartition, b brokenLog) (*log.Log, error) {
 	o := d.options(b.dir, b.path, key, [16]byte{}, d.loadConfig)
 	o.RecoveryPoint = max(b.offsets[logfile.RecoveryPointCheckpoint], 0)
@@ -160,7 +176,9 @@ func (d *Dirs) openWith(key ident.TopicPartition, b brokenLog) (*log.Log, error)
 	o.EpochsShowStart = b.dir.epochsShowStart && !b.writtenByThisProcess
 	o.MovedIn = b.dir.isMovedIn(b)
 	o.MustExist = true
-	o.HadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure can lose files
+	// A high watermark does not prove that a segment exists after a power failure, which can lose
+	// files that were never flushed.
+	o.HadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot)
 	if err := d.restoreLostID(b); err != nil {
 		return nil, fmt.Errorf("restoring the topic id of %s: %w", b.path, err)
 	}
@@ -170,7 +188,8 @@ func (d *Dirs) openWith(key ident.TopicPartition, b brokenLog) (*log.Log, error)
 	return log.Open(o)
 }
 
-// loadedFuture adds a future log. One that cannot be opened is deleted: it is only a copy.
+// loadedFuture registers a future log. If the log could not be opened or is a duplicate, it is
+// deleted, since it is only a copy.
 func (d *Dirs) loadedFuture(dir *logDir, key ident.TopicPartition, path string, l *log.Log, err error) {
 	if err == nil {
 		d.mu.Lock()
@@ -189,7 +208,8 @@ func (d *Dirs) loadedFuture(dir *logDir, key ident.TopicPartition, path string, 
 	d.removeDirAfter(dir, 0, path)
 }
 
-// loaded adds a log, or notes why it could not be opened.
+// loaded registers the result of opening a log: the log is open, broken or missing, or its
+// directory has failed.
 func (d *Dirs) loaded(key ident.TopicPartition, b brokenLog, l *log.Log, err error) {
 	switch {
 	case errors.Is(err, log.ErrNoLog):

@@ -12,8 +12,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Locked are log directories that this process has locked, and in which it has changed nothing but the lock files. A node
-// holds them while it finds out whether it may use them. The caller must call Close, or Open and then Dirs.Close.
+// Locked is a set of log directories that are locked, but not yet loaded or formatted. A node holds
+// them while it determines whether it may use them. The caller must call either Close, or Open and
+// later Dirs.Close.
 type Locked struct {
 	d *Dirs // nil after Open or Close
 }
@@ -32,7 +33,7 @@ func Lock(o Options) (*Locked, error) {
 	}
 	for _, dir := range d.dirs {
 		if dir.lock != nil && dir.offline() == nil {
-			d.dropBallast(dir) // the metadata log is written before the directories are opened
+			d.dropBallast(dir) // The metadata log needs space before Open is called.
 		}
 	}
 	return &Locked{d}, nil
@@ -67,8 +68,9 @@ func (d *Dirs) hasMetadataLog(dir *logDir) bool {
 
 func samePath(a, b string) bool { return filepath.Clean(a) == filepath.Clean(b) }
 
-// takeDirs locks the directories that are not locked yet, and reads their meta.properties. It creates a missing directory only
-// if create says so: one that a refused start left behind would be in the way of the directory that the operator puts back.
+// takeDirs locks the directories that are not locked yet, and reads their meta.properties. It
+// creates a missing directory only if create returns true: if the start is refused later, an empty
+// directory would be in the way when the operator restores the real one.
 func (d *Dirs) takeDirs(create func(*logDir) bool) error {
 	for _, dir := range d.dirs {
 		if dir.offline() != nil {
@@ -154,7 +156,7 @@ func (d *Dirs) unlock() {
 	}
 }
 
-// anyOnline returns the error of a directory if all are offline.
+// anyOnline returns nil if any directory is online, and otherwise the last directory's error.
 func (d *Dirs) anyOnline() error {
 	var err error
 	for _, dir := range d.dirs {

@@ -21,7 +21,8 @@ func lostIDAdvice(noted [16]byte) string {
 		"partition.metadata, and restart the broker; if you write the id of a deleted topic that is not in the trash, the broker deletes the records"
 }
 
-// restoreLostIDs comes before anything else reads the ids. A log for which it fails is tried again, or refused, when it is opened.
+// restoreLostIDs calls restoreLostID for each log if the power may have failed. It must run before
+// anything reads the topic ids. It ignores errors of single logs, because openWith tries again.
 func (d *Dirs) restoreLostIDs(dir *logDir, keys []ident.TopicPartition, c checkpoints) (err error) {
 	if dir.clean || dir.sameBoot && !dir.pagesLost {
 		return nil
@@ -33,12 +34,15 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []ident.TopicPartition, c checkp
 	return err
 }
 
-// restoreLostID gives a log the topic id that a power failure has taken from its records: see file_new_ids.go. Any other log without an id
-// belongs to the topic of its name.
+// restoreLostID rewrites a partition.metadata that a power failure has lost, from the log's line in
+// the file of new ids (see new_ids.go). A log without an id and without a line belongs to the topic
+// of its name.
 //
-// A file with another time than the line's may be a copy of the noted one. Or an older release, which writes no lines, has created the topic
-// again after a rollback. The metadata rules that out if it still has the noted id. Otherwise either guess could give one topic the records
-// of another, so the log counts as damaged, and its files stay as they are.
+// The line applies if its timestamp matches the file. Otherwise the log may be a copy of the
+// recorded log, or an older release, which writes no lines, may have recreated the topic during a
+// rollback. The second case is ruled out if the metadata still has the recorded id. If not, either
+// guess could give one topic the records of another, so restoreLostID returns errIDInDoubt and
+// changes nothing.
 func (d *Dirs) restoreLostID(b brokenLog) error {
 	noted, found := b.dir.lastNewIDs[filepath.Base(b.path)]
 	if !found || b.offsets[logfile.RecoveryPointCheckpoint] > 0 || !vfs.Exists(d.fs, b.path) {
@@ -48,7 +52,7 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return err
 	}
 	if s, err := logfile.Summarize(d.fs, b.path); err != nil || s.End <= s.Start {
-		return err // an empty log may be newer than the line
+		return err // An empty log has not written its line yet, so this line may be stale.
 	}
 	file := filepath.Join(b.path, logfile.PartitionMetadataFile)
 	written, err := timeOfIDFile(d.fs, file)
@@ -62,8 +66,9 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 	return vfs.ReplaceFile(d.fs, file, logfile.EncodePartitionMetadata(noted.id), vfs.Synced)
 }
 
-// timeOfIDFile returns when a partition.metadata was written. If the power failure or the operator has removed the file, the birth of its
-// directory counts, which came just before. A system that does not tell that time leaves the log in doubt.
+// timeOfIDFile returns the modification time of a partition.metadata. If the file is missing, it
+// returns the creation time of the directory, which was created just before the file. On a system
+// without creation times, the result matches no recorded time.
 func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
 	info, err := fsys.Stat(file)
 	if logio.IsNotExist(err) {
@@ -76,13 +81,14 @@ func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
 	return info.ModTime(), nil
 }
 
-// noteLostID keeps the advice for a log that is set aside while its id is in doubt, because the log's line will be removed.
+// noteLostID copies the recovery advice into the note of a log that is set aside while its topic id
+// is in doubt. The file of new ids will soon drop the recorded id.
 func (d *Dirs) noteLostID(l *removedLog) error {
 	err := d.restoreLostID(brokenLog{path: l.path, dir: l.dir, offsets: l.offsets})
 	if !errors.Is(err, errIDInDoubt) {
 		return err
 	}
-	l.note.ComesBack = true // whatever replaces it, it may be the only log of a topic in the trash
+	l.note.ComesBack = true // Keep it restorable: it may be the only log of a topic in the trash.
 	l.note.LostID = "a power failure has taken its topic id; " + lostIDAdvice(l.dir.lastNewIDs[filepath.Base(l.path)].id)
 	return nil
 }
@@ -91,7 +97,7 @@ func (d *Dirs) warnOfLostID(path string, note logfile.AsideNote) {
 	d.slog.Warn("log set aside without its topic id", "topic", note.Topic, "partition", note.Partition, "dir", path, "reason", note.LostID)
 }
 
-// pruneNewIDs keeps the file small on a broker whose topics come and go.
+// pruneNewIDs removes the lines of deleted logs from the file of new ids.
 func (d *Dirs) pruneNewIDs(dir *logDir) {
 	if dir.offline() != nil {
 		return
@@ -101,9 +107,11 @@ func (d *Dirs) pruneNewIDs(dir *logDir) {
 	}
 }
 
-// forgetNewIDs is called when the ids of all open logs with records are on disk.
+// forgetNewIDs removes the file of new ids, unless a log is broken or could not be synced. The
+// caller must have flushed all open logs that have records.
 func (d *Dirs) forgetNewIDs(dir *logDir) {
 	if !dir.notSynced.Load() && !d.hasBroken(dir) {
-		_ = logio.RemoveFile(d.fs, filepath.Join(dir.path, logfile.NewIDsFile)) // if it stays, later lines replace its own
+		// A leftover file is harmless, because later lines override earlier ones.
+		_ = logio.RemoveFile(d.fs, filepath.Join(dir.path, logfile.NewIDsFile))
 	}
 }

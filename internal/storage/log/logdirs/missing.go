@@ -12,14 +12,16 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A log is missing if it had records, this node has not removed it, and it is gone. It keeps its entries in the checkpoints. So
-// every later start knows that it is missing, and it has its log start offset again when the operator puts it back.
+// A log is missing if it had records and has disappeared, although this node did not remove it. A
+// missing log keeps its checkpoint entries. So every later start also knows that it is missing, and
+// the log regains its start offset if the operator puts it back.
 
 // missingIdentity is the identity of a missing log in the run file.
 const missingIdentity = "missing"
 
-// Missing reports whether a partition's log had records and is gone, although this node has not removed it. That ends with
-// Create, Restore, Delete or MarkStray. A log is not missing if it only became a stray log, which Restore brings back.
+// Missing reports whether a partition's log had records and has disappeared, although this node did
+// not remove it. Create, Restore, Delete and MarkStray end this state. A log does not count as
+// missing if Restore can bring back all of its records from a stray log.
 func (d *Dirs) Missing(name ident.TopicPartition, topicID [16]byte) bool {
 	d.mu.Lock()
 	m, missing := d.notOpen.missing[name]
@@ -31,11 +33,13 @@ func (d *Dirs) Missing(name ident.TopicPartition, topicID [16]byte) bool {
 	return err != nil || !found || s.End < max(m.offsets[logfile.RecoveryPointCheckpoint], m.offsets[logfile.HighWatermarkCheckpoint])
 }
 
-// findMissing looks for logs that were removed or replaced while the broker was down. here has the partitions with a log or a
-// future log in this directory, and places counts the logs of each partition in all directories.
+// findMissing detects logs that were removed or replaced while the broker was down. The set here
+// contains the partitions with a current or future log in dir. places counts the logs of each
+// partition in all directories.
 func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[ident.TopicPartition]bool, places map[ident.TopicPartition]int) {
-	// The value says whether the log may have had records. The name of a log is on disk before a checkpoint gives it records
-	// (see syncNewNames), so a power failure cannot make it look missing.
+	// listed holds the logs that should exist, and is true for those that may have had records. A
+	// log's directory is durable before a checkpoint shows records in it (see syncNewNames), so a
+	// power failure cannot make a log look missing.
 	listed := map[ident.TopicPartition]bool{}
 	for _, kind := range [...]logfile.CheckpointKind{logfile.RecoveryPointCheckpoint, logfile.HighWatermarkCheckpoint} {
 		for key, offset := range c[kind] {
@@ -48,7 +52,7 @@ func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[ident.TopicParti
 			if !ok {
 				continue
 			}
-			// After a kill the checkpoints may be older than the first records.
+			// After a kill, a log may have had records that no checkpoint shows yet.
 			key := ident.TopicPartition{Topic: topic, Partition: partition}
 			listed[key] = listed[key] || !dir.clean || identity == missingIdentity
 			if d.identityAtStart(dir, key) != identity {
@@ -94,8 +98,10 @@ func (d *Dirs) forgetMissing(key ident.TopicPartition) error {
 	return nil
 }
 
-// PrepareReplacing removes those of some logs that are missing from the checkpoints, all at once. It only saves time: otherwise the
-// end of each would write checkpoints that list all the others. They stay Missing until then. Nobody may create one of them meanwhile.
+// PrepareReplacing removes the checkpoint entries of all missing logs among names, with one write
+// per directory. It is an optimization: otherwise replacing each log would rewrite the checkpoints.
+// The logs remain Missing until they are created or removed. None of them may be created during the
+// call.
 func (d *Dirs) PrepareReplacing(names ...ident.TopicPartition) {
 	byDir := map[*logDir]map[ident.TopicPartition]brokenLog{}
 	d.mu.Lock()
@@ -141,8 +147,9 @@ func (d *Dirs) NotOpen() []ident.TopicPartition {
 	return slices.Compact(names)
 }
 
-// DirMayBeMissing reports whether this node may have had logs of which no directory has a trace: a directory is new or was emptied, or
-// the caller knows that one is gone. It stays true, also after a restart, until ForgetMissingDir.
+// DirMayBeMissing reports whether logs may have disappeared without a trace, because a log
+// directory is new, was emptied, or is known to be gone. It stays true across restarts, until
+// ForgetMissingDir is called.
 func (d *Dirs) DirMayBeMissing() bool { return d.notOpen.dirMissing.Load() }
 
 // RememberMissingDir makes DirMayBeMissing true. It is called when the metadata names a directory that this node does not have.
@@ -161,7 +168,8 @@ func (d *Dirs) RememberMissingDir() {
 	}
 }
 
-// ForgetMissingDir is called when every replica of this node has a log again.
+// ForgetMissingDir makes DirMayBeMissing false. Call it when every replica of this node has a log
+// again.
 func (d *Dirs) ForgetMissingDir() {
 	if !d.notOpen.dirMissing.Swap(false) {
 		return
@@ -177,12 +185,13 @@ func (d *Dirs) ForgetMissingDir() {
 	}
 }
 
-// findMissingDir creates the empty file that keeps DirMayBeMissing true. The first checkpoint, which ends the time in which
-// the directory looks new, syncs its name.
+// findMissingDir sets DirMayBeMissing if dir is new, already has the marker file, or if known is
+// true. It creates the marker file without a sync. That is safe for a new directory, which keeps
+// looking new until its first checkpoint, and that checkpoint syncs the directory.
 func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 	path := filepath.Join(dir.path, logfile.DirMissingFile)
 	if dir.isNew {
-		dir.noteChanged() // rm * leaves the marker of a clean shutdown, whose name begins with a dot
+		dir.noteChanged() // The clean shutdown marker proves nothing here: "rm *" skips dot files.
 	}
 	if vfs.Exists(d.fs, path) {
 		d.notOpen.dirMissing.Store(true)

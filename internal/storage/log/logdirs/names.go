@@ -13,13 +13,15 @@ func Folded(n ident.TopicPartition) ident.TopicPartition {
 	return ident.TopicPartition{Topic: strings.ToLower(n.Topic), Partition: n.Partition}
 }
 
-// nameLocks has a lock for each name of a log. Its holder waits for a disk, so one lock for all would let one disk stop the others.
+// nameLocks provides one lock per partition name. The locks are held during disk I/O, so a single
+// lock would let one slow disk block the others.
 type nameLocks struct {
 	mu   sync.Mutex
-	held map[ident.TopicPartition]chan struct{} // closed at the release
+	held map[ident.TopicPartition]chan struct{} // Each channel is closed when its lock is released.
 }
 
-// lock takes all names at once, and holds none while it waits. So callers need no order among names.
+// lock locks all names atomically. It holds none of them while it waits, so callers cannot
+// deadlock, whatever the order of the names.
 func (n *nameLocks) lock(names ...ident.TopicPartition) (unlock func()) {
 	names = slices.Clone(names)
 	for i := range names {
@@ -39,7 +41,8 @@ func (n *nameLocks) lock(names ...ident.TopicPartition) (unlock func()) {
 	}
 }
 
-// tryLock takes the names and returns nil, or returns the channel of another holder.
+// tryLock locks all names and returns nil. If any name is already locked, it locks nothing, and
+// returns a channel that is closed when that name is released.
 func (n *nameLocks) tryLock(names []ident.TopicPartition, released chan struct{}) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()

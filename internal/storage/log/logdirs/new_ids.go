@@ -15,47 +15,54 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A log's topic id must be on disk before its first record. Otherwise a power failure could leave records without it, and a new topic of
-// the same name would get them. A sync of each partition.metadata would make large topics slow to begin, so the logs of a directory share
-// one: .gregor_new_ids gets a line "NAME TIME ID" for each log that was never flushed. The last line of a name counts.
+// A log's topic id must be durable before its first record is. Otherwise a power failure could
+// leave records without an id, and a new topic of the same name would adopt them. Syncing each
+// partition.metadata would slow down the first appends to a large topic. Instead, the logs of a
+// directory share the sync of one file, .gregor_new_ids, which has a line "NAME TIME ID" for each
+// log that was never flushed. The last line for a name wins.
 
 const (
-	// newIDsSlack is by how many bytes the file may grow before the lines of deleted logs are removed.
+	// newIDsSlack is the number of bytes by which the file may exceed twice its pruned size before
+	// it is pruned again.
 	newIDsSlack = 64 << 10
-	// maxPendingIDs is how many lines may stay in memory while no new log gets a record.
+	// maxPendingIDs is the number of unwritten lines above which prune writes them, even if none of
+	// their logs has received a record.
 	maxPendingIDs = 256
 )
 
-// idLine is a line of that file.
+// idLine is one line of .gregor_new_ids.
 type idLine struct {
-	name      string // of the partition's directory
+	name      string // name is the name of the partition's directory.
 	id        [16]byte
-	writtenNs int64 // the modification time of its partition.metadata; -1 if unknown
+	writtenNs int64 // writtenNs is the modification time of partition.metadata, or -1.
 }
 
-// fits reports whether a partition.metadata with this time is the file that was noted. A power failure may leave the time of the file's
-// creation, which on a slow disk is seconds before its write.
+// fits reports whether a partition.metadata with the given modification time is the file that the
+// line describes. After a power failure the file may show its creation time, which on a slow disk
+// is seconds before the recorded write.
 func (line idLine) fits(modified time.Time) bool {
 	earlier := time.Unix(0, line.writtenNs).Sub(modified)
 	return earlier >= 0 && earlier < time.Minute
 }
 
 func (line idLine) appendTo(b []byte) []byte {
-	return fmt.Appendf(b, "\n%s %d %s\n", line.name, line.writtenNs, ident.UUID(line.id).String()) // the line before may be torn
+	// The leading newline ends a previous line that may be torn.
+	return fmt.Appendf(b, "\n%s %d %s\n", line.name, line.writtenNs, ident.UUID(line.id).String())
 }
 
-// newIDs writes the file.
+// newIDs writes the .gregor_new_ids of one log directory.
 type newIDs struct {
-	writing sync.Mutex // after Log.mu; it is held during the sync, and guards the next two fields
-	size    int64      // of the file; 0 until this process has written it
-	kept    int64      // its size after the last prune
+	writing sync.Mutex // writing guards the file, size and kept. It is taken after a log's mutex.
+	size    int64      // size is the size of the file, or 0 until this process has written it.
+	kept    int64      // kept is the size of the file after the last prune.
 
-	mu      sync.Mutex // a leaf
-	pending []idLine   // without their times, which would slow the start
-	synced  int64      // how many lines have left pending
+	mu      sync.Mutex // mu guards pending and synced. No other lock is taken while it is held.
+	pending []idLine   // pending holds the unwritten lines. write looks up their times, to keep startup fast.
+	synced  int64      // synced counts the lines that have been made durable.
 }
 
-// note returns what to pass to sync before the log's first record. It does not wait for the disk.
+// note queues the line of a log, without any I/O. The caller must pass the result to sync before
+// the log's first append.
 func (n *newIDs) note(path string, id [16]byte) (end int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -63,7 +70,7 @@ func (n *newIDs) note(path string, id [16]byte) (end int64) {
 	return n.synced + int64(len(n.pending))
 }
 
-// sync writes all lines that are noted, unless those up to end are on disk.
+// sync makes the first end lines durable. If it has to write, it writes all queued lines.
 func (n *newIDs) sync(fsys vfs.FS, dir string, end int64) error {
 	if n.linesFor(end) == nil {
 		return nil
@@ -73,14 +80,15 @@ func (n *newIDs) sync(fsys vfs.FS, dir string, end int64) error {
 	return n.write(fsys, dir, n.linesFor(end))
 }
 
-// write moves lines from the start of pending to the disk. writing is held.
+// write makes lines durable, and removes them from pending, of which they must be a prefix. writing
+// is held.
 func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	if len(lines) == 0 {
 		return nil
 	}
 	var text []byte
 	for _, line := range lines {
-		line.writtenNs = -1 // one log's fault must not stop the others
+		line.writtenNs = -1 // A failed Stat of one log must not block the other logs.
 		if info, err := fsys.Stat(filepath.Join(dir, line.name, logfile.PartitionMetadataFile)); err == nil {
 			line.writtenNs = info.ModTime().UnixNano()
 		}
@@ -107,7 +115,8 @@ func (n *newIDs) linesFor(end int64) []idLine {
 	return n.pending
 }
 
-// prune leaves one line for each log that still exists, if the file has more than doubled or many lines are in memory.
+// prune rewrites the file with one line for each existing log. It does nothing unless the file has
+// more than doubled, or many lines are queued.
 func (n *newIDs) prune(fsys vfs.FS, dir string) error {
 	n.writing.Lock()
 	defer n.writing.Unlock()
@@ -145,13 +154,17 @@ func neededNewIDs(fsys vfs.FS, dir string) (lines []byte, err error) {
 			lines = line.appendTo(lines)
 		}
 	}
-	return lines, fsys.SyncDir(dir) // so that no power failure brings one of the other logs back
+	// Make the deletions durable, so that a power failure cannot bring back a log whose line is
+	// dropped.
+	return lines, fsys.SyncDir(dir)
 }
 
 // extendNewIDs appends to the file, syncs it, and returns its new size.
 func extendNewIDs(fsys vfs.FS, dir string, b []byte) (end int64, err error) {
 	err = logio.UpdateFile(fsys, filepath.Join(dir, logfile.NewIDsFile), func(f vfs.File) error {
-		// This keeps the file's name. It comes first, so that a deleted log cannot come back and take the line of its successor.
+		// This sync makes the file's name durable, and also earlier deletions of logs. It must
+		// precede the write: otherwise a power failure could bring back a deleted log, which would
+		// get the id of the new log of the same name.
 		if err := fsys.SyncDir(dir); err != nil {
 			return err
 		}
@@ -168,7 +181,7 @@ func extendNewIDs(fsys vfs.FS, dir string, b []byte) (end int64, err error) {
 	return end, err
 }
 
-// readNewIDs returns the last whole line of each name.
+// readNewIDs returns the last complete line for each directory name.
 func readNewIDs(fsys vfs.FS, dir string) (map[string]idLine, error) {
 	b, err := logio.ReadFile(fsys, filepath.Join(dir, logfile.NewIDsFile))
 	if logio.IsNotExist(err) {
@@ -182,7 +195,8 @@ func readNewIDs(fsys vfs.FS, dir string) (map[string]idLine, error) {
 		}
 		id, idErr := logfile.ParseID(fields[2])
 		writtenNs, timeErr := strconv.ParseInt(fields[1], 10, 64)
-		if idErr == nil && timeErr == nil { // the id comes last, because a torn one cannot be parsed
+		// A torn line never passes this check, because it ends with an incomplete id.
+		if idErr == nil && timeErr == nil {
 			ids[fields[0]] = idLine{fields[0], id, writtenNs}
 		}
 	}

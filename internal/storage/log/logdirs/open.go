@@ -15,7 +15,7 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Open is LockDirs and then Open, for a caller that has nothing to find out between the two.
+// Open calls Lock, and then Locked.Open with default options.
 func Open(o Options) (*Dirs, error) {
 	locked, err := Lock(o)
 	if err != nil {
@@ -24,16 +24,17 @@ func Open(o Options) (*Dirs, error) {
 	return locked.Open(OpenOptions{})
 }
 
-// OpenOptions are what the caller has found out since it locked the directories.
+// OpenOptions hold the facts that the caller has learned since it locked the directories.
 type OpenOptions struct {
-	// ClusterID replaces DirsOptions.ClusterID unless it is empty.
+	// ClusterID replaces Options.ClusterID unless it is empty.
 	ClusterID string
-	// DirectoryIDs are the ids, by path, for directories without a meta.properties. Other such directories get new ids.
+	// DirectoryIDs maps paths to the ids with which unformatted directories are formatted. An
+	// unformatted directory that is not listed gets a random id.
 	DirectoryIDs map[string][16]byte
-	// Unclean says that the last stop does not count as clean, whatever the markers say, and that the logs are not intact.
+	// Unclean makes PreviousBrokerEpoch and IntactSince return -1, regardless of the files.
 	Unclean bool
-	// DirMissing says that the node had a log directory at an earlier start that it does not have now. It implies Unclean.
-	// See Dirs.DirMayBeMissing.
+	// DirMissing is true if a log directory of an earlier run is gone. It implies Unclean. See
+	// Dirs.DirMayBeMissing.
 	DirMissing bool
 }
 
@@ -41,7 +42,7 @@ type OpenOptions struct {
 // another one works. For a log that cannot be opened see Dirs.Broken. Nothing is deleted from a loaded log, and it is not
 // compacted, until the caller gives it its topic's settings with Log.SetConfig.
 //
-// The errors are those of LockDirs. After an error the directories are unlocked.
+// The errors are those of Lock. After an error the directories are unlocked.
 func (l *Locked) Open(o OpenOptions) (*Dirs, error) {
 	d := l.d
 	if d == nil {
@@ -60,6 +61,8 @@ func (l *Locked) Open(o OpenOptions) (*Dirs, error) {
 	}
 	d.evaluateLastRun(o.Unclean || o.DirMissing)
 	d.stopWatchdogs = d.startWatchdogs()
+	// Periodic work begins only now. A checkpoint written during the loading would lack the entries
+	// of the logs that were not loaded yet.
 	d.background.begin()
 	d.recheckDamage(slices.Collect(d.All())...)
 	return d, nil
@@ -139,7 +142,9 @@ func (d *Dirs) prepareDirs(o OpenOptions) error {
 func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	d.dropBallast(dir)
 	dir.lastRun = dir.lastRunFile.resume(d.fs, dir.path)
-	if o.Unclean || o.DirMissing || !dir.sameBoot || dir.pagesLost { // the next start may not learn of these, see noteChanged
+	// Invalidate the old run file first. If this process is killed during startup, the next process
+	// may no longer see these reasons to distrust the logs; see noteChanged.
+	if o.Unclean || o.DirMissing || !dir.sameBoot || dir.pagesLost {
 		dir.lastRunFile.setSince(-1)
 	}
 	if err := d.format(dir, o.DirectoryIDs); err != nil {
@@ -167,6 +172,9 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	if err := d.takeSegmentLists(dir); err != nil || !dir.clean {
 		return err
 	}
+	// The marker must be durably gone before any log changes. If it survived a later crash, the
+	// next start would skip recovery, treat unflushed records as durable, and report a clean stop
+	// to the controller.
 	return logfile.RemoveCleanShutdown(d.fs, dir.path)
 }
 

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Want of descriptors is no failure of the disk: the append is refused, and a later one goes through.
+// A lack of descriptors is not a disk failure: the append is refused, and a later append succeeds.
 func TestNoDescriptorLeft(t *testing.T) {
 	var short atomic.Bool
 	fsys := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {

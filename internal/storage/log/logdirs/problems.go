@@ -12,8 +12,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// refusalLasts is how long a disk counts as full after it has refused a write. Producers, followers and checkpoints all try again
-// sooner.
+// refusalLasts is how long a disk is reported as full after it has refused a write. Producers,
+// followers and checkpoints all retry sooner, so the report lasts as long as the disk stays full.
 const refusalLasts = 10 * time.Second
 
 // ReportProblems reports what is wrong with the directories and their logs. It takes no lock of a log, so it does not wait for a disk.
@@ -45,7 +45,7 @@ func (d *Dirs) ReportProblems(report health.Report) {
 	d.reportScrub(report)
 }
 
-// damagedBeyondOpening returns a problem for each log that damage keeps from being opened.
+// damagedBeyondOpening returns a problem for each log that cannot be opened because it is damaged.
 func (d *Dirs) damagedBeyondOpening() (found []health.Problem) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -57,13 +57,13 @@ func (d *Dirs) damagedBeyondOpening() (found []health.Problem) {
 	return found
 }
 
-// DamageStats are the figures of the damage in all open logs.
+// DamageStats holds the damage metrics of all open logs.
 type DamageStats struct {
-	Ranges, Bytes  int64 // not repaired
-	RepairedRanges int64 // by this process
+	Ranges, Bytes  int64 // Ranges and Bytes measure the damage that is not repaired yet.
+	RepairedRanges int64 // RepairedRanges counts the repairs since this process started.
 }
 
-// DamageStats returns the figures of the damage.
+// DamageStats returns the current damage metrics.
 func (d *Dirs) DamageStats() DamageStats {
 	stats := DamageStats{RepairedRanges: d.repairedRanges.Load()}
 	for l := range d.All() {
@@ -75,10 +75,10 @@ func (d *Dirs) DamageStats() DamageStats {
 	return stats
 }
 
-// noteFailure notes that background work with the files of a log directory has failed, and will be repeated.
+// noteFailure records a failed background file operation for ReportProblems.
 func (d *Dirs) noteFailure(dirPath string, err error) {
 	switch {
-	case errors.Is(err, log.ErrDirOffline): // the directory or the replica has a problem of its own
+	case errors.Is(err, log.ErrDirOffline): // An offline directory or replica is reported separately.
 	case logio.IsNoSpace(err), errors.Is(err, log.ErrNoSpace):
 		d.refusals.Note(health.DiskFull, dirPath, err.Error())
 	default:
@@ -86,8 +86,9 @@ func (d *Dirs) noteFailure(dirPath string, err error) {
 	}
 }
 
-// needsWarning notes the result of background work, and reports whether the caller must log it. What concerns the whole disk is logged
-// once for the disk, and not for each log.
+// needsWarning records the error of background work, if any, and reports whether the caller should
+// log it. It returns false for a full or offline disk, which is logged once for the disk instead of
+// for each log.
 func (d *Dirs) needsWarning(dir *logDir, err error) bool {
 	switch {
 	case err == nil, errors.Is(err, log.ErrClosed), errors.Is(err, log.ErrDirOffline):

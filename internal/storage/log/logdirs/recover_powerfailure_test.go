@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A start after a power failure that is killed again and again leaves what one that lives finds.
+// After a power failure, a recovery that is killed repeatedly must reach the same result as an
+// uninterrupted recovery.
 func TestStartIsKilledAfterAPowerFailure(t *testing.T) {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	for seed := range kit.Seeds(kit.Size(14, 40)) {

@@ -26,16 +26,16 @@ func (d *Dirs) Delete(logs ...ident.TopicPartition) error {
 type removedLog struct {
 	ident.TopicPartition
 	dir     *logDir
-	log     *log.Log // nil if it is not open
+	log     *log.Log // log is nil if the log is not open.
 	path    string
 	offsets logfile.Offsets
-	retired string // the new name of its directory
+	retired string // retired is the path that the log's directory is renamed to.
 
-	note    *logfile.AsideNote // nil unless it is set aside
-	topicID [16]byte           // only with note
+	note    *logfile.AsideNote // note is nil if the log is deleted instead of set aside.
+	topicID [16]byte           // topicID is set only if note is.
 }
 
-// delete is Delete with moving held.
+// delete is like Delete, but the caller holds the partitions' locks in Dirs.moving.
 func (d *Dirs) delete(logs []ident.TopicPartition) error {
 	return d.removeWith(logs, func(l *removedLog) error {
 		l.retired = logfile.NewRetiredPath(l.dir.path, l.TopicPartition, logfile.DeleteDirSuffix)
@@ -43,7 +43,8 @@ func (d *Dirs) delete(logs []ident.TopicPartition) error {
 	})
 }
 
-// filesOf returns the directories of a partition, without that of its future log.
+// filesOf returns the open log, broken log or copies of a partition. It does not include the future
+// log.
 func (d *Dirs) filesOf(name ident.TopicPartition) (list []removedLog) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -60,7 +61,7 @@ func (d *Dirs) filesOf(name ident.TopicPartition) (list []removedLog) {
 	return list
 }
 
-// takeOut removes from the maps what filesOf returns. moving is held.
+// takeOut unregisters the logs that filesOf returns. The partition's lock in Dirs.moving is held.
 func (d *Dirs) takeOut(name ident.TopicPartition) {
 	list := d.filesOf(name)
 	d.mu.Lock()
@@ -73,7 +74,7 @@ func (d *Dirs) takeOut(name ident.TopicPartition) {
 	delete(d.notOpen.copies, name)
 }
 
-// retireLater renames the directory of a log later, unless it is the partition's log again by then.
+// retireLater retries a failed rename after a second, unless the path is in use again by then.
 func (d *Dirs) retireLater(dir *logDir, l removedLog) {
 	d.background.removeAfter(dir, time.Second, func() {
 		defer d.moving.lock(l.TopicPartition)()
@@ -85,10 +86,12 @@ func (d *Dirs) retireLater(dir *logDir, l removedLog) {
 	})
 }
 
-// retire renames the directories of logs that are no longer in the maps, all from one log directory.
+// retire renames the directories of unregistered logs to their -delete or -stray names. All logs
+// must be in dir.
 func (d *Dirs) retire(dir *logDir, list []removedLog) error {
-	// The checkpoints must not have the offsets of this log when a partition of the same name is created. A full disk is no
-	// reason to stop: the deletion makes space.
+	// Drop the logs' checkpoint entries before the renames. Otherwise a crash would make the logs
+	// look missing, or a new partition of the same name would inherit their offsets. Continue on a
+	// full disk, because the deletion frees space.
 	if err := d.checkpoint(dir); err != nil && !logio.Retriable(err) {
 		return err
 	}
@@ -112,7 +115,9 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 		}
 		moved = append(moved, l)
 	}
-	if err := d.fs.SyncDir(dir.path); err != nil && !logio.Retriable(err) { // else the removal does it
+	// Sync the renames, so that a power failure does not bring a deleted log back. After a
+	// retriable error, the next sync of the directory covers them.
+	if err := d.fs.SyncDir(dir.path); err != nil && !logio.Retriable(err) {
 		if logio.IsDiskFailure(err) {
 			d.fail(dir, err)
 		}
@@ -125,7 +130,8 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 	return errors.Join(errs...)
 }
 
-// retired is called when the directory of a log has its new name.
+// retired finishes the removal of a log whose directory has been renamed. It logs the event, and
+// schedules the deletion or registers the stray log.
 func (d *Dirs) retired(l removedLog) {
 	switch {
 	case l.note == nil:
@@ -153,8 +159,9 @@ func (d *Dirs) retired(l removedLog) {
 	}
 }
 
-// clearLeftover makes way for a partition's log. A directory with its name that is not in the maps was left by a creation or a
-// deletion that failed, or somebody has put it there. It stays only if it belongs to the topic with the id keep.
+// clearLeftover frees the path for a partition's new log. An unregistered directory at that path
+// was left by a failed creation or deletion, or by an operator. It stays if it belongs to the topic
+// with the id keep. Otherwise it is set aside, or deleted if it has no records.
 func (d *Dirs) clearLeftover(dir *logDir, key ident.TopicPartition, keep [16]byte) error {
 	l := removedLog{TopicPartition: key, dir: dir, path: dir.pathOf(key), offsets: noOffsets}
 	if !vfs.Exists(d.fs, l.path) {
@@ -187,7 +194,8 @@ func (d *Dirs) discardUnfinished(dir *logDir, key ident.TopicPartition, path str
 		return
 	}
 	retired := logfile.NewRetiredPath(dir.path, key, logfile.DeleteDirSuffix)
-	if d.fs.Rename(path, retired) == nil { // else clearLeftover finds it
+	// If the rename fails too, clearLeftover removes the directory at the next creation.
+	if d.fs.Rename(path, retired) == nil {
 		d.removeDirAfter(dir, time.Second, retired)
 	}
 }
@@ -197,7 +205,8 @@ func (d *Dirs) removeDirAfter(dir *logDir, delay time.Duration, path string) {
 	d.background.removeAfter(dir, delay, func() { d.removeUntilGone(dir, path, false) })
 }
 
-// removeUntilGone tries once a minute. logged says that a failure has been logged.
+// removeUntilGone removes a directory, and schedules a retry every minute until that succeeds.
+// logged is true if a failure has already been logged.
 func (d *Dirs) removeUntilGone(dir *logDir, path string, logged bool) {
 	removeLargeSegments(d.fs, path)
 	err := d.fs.RemoveAll(path)
@@ -213,13 +222,15 @@ func (d *Dirs) removeUntilGone(dir *logDir, path string, logged bool) {
 	d.background.removeAfter(dir, time.Minute, func() { d.removeUntilGone(dir, path, logged) })
 }
 
-// removeLargeSegments begins the removal of a deleted partition's directory. RemoveAll does the rest, and reports errors.
+// removeLargeSegments gradually removes the large segments of a deleted partition, so that freeing
+// them does not stall the disk. It ignores errors, because the caller's RemoveAll reports them.
 func removeLargeSegments(fsys vfs.FS, dir string) {
 	names, _ := fsys.ReadDir(dir)
 	if !slices.ContainsFunc(names, isLargeSegment) {
 		return
 	}
-	// Like RemoveAll, this removes a symbolic link and leaves its target alone. Only a real directory is refused as not empty.
+	// If dir is a symbolic link, its target must stay untouched, as with RemoveAll. Remove deletes
+	// a link, and fails with "not empty" only for a real directory.
 	if err := fsys.Remove(dir); !errors.Is(err, fs.ErrExist) {
 		return
 	}

@@ -10,17 +10,19 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A log with damage that a recovery found is not opened, because its producers and epochs would be wrong. Its file is repaired
-// while it is closed, and then the log is opened as at a start. Copying the whole replica again would also work. But the same
-// code repairs open logs, and a flipped bit in a large replica would cost a copy of all its records, with one replica less
-// meanwhile.
+// A log in which recovery finds damage is not opened, because its producer state and leader epochs
+// would be wrong. Instead, the file is repaired while the log is closed, and the log is then opened
+// as at startup. Copying the whole replica again would also work, but one flipped bit would then
+// cost a full copy, during which the partition has one replica less.
 
-// RepairClosed writes another replica's batches, from d.Offset on, over a damaged range of a log that could not be opened. It
-// works as Log.Repair and returns the same errors, and ErrNotFound. If nothing intact follows the range, it truncates the file
-// and ignores records. Reopen then finds the next damage. The caller makes sure that another replica is intact, and that this
-// one does not lead and is not in sync.
+// RepairClosed is like log.Log.Repair, but for a log that could not be opened; it returns
+// ErrNotFound for any other log. If no intact batch follows the damage, it truncates the file and
+// ignores records. Call Reopen afterwards, which may find further damage.
+//
+// The caller must ensure that another replica is intact, and that this replica is neither the
+// leader nor in the ISR.
 func (d *Dirs) RepairClosed(topic string, partition int32, damage log.Damage, records []byte) (more bool, err error) {
-	defer d.moving.lock(ident.TopicPartition{Topic: topic, Partition: partition})() // nobody deletes it meanwhile
+	defer d.moving.lock(ident.TopicPartition{Topic: topic, Partition: partition})()
 	b, err := d.brokenOf(topic, partition)
 	if err != nil {
 		return false, err
@@ -40,8 +42,9 @@ func (d *Dirs) RepairClosed(topic string, partition int32, damage log.Damage, re
 	return more, err
 }
 
-// Reopen opens a log that could not be opened before, or that failed by itself. Such a log is recovered as after the end of the
-// process. Error: why it still cannot be opened. If its files are gone, it is Missing from then on.
+// Reopen opens a log that could not be opened before, or that has failed while its directory still
+// works. A failed log is recovered as if the process had been killed. If the log's files are gone,
+// Reopen returns an error, and the log becomes Missing.
 func (d *Dirs) Reopen(topic string, partition int32) (*log.Log, error) {
 	defer d.moving.lock(ident.TopicPartition{Topic: topic, Partition: partition})()
 	d.closeFailed(ident.TopicPartition{Topic: topic, Partition: partition})
@@ -50,7 +53,7 @@ func (d *Dirs) Reopen(topic string, partition int32) (*log.Log, error) {
 	return l, err
 }
 
-// reopen opens a broken log. moving is held.
+// reopen opens a broken log. The partition's lock in Dirs.moving is held.
 func (d *Dirs) reopen(key ident.TopicPartition) (*log.Log, error) {
 	b, err := d.brokenOf(key.Topic, key.Partition)
 	if err != nil {
@@ -61,7 +64,8 @@ func (d *Dirs) reopen(key ident.TopicPartition) (*log.Log, error) {
 		err = l.Maintenance().SyncRecovered()
 	}
 	if err == nil && l.EndOffset() < b.minEnd {
-		// Its replica may still lead or be in sync, and the other replicas would then lose the records too.
+		// Do not serve a log that has lost committed records. This replica may still be the leader
+		// or in the ISR, so the other replicas could truncate their logs to match it.
 		err = logio.Corruptf(b.path, "files were removed: the log ends at offset %d, but was committed up to %d; put them back and restart the broker", l.EndOffset(), b.minEnd)
 	}
 	if err != nil && l != nil {
@@ -73,7 +77,7 @@ func (d *Dirs) reopen(key ident.TopicPartition) (*log.Log, error) {
 	}
 	if err == nil {
 		b.dir.run.add(b.path)
-		defer d.noteRecovered(b.dir, b.path) // when the log no longer counts as broken
+		defer d.noteRecovered(b.dir, b.path) // Deferred, so that it runs after the log has left d.broken.
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -12,14 +12,16 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The run file of a log directory, .gregor_run, says which files the last process had. It counts only in the boot in which it
-// was written, so it is never synced. A process writes it when it has loaded the logs, and then appends to it:
+// The run file of a log directory, .gregor_run, lists the logs that a process has, so that the next
+// process can tell whether any were removed or replaced. The file is valid only until the machine
+// reboots, so it is never synced. A process writes it after loading the logs, and then appends to
+// it:
 //
 //	boot ID          the boot id of the machine
-//	dirs WORD        stands for all log directories of the node, and for the identities of their meta.properties
-//	since EPOCH      see Dirs.IntactSince; the last such line counts
+//	dirs WORD        the result of Dirs.dirsIdentity
+//	since EPOCH      the next Dirs.IntactSince; the last such line wins
 //	log NAME WORD    a partition's directory, and the identity of its partition.metadata
-//	gone NAME        the process has removed that directory
+//	gone NAME        a partition's directory that the process has removed
 
 // runRecord is the content of a run file.
 type runRecord struct {
@@ -28,12 +30,14 @@ type runRecord struct {
 	logs  map[string]string
 }
 
-// logIdentity tells a partition's directory from its copies. Its partition.metadata is written once.
+// logIdentity returns a word that distinguishes a partition's directory from its copies. It uses
+// the identity of partition.metadata, because that file is written only once.
 func logIdentity(fsys vfs.FS, path string) string {
 	return logio.IdentityOf(fsys, filepath.Join(path, logfile.PartitionMetadataFile))
 }
 
-// decodeRun returns nil for a file that is damaged, or of another boot.
+// decodeRun parses a run file. It returns nil if the file is damaged, or was written before the
+// last reboot.
 func decodeRun(b []byte, boot string) *runRecord {
 	rest, ok := strings.CutPrefix(string(b), "boot "+boot+"\n")
 	if !ok || boot == "" {
@@ -64,7 +68,8 @@ func decodeRun(b []byte, boot string) *runRecord {
 	return r
 }
 
-// resume reads the run file of the last process, so that lines can be added. It returns nil if there is none that counts.
+// resume reads the run file of the previous process, and prepares f for appending to it. It returns
+// nil if there is no valid file.
 func (f *runFile) resume(fsys vfs.FS, dir string) *runRecord {
 	path := filepath.Join(dir, logfile.RunFileName)
 	b, err := logio.ReadFile(fsys, path)
@@ -81,18 +86,18 @@ func (f *runFile) resume(fsys vfs.FS, dir string) *runRecord {
 	return decodeRun(b, fsys.BootID())
 }
 
-// release ends the writes to the file.
+// release makes f ignore all further writes.
 func (f *runFile) release() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fs = nil
 }
 
-// runFile is a run file that this process writes. Its zero value writes nothing. After an error the file is removed, so that the next
-// start knows nothing instead of something wrong.
+// runFile writes a run file. The zero value ignores all writes. After an error the file is removed,
+// because a missing file is safe, and an incomplete file would mislead the next start.
 type runFile struct {
 	mu   sync.Mutex
-	fs   vfs.FS // nil: there is no file
+	fs   vfs.FS // fs is nil while writes are ignored.
 	path string
 	size int64
 }
@@ -117,7 +122,7 @@ func (f *runFile) setSince(epoch int64) {
 	f.append(fmt.Sprintf("since %d\n", epoch))
 }
 
-// add notes a partition's directory, before records are appended to it.
+// add records a partition's directory. It must be called before records are appended to that log.
 func (f *runFile) add(path string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -147,8 +152,8 @@ func (f *runFile) append(line string) {
 	}
 }
 
-// discard needs neither space nor a descriptor.
+// discard removes the file and stops writing. This works even without free space or descriptors.
 func (f *runFile) discard() {
-	_ = logio.RemoveFile(f.fs, f.path) // on a disk that has failed
+	_ = logio.RemoveFile(f.fs, f.path) // This fails only if the disk has failed.
 	f.fs = nil
 }

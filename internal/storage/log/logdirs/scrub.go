@@ -18,17 +18,19 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The scrub reads all records again and again, slowly, to find damage while another replica is intact. It holds no lock while
-// it reads. A rate limits its disk reads. A pass goes on after a restart: otherwise a broker that restarts more often than a pass
-// takes would never read its last logs.
+// The scrub periodically reads all records at a limited rate, to find damage while another replica
+// is still intact. It holds no lock while it reads. A pass resumes after a restart; otherwise a
+// broker that restarts often would never reach its last logs.
 
 const (
-	scrubDelay        = time.Minute // before the first pass, unless the interval is shorter or the pass is overdue
+	// scrubDelay is the delay before the first pass, unless the interval is shorter or the pass is
+	// overdue.
+	scrubDelay        = time.Minute
 	scrubPollInterval = time.Second // how often the configuration is checked
 	scrubSave         = time.Minute // how often a pass stores its position
 
-	// scrubGrace is added to the time that a pass may take, and must have passed since the start. So a short interval does not
-	// make each restart overdue.
+	// scrubGrace is extra time before the scrub is reported as overdue, and also the minimum uptime
+	// for that report. Without it, a short interval would cause a report after every restart.
 	scrubGrace = 10 * time.Second
 )
 
@@ -37,23 +39,27 @@ var errScrubOff = errors.New("the scrub is off")
 
 // scrubState is the state of a node's scrub.
 type scrubState struct {
-	position scrubPosition // only for the scrub's goroutine
+	position scrubPosition // position is used only by the scrub's goroutine.
 
-	startedMs   atomic.Int64 // when that goroutine has started
-	finishedMs  atomic.Int64 // of position
+	startedMs   atomic.Int64 // startedMs is when the scrub's goroutine started.
+	finishedMs  atomic.Int64 // finishedMs is a copy of position.FinishedMs for other goroutines.
 	bytes       atomic.Int64
 	passes      atomic.Int64
-	done, total atomic.Int64 // bytes of the pass that runs; total is 0 between two passes
+	done, total atomic.Int64 // done and total are the progress in bytes; total is 0 between passes.
 }
 
-// ScrubStats are the figures of the scrub.
+// ScrubStats holds the metrics of the scrub.
 type ScrubStats struct {
-	Bytes, Passes int64         // of this process
-	Progress      float64       // of the pass that runs, from 0 to 1; 1 between two passes
-	Age           time.Duration // since the last whole pass has ended, or else since the scrub was turned on; 0 while it is off
+	// Bytes and Passes count the bytes read and the complete passes since this process started.
+	Bytes, Passes int64
+	// Progress is the completed share of the running pass, from 0 to 1. It is 1 between passes.
+	Progress float64
+	// Age is the time since the last complete pass ended, or since the scrub was enabled if there
+	// was none. It is 0 while the scrub is disabled.
+	Age time.Duration
 }
 
-// ScrubStats returns the figures of the scrub.
+// ScrubStats returns the current metrics of the scrub.
 func (d *Dirs) ScrubStats() ScrubStats {
 	s := &d.scrubbing
 	stats := ScrubStats{Bytes: s.bytes.Load(), Passes: s.passes.Load(), Progress: 1}
@@ -66,7 +72,7 @@ func (d *Dirs) ScrubStats() ScrubStats {
 	return stats
 }
 
-// reportScrub reports a scrub that is overdue. One that keeps up ends a pass in each interval.
+// reportScrub reports a problem if the scrub has not completed a pass for two intervals.
 func (d *Dirs) reportScrub(report health.Report) {
 	stats := d.ScrubStats()
 	if stats.Age == 0 || d.o.Clock().UnixMilli()-d.scrubbing.startedMs.Load() < scrubGrace.Milliseconds() {
@@ -92,7 +98,7 @@ func (b *background) scrubber() {
 
 	throttle := b.scrubThrottle()
 	began := time.Now()
-	first := true // no pass of this process has begun at the first log
+	first := true // first is true until this process starts a pass from the beginning.
 	tick := time.NewTicker(scrubPollInterval)
 	defer tick.Stop()
 	for {
@@ -104,7 +110,9 @@ func (b *background) scrubber() {
 		rate, interval := d.o.Scrub()
 		d.noteScrubEnabled(rate > 0)
 		switch {
-		case first && d.ScrubStats().Age/2 > interval: // the node was down for long, and a short pass ends within scrubGrace
+		// After a long downtime, start at once, so that a short pass ends before it is reported as
+		// overdue.
+		case first && d.ScrubStats().Age/2 > interval:
 			interval = 0
 		case first:
 			interval = min(interval, scrubDelay)
@@ -132,14 +140,16 @@ func (b *background) scrubThrottle() func(n int) error {
 	}
 	throttle := cleaner.NewThrottle(rate)
 	return func(n int) error {
-		if rate() <= 0 { // the throttle takes that for no limit
+		// A rate of 0 disables the scrub, but the throttle would treat it as unlimited.
+		if rate() <= 0 {
 			return errScrubOff
 		}
 		return throttle.Wait(b.ctx, n)
 	}
 }
 
-// noteScrubEnabled starts the time for the first pass when the scrub is turned on, and forgets it when it is turned off.
+// noteScrubEnabled starts measuring the scrub's age when the scrub is enabled, and discards the
+// saved position when it is disabled.
 func (d *Dirs) noteScrubEnabled(enabled bool) {
 	s := &d.scrubbing
 	switch known := s.position.FinishedMs > 0; {
@@ -160,7 +170,8 @@ func (d *Dirs) saveScrub() {
 	d.writeScrubPosition(s.position)
 }
 
-// scrub makes one pass over all logs, or the rest of one that was interrupted. A pass in which a log could not be read is not whole.
+// scrub runs one pass over all logs, or resumes an interrupted pass. The pass does not count as
+// complete if a log could not be read.
 func (d *Dirs) scrub(ctx context.Context, throttle func(int) error) {
 	s := &d.scrubbing
 	begun := time.Now()
@@ -189,7 +200,8 @@ func (d *Dirs) scrub(ctx context.Context, throttle func(int) error) {
 	d.slog.Info("scrub finished", "bytes", s.bytes.Load()-bytesBefore, "damaged", found, "ms", time.Since(begun).Milliseconds())
 }
 
-// logsToScrub returns the logs from the position on, and sets the progress.
+// logsToScrub returns the logs that the current pass has not finished, and initializes the progress
+// counters.
 func (d *Dirs) logsToScrub() (logs []*log.Log) {
 	all := d.list(nil)
 	sortPlaced(all)
@@ -208,7 +220,8 @@ func (d *Dirs) logsToScrub() (logs []*log.Log) {
 	return logs
 }
 
-// scrubLog reads the segments of a log from the position on, and moves the position.
+// scrubLog verifies the segments of a log, starting at the saved position, and advances that
+// position.
 func (d *Dirs) scrubLog(l *log.Log, throttle func(int) error) error {
 	s := &d.scrubbing
 	count := func(n int) error {
@@ -236,7 +249,8 @@ func (d *Dirs) scrubLog(l *log.Log, throttle func(int) error) error {
 	}, count)
 }
 
-// logScrubFailure logs why a log was not read, and reports whether that is a failure. It is not a failure if the log is no longer in use.
+// logScrubFailure logs the error of scrubbing a log, and reports whether it did. It ignores
+// cancellation, and logs that are closed or offline.
 func (d *Dirs) logScrubFailure(l *log.Log, err error) bool {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrDirOffline) {
 		return false
@@ -245,8 +259,9 @@ func (d *Dirs) logScrubFailure(l *log.Log, err error) bool {
 	return true
 }
 
-// recheckDamage reads the suspect segments of logs that have just been opened, in the background and at full speed. After an error
-// they stay suspect until the scrub has read them.
+// recheckDamage verifies, in the background and without a rate limit, the segments in which an
+// earlier process found damage. After an error the segments stay suspect until the scrub has read
+// them.
 func (d *Dirs) recheckDamage(logs ...*log.Log) {
 	logs = slices.DeleteFunc(logs, func(l *log.Log) bool { return l == nil || !l.Maintenance().Status().HasSuspects })
 	if len(logs) == 0 {
@@ -259,18 +274,22 @@ func (d *Dirs) recheckDamage(logs ...*log.Log) {
 	})
 }
 
-// scrubPosition is how far the scrub of a node has come. Each log directory has a copy, so that it outlasts the loss of one. It is
-// never synced, and errors are ignored: without it the scrub only begins again.
+// scrubPosition is the saved progress of the scrub. Each log directory stores a copy, so that the
+// position survives the loss of a disk. The file is never synced and errors are ignored, because
+// without it the scrub merely starts over.
 type scrubPosition struct {
-	SavedMs    int64 `json:"saved_ms"`
-	FinishedMs int64 `json:"finished_ms"` // the end of the last whole pass, or else when the scrub was turned on; 0: it is off
+	SavedMs int64 `json:"saved_ms"`
+	// FinishedMs is when the last complete pass ended, or when the scrub was enabled if there was
+	// none. It is 0 while the scrub is disabled.
+	FinishedMs int64 `json:"finished_ms"`
 
-	// A pass reads the logs in the order of their directories. Log is empty between two passes.
+	// Log is the path of the log that is being read, or empty between passes. A pass reads the logs
+	// in the order of their paths.
 	Log     string `json:"log,omitempty"`
-	Segment int64  `json:"segment,omitempty"` // the base offset of the first one that is not read yet
+	Segment int64  `json:"segment,omitempty"` // Segment is the base offset of the next segment to read.
 }
 
-// readScrubPosition returns the newest copy, or the zero value.
+// readScrubPosition returns the newest position saved in any directory, or the zero value.
 func (d *Dirs) readScrubPosition() (newest scrubPosition) {
 	for _, dir := range d.dirs {
 		var b []byte
@@ -284,7 +303,7 @@ func (d *Dirs) readScrubPosition() (newest scrubPosition) {
 }
 
 func (d *Dirs) writeScrubPosition(p scrubPosition) {
-	b, _ := json.Marshal(p) // numbers and a text
+	b, _ := json.Marshal(p) // Marshalling numbers and a string cannot fail.
 	for _, dir := range d.dirs {
 		dir.withScrubFile(func(path string) { _ = vfs.ReplaceFile(d.fs, path, b, vfs.Unsynced) })
 	}
@@ -296,7 +315,8 @@ func (d *Dirs) removeScrubPosition() {
 	}
 }
 
-// withScrubFile does something with the directory's copy, unless the disk has failed or hangs.
+// withScrubFile calls do with the path of the directory's scrub file. It returns false if the
+// directory is offline or its disk hangs.
 func (d *logDir) withScrubFile(do func(path string)) (ended bool) {
 	return d.offline() == nil && d.watchdog.Try(func() { do(filepath.Join(d.path, logfile.ScrubFile)) })
 }

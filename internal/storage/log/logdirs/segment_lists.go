@@ -11,17 +11,23 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A full disk must not stop the deletion of segments, although the leader epochs cannot be stored then. But beside the empty list of
-// segments, old epochs look like removed segments after a crash (recover_removed.go). So that list is withdrawn until they are stored.
+// The file logfile.SegmentListFile lets a start detect segments that an operator has removed; see
+// recover_removed.go in package log. After a clean stop it lists the segments. While the broker
+// runs it is empty, which promises that each log's stored leader epochs begin at or after its first
+// segment.
+//
+// On a full disk, retention must delete segments even if it cannot store the epochs. The empty file
+// is then removed until the epochs are stored, so that a crash does not lead to a false report.
 
-// overdueEpochs is that state of a log directory.
+// overdueEpochs tracks the logs of a directory that could not store their leader epochs.
 type overdueEpochs struct {
 	mu        sync.Mutex
-	logs      int  // whose epochs are overdue; a log that is deleted meanwhile counts until the next start
-	withdrawn bool // the directory had the empty list
+	logs      int  // logs counts these logs. A deleted log keeps counting until the next start.
+	withdrawn bool // withdrawn is true if the empty segment list was removed, and must be restored.
 }
 
-// countOverdueEpochs changes the number of logs with overdue epochs, and removes or restores the empty list.
+// countOverdueEpochs adds change to the number of logs that could not store their leader epochs. It
+// removes the empty segment list while that number is positive, and restores it afterwards.
 func (d *Dirs) countOverdueEpochs(dir *logDir, change int) {
 	o := &dir.overdueEpochs
 	o.mu.Lock()
@@ -31,14 +37,16 @@ func (d *Dirs) countOverdueEpochs(dir *logDir, change int) {
 	switch {
 	case o.logs > 0 && !o.withdrawn:
 		o.withdrawn = d.fs.Remove(path) == nil
-		_ = d.fs.SyncDir(dir.path) // after an error a start may report a false hole, which deletes nothing
+		// If the sync fails, a start may wrongly report removed segments, which deletes nothing.
+		_ = d.fs.SyncDir(dir.path)
 	case o.logs == 0 && o.withdrawn:
 		o.withdrawn = false
-		_ = vfs.WriteFile(d.fs, path, nil, vfs.Unsynced) // after an error the next start only knows less
+		// If the write fails, the next start merely cannot detect removed segments.
+		_ = vfs.WriteFile(d.fs, path, nil, vfs.Unsynced)
 	}
 }
 
-// writeSegmentLists is the last step of a clean stop. A log with one segment needs no list: without that it is missing.
+// writeSegmentLists records the segments of the closed logs, as the last step of a clean stop.
 func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) {
 	lists := map[string]logfile.SegmentList{}
 	for _, p := range logs {
@@ -46,7 +54,8 @@ func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) 
 			lists[filepath.Base(p.l.Dir())] = list
 		}
 	}
-	if len(lists) == 0 || brokerEpoch < 0 { // other stops have the epoch -1 too
+	// The broker epoch ties the file to this stop, which the epoch -1 cannot do.
+	if len(lists) == 0 || brokerEpoch < 0 {
 		return
 	}
 	path := filepath.Join(dir.path, logfile.SegmentListFile)
@@ -55,7 +64,8 @@ func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) 
 	}
 }
 
-// takeSegmentLists reads and removes the lists of the last stop. The marker of that stop has been read.
+// takeSegmentLists reads and removes the segment lists of the last clean stop. dir.clean and
+// dir.stopEpoch must already be set.
 func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	path := filepath.Join(dir.path, logfile.SegmentListFile)
 	b, err := logio.ReadFile(d.fs, path)
@@ -72,7 +82,8 @@ func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	if dir.clean {
 		dir.atStop = logfile.DecodeSegmentLists(b, dir.stopEpoch)
 	}
-	// The start may be killed before it has loaded a log, and the next one has neither the marker nor the lists.
+	// Record missing segments in each partition's directory before removing the file. If this
+	// process is killed before it loads a log, the next start has neither the marker nor the lists.
 	names := slices.Sorted(maps.Keys(dir.atStop))
 	logio.Parallel(len(names), d.loadThreads(dir, len(names)), func(i int) {
 		d.keepListOfHole(filepath.Join(dir.path, names[i]), dir.atStop[names[i]])
@@ -80,7 +91,8 @@ func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	return logio.RemoveFile(d.fs, path)
 }
 
-// keepListOfHole gives a partition's directory its own list if segments are missing there. findHole deals with it, and with any error.
+// keepListOfHole writes a hole file into a partition's directory if segments of had are missing
+// there. It ignores errors, because log.Open repeats the comparison.
 func (d *Dirs) keepListOfHole(path string, had logfile.SegmentList) {
 	entries, _ := d.fs.ReadDir(path)
 	present := map[int64]bool{}
@@ -93,7 +105,7 @@ func (d *Dirs) keepListOfHole(path string, had logfile.SegmentList) {
 			continue
 		}
 		if !had.Contains(base) {
-			return // see segmentsAtStop
+			return // The directory was copied from another replica, so the list does not apply.
 		}
 		present[base] = true
 	}
@@ -103,7 +115,9 @@ func (d *Dirs) keepListOfHole(path string, had logfile.SegmentList) {
 	}
 }
 
-// leaveEmptyList tells the next start that the leader epochs of all logs show where they start. After an error that start only knows less.
+// leaveEmptyList creates the empty segment list, which tells the next start that each log's stored
+// leader epochs begin at its start offset. It ignores errors, after which the next start merely
+// cannot detect removed segments.
 func (d *Dirs) leaveEmptyList(dir *logDir) {
 	if dir.epochsShowStart || dir.offline() != nil {
 		return

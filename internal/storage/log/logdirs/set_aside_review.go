@@ -13,43 +13,54 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Set-aside data may be the last copy of acknowledged records, so a lack of space never removes it. Only the metadata does, by saying
-// that nobody wants the records any more, or that other brokers have them. For the trash see dirs_trash.go.
+// Set-aside data may be the last copy of acknowledged records, so it is never removed merely for
+// lack of space. A periodic review removes it when the metadata shows that the records are no
+// longer wanted, or that other brokers have them. The trash is an exception; see trash.go.
 
-// AsideRule is what the metadata says about the set-aside data of a partition. The zero value keeps everything.
+// AsideRule states when the set-aside data of a partition may be removed, according to the
+// metadata. The zero value keeps everything.
 type AsideRule struct {
 	Deleted bool // the topic was deleted
 
 	Expires     bool // the topic deletes its records after RetentionMs
 	RetentionMs int64
 
-	// Other brokers have all committed records of a stray log whose last record has a leader epoch from MovedFrom to below MovedTo.
+	// If the leader epoch of a stray log's last record is in [MovedFrom, MovedTo), other brokers
+	// have all of its committed records.
 	MovedFrom, MovedTo int32
-	// Copies is nil without tiered storage. Else those brokers count on the store for some of the records.
+	// Copies is nil without tiered storage. With it, the other brokers rely on the object store for
+	// older records, so the remote copies must be checked before a removal.
 	Copies RemoteCopies
 }
 
 // AsideRules returns the present rule for a partition. It is called on any goroutine, and must not wait.
 type AsideRules func(topicID [16]byte, partition int32) AsideRule
 
-// asideReview is the state of the reviews of one log directory.
+// asideReview is the state of the periodic cleanup of set-aside data in one log directory.
 type asideReview struct {
-	rules    atomic.Pointer[AsideRules]
-	requests atomic.Int64             // not yet served; whoever raises it from 0 starts the reviews
-	known    map[string]*asideRecords // by path; only the running review uses it
-	awaited  []awaitedCopies          // the same
-	checking atomic.Bool              // see lookAtCopies
+	rules atomic.Pointer[AsideRules]
+	// requests counts the pending requests for a review. The caller that raises it from 0 starts
+	// the goroutine.
+	requests atomic.Int64
+	// known caches the results of earlier reviews by path. Only the running review uses it.
+	known map[string]*asideRecords
+	// awaited collects the work for checkCopies. Only the running review uses it.
+	awaited []awaitedCopies
+	// checking is true while the goroutine of checkCopies runs.
+	checking atomic.Bool
 }
 
-// asideRecords is what the reviews have read of a directory, so that they need not read it again.
+// asideRecords caches facts about a set-aside directory, so that each review need not read it
+// again.
 type asideRecords struct {
 	summary  *logfile.Summary
-	newestMs int64 // some record is at least so new
+	newestMs int64 // newestMs is a lower bound on the largest timestamp.
 
 	copiesSeen atomic.Bool
 }
 
-// ReviewSetAside removes the set-aside data that the rules give up: soon, and then at each check of the retention. It does not wait.
+// ReviewSetAside starts removing the set-aside data that the rules allow to be removed, now and at
+// each retention check. It does not block.
 func (d *Dirs) ReviewSetAside(rules AsideRules) {
 	for _, dir := range d.dirs {
 		dir.aside.rules.Store(&rules)
@@ -72,7 +83,7 @@ func (d *Dirs) review(dir *logDir) {
 	if dir.offline() != nil {
 		return
 	}
-	paths, _ := logfile.SetAsidePaths(d.fs, dir.path) // a write will report a failed disk
+	paths, _ := logfile.SetAsidePaths(d.fs, dir.path) // If the disk has failed, the next write detects that.
 	known := make(map[string]*asideRecords, len(paths))
 	for _, path := range paths {
 		if d.background.ctx.Err() != nil {
@@ -83,7 +94,8 @@ func (d *Dirs) review(dir *logDir) {
 			known[path] = &asideRecords{}
 		}
 		err := d.reviewOne(dir, path, known[path])
-		if err != nil && !logio.IsNotExist(err) && !errors.Is(err, logfile.ErrNotFound) { // else it has come back, or the operator has removed it
+		// A missing directory has been restored, or removed by the operator.
+		if err != nil && !logio.IsNotExist(err) && !errors.Is(err, logfile.ErrNotFound) {
 			d.noteFailure(dir.path, err)
 		}
 	}
@@ -115,7 +127,8 @@ func (d *Dirs) reviewOne(dir *logDir, path string, known *asideRecords) error {
 		isReplaced = false
 	}
 	why, err := d.removalReason(path, isReplaced, rule, known)
-	if err != nil || why == "" || rules(id, note.Partition) != rule { // reading the records may have taken long
+	// Reading the records may have taken long, so check that the rule has not changed.
+	if err != nil || why == "" || rules(id, note.Partition) != rule {
 		return err
 	}
 	doomed, err := logfile.RetireSetAside(d.fs, dir.path, filepath.Base(path))
@@ -137,7 +150,8 @@ func (d *Dirs) forgetStray(key ident.TopicIDPartition, path string) {
 	}
 }
 
-// isReplaced reports whether the present replicas, with their remote part, have all committed records of a directory.
+// isReplaced reports whether the current replicas and the remote tier together have all committed
+// records of a set-aside directory.
 func (d *Dirs) isReplaced(path string, note logfile.AsideNote, rule AsideRule, known *asideRecords) (bool, error) {
 	awaitsCopies := note.Reason == ReasonAwaitsCopies && rule.Copies != nil
 	mayBeMoved := note.ComesBack && rule.MovedFrom < rule.MovedTo
@@ -199,26 +213,32 @@ func (d *Dirs) ageOfFile(path string) (newestMs int64, err error) {
 	return newestMs, err
 }
 
-// The other replicas of a tiered partition have only its recent records. A log that is no longer needed may have older ones, whose
-// copies the store has lost. So it is set aside, and removed when the store has shown those copies. That outlasts a restart.
+// The other replicas of a tiered partition store only its recent records. A log that is no longer
+// needed may contain older records whose remote copies have been lost. So the log is set aside, and
+// is removed only after the copies have been found in the object store. This state survives a
+// restart.
 
-// ReasonAwaitsCopies is the reason for [Dirs.SetAside] with which a log is removed as soon as its copies were seen.
+// ReasonAwaitsCopies is a reason for [Dirs.SetAside]. A log with this reason is removed as soon as
+// its remote copies have been checked.
 const ReasonAwaitsCopies = "the replica was moved away or copied again, and the remote store has not shown all copies of its records"
 
-// RemoteCopies looks at the remote store. Its values must be comparable.
+// RemoteCopies checks segments in the object store. Implementations must be comparable with ==.
 type RemoteCopies interface {
-	// CheckCopies returns nil if the store has each copy that is listed for the records between two offsets.
+	// CheckCopies returns nil if the object store contains every segment that the catalog lists for
+	// the offsets [from, end).
 	CheckCopies(ctx context.Context, topicID [16]byte, partition int32, from, end int64) error
 }
 
-// awaitedCopies is a directory that only waits for a look at the store.
+// awaitedCopies is a set-aside directory that can be removed once its remote copies have been
+// checked.
 type awaitedCopies struct {
 	ident.TopicIDPartition
 	store RemoteCopies
 	known *asideRecords
 }
 
-// checkCopies looks beside the reviews, so that a store which hangs delays no other removal. A later review repeats what has failed.
+// checkCopies checks the remote copies on a separate goroutine, so that a hanging object store
+// delays no other removal. The next review retries failed checks.
 func (d *Dirs) checkCopies(dir *logDir, list []awaitedCopies) {
 	if len(list) == 0 || dir.aside.checking.Swap(true) {
 		return
@@ -235,7 +255,7 @@ func (d *Dirs) checkCopies(dir *logDir, list []awaitedCopies) {
 		}
 		dir.aside.checking.Store(false)
 		if hasSeen {
-			d.reviewSoon(dir) // for the logs that were set aside meanwhile
+			d.reviewSoon(dir) // Pick up the logs that were set aside during the checks.
 		}
 	})
 }

@@ -16,13 +16,16 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// When a disk is completely full, the broker cannot write the metadata log, committed offsets and checkpoints, and cannot even
-// delete topics to free space. So a part of the disk is reserved for these writes. When less is free, clients' records are
-// refused, on leaders and followers, until there is space again.
+// On a completely full disk, the broker cannot write the metadata log, committed offsets or
+// checkpoints, and cannot even delete topics to free space. So part of the disk is reserved for
+// these writes. While less than the reserve is free, both leaders and followers refuse clients'
+// records.
 //
-// Clients also cause the writes of groups, which could use up the reserve. So its last part is only for the writes that free space:
-// the metadata, the list of remote segments, the ends of transactions, and the small files of the logs. Clients can begin
-// transactions without end too, so those get only half of that part.
+// Clients also cause the writes of the group coordinators, which could use up the reserve. So the
+// "last part" of the reserve is kept for the writes that lead to free space: the metadata, the list
+// of remote segments, transaction markers, and the small files of the logs. The transaction
+// coordinator may use half of the last part, but not more, because clients can begin any number of
+// transactions.
 
 const (
 	// spaceInterval is how often the free space of a directory is checked.
@@ -32,26 +35,28 @@ const (
 	reserveShare = 100
 )
 
-// dirSpace is what is known about the space on a directory's disk.
+// dirSpace tracks the free space on a directory's disk.
 type dirSpace struct {
-	measured     atomic.Pointer[diskSpace] // by the last check
-	fullLoggedMs atomic.Int64              // when the full disk was logged last; 0: not since it had space
+	measured     atomic.Pointer[diskSpace] // measured is the result of the last check.
+	fullLoggedMs atomic.Int64              // fullLoggedMs is when a full disk was last logged; 0 once it has space.
 
-	noSpace         atomic.Pointer[error] // why clients may not write; see watchSpace
-	lastPart        atomic.Bool           // only the last part of the reserve is free
-	lastHalf        atomic.Bool           // less than half of that part is free
+	noSpace         atomic.Pointer[error] // noSpace is the error for clients' appends, or nil if there is space.
+	lastPart        atomic.Bool           // lastPart is true if at most the last part of the reserve is free.
+	lastHalf        atomic.Bool           // lastHalf is true if less than half of the reserve's last part is free.
 	writtenSince    atomic.Int64          // bytes written since the last check of the free space
-	checkAfterBytes atomic.Int64          // bytes until the next check
+	checkAfterBytes atomic.Int64          // checkAfterBytes is the value of writtenSince that triggers a check.
 	spaceMu         sync.Mutex
 
 	fullSince time.Time   // when noSpace was set; guarded by spaceMu
-	staysFull atomic.Bool // see Dirs.Full
-	exhausted atomic.Bool // see Dirs.Exhausted
+	staysFull atomic.Bool // staysFull is true once noSpace has been set for Options.HangTimeout.
+	exhausted atomic.Bool // exhausted is true if staysFull is, and the reserve has run out too.
 }
 
 type diskSpace struct{ free, total int64 }
 
-// spaceOf returns the free and the total bytes of a directory's disk; -1 if unknown. A disk that may hang is not asked.
+// spaceOf returns the free and total bytes of a directory's disk, or -1 if unknown. If the
+// directory has a watchdog, it returns the last measurement, so that a hung disk does not block the
+// caller.
 func (d *Dirs) spaceOf(dir *logDir) (free, total int64) {
 	if last := dir.measured.Load(); last != nil && dir.watchdog != nil {
 		return last.free, last.total
@@ -66,7 +71,8 @@ func (d *Dirs) spaceOf(dir *logDir) (free, total int64) {
 // fullInterval is how often a full disk is logged.
 const fullInterval = time.Minute
 
-// mayLogFull lets one message about a full disk through in each fullInterval, whoever notices it first.
+// mayLogFull reports whether the caller may log that the disk is full. It returns true at most once
+// per fullInterval.
 func (d *Dirs) mayLogFull(dir *logDir) bool {
 	now := d.o.Clock().UnixMilli()
 	said := dir.fullLoggedMs.Load()
@@ -81,10 +87,10 @@ func (d *Dirs) logDiskFull(dir *logDir, cause error) {
 	}
 }
 
-// If another program fills the disk completely, the reserve does not help. Then the node deletes the ballast, a file that it
-// keeps for this, so that it can start.
+// The reserve does not help if another program fills the disk. For that case each directory
+// contains a ballast file, which the node deletes to gain enough space to start.
 
-// ballastFile is a file in each log directory. Apache Kafka ignores it, because it only looks at directories.
+// ballastFile is the name of the file that holds space for emergencies. Apache Kafka ignores it.
 const ballastFile = ".gregor_ballast"
 
 // dropBallast deletes the ballast if a directory has hardly any other space, and reports whether it has done so.
@@ -131,7 +137,7 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	}
 	free, total, err := d.fs.FreeBytes(dir.path)
 	if err != nil {
-		return // a write will report it
+		return // If the disk has failed, the next write detects that.
 	}
 	dir.measured.Store(&diskSpace{free, total})
 	reserve := int64(-1)
@@ -172,20 +178,24 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	dir.exhausted.Store(dir.staysFull.Load() && (dir.exhausted.Load() || free < lastPart))
 }
 
-// lastPartBytes is the most that is kept for the writes that free space.
+// lastPartBytes caps the part of the reserve that is kept for the writes that lead to free space.
 const lastPartBytes = 1 << 20
 
-// Full lists the ids of the directories that have refused records for lack of space for DirsOptions.HangTimeout. It touches no disk.
+// Full returns the ids of the directories that have been refusing records for lack of space for at
+// least Options.HangTimeout. It does no I/O.
 func (d *Dirs) Full() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.staysFull.Load() })
 }
 
-// Exhausted lists those of Full that have used up their reserve too. They stay in the list until they take records again.
+// Exhausted is like Full, but returns only the directories that have also used up their reserve. A
+// directory stays in the list until it accepts records again.
 func (d *Dirs) Exhausted() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.exhausted.Load() })
 }
 
-// spaceCheck returns the Options.Room of a log. That checks the disk again after enough bytes were written.
+// spaceCheck returns the log.Options.Room function for a log of the given topic, or nil if the
+// topic is never refused. The function measures the free space again whenever enough bytes have
+// been written.
 func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int, origin log.Origin) error {
 	if strings.HasPrefix(topic, ident.MetadataTopic) || logreport.FreesSpace(topic) {
 		return nil
@@ -217,7 +227,8 @@ func (dir *logDir) whyFull() error {
 	return nil
 }
 
-// fullRetentionInterval is how often the retention is checked on a full disk, where producers wait for it.
+// fullRetentionInterval is how often retention runs while the disk is full and producers are
+// waiting for space.
 const fullRetentionInterval = 5 * time.Second
 
 func (b *background) retentionIfFull(dir *logDir) {
@@ -225,6 +236,6 @@ func (b *background) retentionIfFull(dir *logDir) {
 		return
 	}
 	b.eachLog(dir, func(l *log.Log) {
-		_, _ = l.Maintenance().DeleteInSteps(b.ctx) // the regular check reports a failure
+		_, _ = l.Maintenance().DeleteInSteps(b.ctx) // The regular retention check reports failures.
 	})
 }

@@ -12,27 +12,32 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// strayLog is a directory that may come back.
+// strayLog is a set-aside directory that Restore can bring back.
 type strayLog struct {
 	dir  *logDir
 	path string
 
 	fromTrash    bool
-	emptyInTrash bool // see asideNote.Empty
+	emptyInTrash bool // emptyInTrash is true for a log in the trash that never had records.
 }
 
 func strayOf(dir *logDir, path string, note logfile.AsideNote) strayLog {
 	return strayLog{dir: dir, path: path, fromTrash: note.Reason == logfile.ReasonTrash, emptyInTrash: note.Empty}
 }
 
-// MarkStray removes a log that the cluster does not place on this node. Its files are kept in a directory named -stray, until
-// Restore brings them back. Error: ErrNotFound. After a temporary error the log may still be there.
+// MarkStray closes a log that the metadata does not assign to this node, and renames its directory
+// to -stray. The metadata itself may be wrong, so the files are kept, and Restore can bring them
+// back. Stray logs are looked up by topic id, because their name may be shortened, or be reused by
+// a later topic.
+//
+// MarkStray returns ErrNotFound if there is no such log. After a temporary error, the log may still
+// be open.
 func (d *Dirs) MarkStray(topic string, partition int32) error {
 	return d.SetAside(ident.TopicPartition{Topic: topic, Partition: partition}, logfile.ReasonStray)
 }
 
-// SetAside removes a log and keeps its files, for a reason that the operator can read. It does not come back. The errors are
-// those of MarkStray.
+// SetAside is like MarkStray, but records a reason for the operator, and Restore does not bring the
+// log back.
 func (d *Dirs) SetAside(name ident.TopicPartition, reason string) error {
 	defer d.moving.lock(name)()
 	d.mu.Lock()
@@ -45,15 +50,16 @@ func (d *Dirs) SetAside(name ident.TopicPartition, reason string) error {
 	return d.setAside(reason, name)
 }
 
-// MarkStrays is MarkStray for many logs, with one checkpoint. It ignores names without a log. An error about one log does not
-// stop the others.
+// MarkStrays is like MarkStray, but handles many logs with one write of the checkpoints. It ignores
+// names without a log, and continues after an error.
 func (d *Dirs) MarkStrays(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.setAside(logfile.ReasonStray, names...)
 }
 
-// Abandon is MarkStrays for logs whose names must become free. Like Delete, it only needs to rename their directories, because a stray log
-// can do without its note. If even the topic id cannot be read now, the log can come back only after the next start.
+// Abandon is like MarkStrays, but renames a log's directory even if its note cannot be written. Use
+// it when the names must become free. If the topic id cannot be read either, the log can be
+// restored only after a restart.
 func (d *Dirs) Abandon(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.removeWith(names, func(l *removedLog) error {
@@ -62,11 +68,13 @@ func (d *Dirs) Abandon(names ...ident.TopicPartition) error {
 	})
 }
 
-// setAside sets logs aside. moving is held.
+// setAside sets logs aside with the given reason. The partitions' locks in Dirs.moving are held.
 func (d *Dirs) setAside(reason string, names ...ident.TopicPartition) error {
 	return d.removeWith(names, func(l *removedLog) error { return d.writeNote(l, reason) })
 }
 
+// removeWith unregisters logs and renames their directories. prepare must choose the new name of
+// each log; if it fails, that partition is skipped. The locks in Dirs.moving are held.
 func (d *Dirs) removeWith(names []ident.TopicPartition, prepare func(*removedLog) error) error {
 	d.PrepareReplacing(names...)
 	var errs []error
@@ -100,8 +108,9 @@ func prepareAll(list []removedLog, prepare func(*removedLog) error) error {
 	return nil
 }
 
-// writeNote prepares a log for being set aside. It stores the offsets that the checkpoints are about to forget, and syncs the
-// log, which nobody will do later. l has its note and its new name even after an error.
+// writeNote prepares a log for being set aside. It flushes the log for the last time, and saves its
+// offsets in a note, because the checkpoints are about to drop them. It sets l.note and l.retired
+// even if it returns an error.
 func (d *Dirs) writeNote(l *removedLog, reason string) error {
 	l.retired = logfile.NewRetiredPath(l.dir.path, l.TopicPartition, logfile.StrayDirSuffix)
 	l.note = &logfile.AsideNote{Topic: l.Topic, Partition: l.Partition, Reason: reason, ComesBack: reason == logfile.ReasonStray || reason == logfile.ReasonTrash}
@@ -118,7 +127,8 @@ func (d *Dirs) writeNote(l *removedLog, reason string) error {
 	l.note.LogStartOffset = max(l.offsets[logfile.LogStartCheckpoint], 0)
 	l.note.RecoveryPoint = max(l.offsets[logfile.RecoveryPointCheckpoint], 0)
 	l.note.HighWatermark = max(l.offsets[logfile.HighWatermarkCheckpoint], 0)
-	if l.note.Empty { // no flush has synced its id
+	// Flush skips an empty log, so its topic id may not be durable yet.
+	if l.note.Empty {
 		if err := logio.SyncFileIfThere(d.fs, filepath.Join(l.path, logfile.PartitionMetadataFile)); err != nil {
 			return d.handleError(l.dir, err)
 		}
@@ -135,7 +145,8 @@ func (d *Dirs) writeNote(l *removedLog, reason string) error {
 	return d.handleError(l.dir, err)
 }
 
-// foundSetAside reports a directory that the start has found, and remembers it if it may come back.
+// foundSetAside logs a set-aside directory found at startup, and registers it if it can be
+// restored.
 func (d *Dirs) foundSetAside(dir *logDir, path string) error {
 	var note logfile.AsideNote
 	var id [16]byte
@@ -146,7 +157,7 @@ func (d *Dirs) foundSetAside(dir *logDir, path string) error {
 		return err
 	})
 	if logio.Retriable(err) || d.failsDir(dir, err) {
-		return err // without it an empty log might be served in its place
+		return err // If the stray log were skipped, an empty log might be served in its place.
 	}
 	if err != nil {
 		d.slog.Warn("cannot read a directory that was set aside", "dir", path, "error", err)
@@ -156,7 +167,7 @@ func (d *Dirs) foundSetAside(dir *logDir, path string) error {
 		d.warnOfLostID(path, note)
 		return nil
 	}
-	bytes, _ := logfile.SizeOf(d.fs, path) // only for the message
+	bytes, _ := logfile.SizeOf(d.fs, path) // The size is only logged.
 	if !note.ComesBack || id == [16]byte{} || logfile.PartitionDirName(note.Topic, note.Partition) == logfile.MetadataTopicDir {
 		d.slog.Warn("set-aside data found; it is kept but not served", "dir", path, "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
 		return nil
@@ -174,20 +185,22 @@ func (d *Dirs) rememberStray(key ident.TopicIDPartition, s strayLog) {
 	d.notOpen.strays[key] = append(d.notOpen.strays[key], s)
 }
 
-// strayCandidate is a stray log with what it holds.
+// strayCandidate is a stray log together with a summary of its records.
 type strayCandidate struct {
 	strayLog
 	logfile.Summary
 }
 
-// fullestStray returns the longest stray log of a partition, unless it never had records and is not one of the trash.
+// fullestStray returns the stray log of a partition that has the highest end offset. It ignores
+// logs that never had records, unless they are in the trash.
 func (d *Dirs) fullestStray(name ident.TopicPartition, topicID [16]byte) (best strayCandidate, found bool, err error) {
 	d.mu.Lock()
 	list := slices.Clone(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: name.Partition}])
 	d.mu.Unlock()
 	for _, s := range list {
 		sum, err := logfile.Summarize(d.fs, s.path)
-		if logio.IsNotExist(err) { // it has come back before, or the operator has removed it
+		// The log has already been restored, or the operator has removed it.
+		if logio.IsNotExist(err) {
 			continue
 		}
 		if err != nil {
@@ -200,8 +213,9 @@ func (d *Dirs) fullestStray(name ident.TopicPartition, topicID [16]byte) (best s
 	return best, found, nil
 }
 
-// Restore brings back the stray log of a topic id, if the partition has no log or one that never had records. A future log
-// whose log is gone counts as a stray log. Get and Broken then tell the result.
+// Restore reopens the stray log with the given topic id, provided that the partition has no log, or
+// a log that never had records. A future log whose current log is gone counts as a stray log. Use
+// Get and Broken to see the result.
 func (d *Dirs) Restore(name ident.TopicPartition, topicID [16]byte) error {
 	if !d.mayRestore(name, topicID) {
 		return nil
@@ -245,8 +259,8 @@ func (d *Dirs) mayRestore(name ident.TopicPartition, topicID [16]byte) bool {
 	return offered && !taken && (l == nil || l.EndOffset() == 0)
 }
 
-// strayLoneFuture makes a stray log of a future log whose log is gone. It has the first records of that log, and may be all that
-// is left of them. moving is held.
+// strayLoneFuture marks a future log as stray if its current log is gone. The future log contains a
+// prefix of the records, and may be their last copy. The partition's lock in Dirs.moving is held.
 func (d *Dirs) strayLoneFuture(name ident.TopicPartition) error {
 	d.mu.Lock()
 	f, current := d.futures[name], d.logs[name]
@@ -265,14 +279,16 @@ func (d *Dirs) strayLoneFuture(name ident.TopicPartition) error {
 	return d.retire(f.dir, []removedLog{l})
 }
 
-// bringBack gives a stray log its old name, and leaves it to reopen. The checkpoints get its offsets first: otherwise a start
-// after a crash would serve the records below its log start offset. moving is held.
+// bringBack renames a stray log to its normal name, and registers it as broken, so that the caller
+// can reopen it. The log's offsets are checkpointed before the rename; otherwise the log would
+// serve deleted records after a crash. The partition's lock in Dirs.moving is held.
 func (d *Dirs) bringBack(key ident.TopicPartition, s strayLog) error {
 	note, err := logfile.ReadAsideNote(d.fs, s.path)
 	if err != nil {
 		return err
 	}
-	// With writtenByThisProcess, damage is not taken for a torn write, and is not cut.
+	// writtenByThisProcess makes recovery report damage, instead of truncating the log as after a
+	// power failure.
 	b := brokenLog{path: s.dir.pathOf(key), dir: s.dir, err: errNotOpened, offsets: noOffsets, writtenByThisProcess: true}
 	b.offsets[logfile.LogStartCheckpoint] = note.LogStartOffset
 	b.offsets[logfile.RecoveryPointCheckpoint] = note.RecoveryPoint
@@ -295,7 +311,8 @@ func (d *Dirs) bringBack(key ident.TopicPartition, s strayLog) error {
 	return d.syncNamesOf(s.dir)
 }
 
-// StraysIn yields the topic id and the partition of each stray log in a directory. The loop must not call the Dirs.
+// StraysIn yields the topic id and partition of each stray log in the directory at path. The loop
+// body runs under a lock, and must not call methods of d.
 func (d *Dirs) StraysIn(path string) iter.Seq2[[16]byte, int32] {
 	return func(yield func([16]byte, int32) bool) {
 		d.mu.Lock()

@@ -10,35 +10,38 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// The logs of a topic in the trash are stray logs. They are the only set-aside data that a lack of space removes, and only while the
-// metadata says that they are in the trash: a note on the disk does not know that the topic has been restored.
+// The logs of a topic in the trash are stray logs. They are the only set-aside data that is removed
+// when space runs out. The metadata decides whether a topic is in the trash, because the note on
+// disk is not updated when the topic is restored.
 
-// Trash is what the metadata says about deleted topics. Its methods are called with locks held, and must not wait.
+// Trash gives access to the deleted topics in the metadata. Its methods are called with locks held,
+// and must not block.
 type Trash interface {
-	// Deleted returns the name of a topic of the trash and the time of its deletion, or false for any other topic.
+	// Deleted returns the name and deletion time of a topic in the trash. ok is false for any other
+	// topic.
 	Deleted(topicID [16]byte) (name string, deletedMs int64, ok bool)
-	// GaveUp is told of each log that was removed to make room.
+	// GaveUp is called for each log that was removed to free space.
 	GaveUp(topicID [16]byte, partition int32)
 }
 
-// SetTrash lets full disks remove the logs of the trash.
+// SetTrash allows logs in the trash to be removed when a disk runs out of space.
 func (d *Dirs) SetTrash(t Trash) { d.notOpen.trash.Store(&t) }
 
-// MoveToTrash is MarkStrays for the logs of deleted topics. These come back even if they are empty, because only that shows that the
-// partition had no records.
+// MoveToTrash is like MarkStrays, but for the logs of deleted topics. Restore brings these logs
+// back even if they are empty, because the empty log is the only proof that no records were lost.
 func (d *Dirs) MoveToTrash(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.setAside(logfile.ReasonTrash, names...)
 }
 
-// HasStray reports whether this process has found or made a stray log of a partition. It touches no disk.
+// HasStray reports whether this process has found or made a stray log of a partition. It does no I/O.
 func (d *Dirs) HasStray(topicID [16]byte, partition int32) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: partition}]) > 0
 }
 
-// trashedTopic is what one log directory has of a topic of the trash.
+// trashedTopic lists the logs of one topic in the trash that are in one log directory.
 type trashedTopic struct {
 	id        [16]byte
 	name      string
@@ -51,17 +54,18 @@ type trashedLog struct {
 	path      string
 }
 
-// wantedBytes returns the free space below which the trash gives way. A disk with a small reserve would be full between two checks, so
-// it is at least the default reserve.
+// wantedBytes returns the free space below which topics are evicted from the trash. It is at least
+// the default reserve, because a disk with a smaller reserve could fill up between two checks.
 func (dir *logDir) wantedBytes(reserve, total int64) int64 {
 	if dir.noSpace.Load() != nil {
-		reserve += reserve / 4 // see watchSpace
+		reserve += reserve / 4 // watchSpace needs this much before it accepts records again.
 	}
 	return max(reserve, min(total/reserveShare, maxReserve))
 }
 
-// evictTrash removes topics of the trash, the oldest first, until a disk has the wanted free bytes. It returns the free bytes. Appends wait
-// for it instead of being refused.
+// evictTrash removes topics from the trash, oldest first, until the disk has wanted free bytes. It
+// returns the new free bytes. An append that triggers the eviction waits for it instead of being
+// refused.
 func (d *Dirs) evictTrash(dir *logDir, free, wanted int64) int64 {
 	trash := d.notOpen.trash.Load()
 	if free >= wanted || trash == nil {
@@ -90,7 +94,8 @@ func (d *Dirs) evictTrash(dir *logDir, free, wanted int64) int64 {
 	return free
 }
 
-// evictTopic gives the logs of a topic the names of deleted ones, and returns their paths.
+// evictTopic renames the logs of a topic in the trash to -delete, and returns their new paths. It
+// stops if the topic leaves the trash meanwhile.
 func (d *Dirs) evictTopic(dir *logDir, t *trashedTopic, trash Trash) (doomed []string) {
 	for _, l := range t.logs {
 		if _, _, still := trash.Deleted(t.id); !still {

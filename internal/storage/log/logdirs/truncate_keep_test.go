@@ -174,7 +174,7 @@ func TestNoCrashDuringATruncationLosesARecord(t *testing.T) {
 	}
 }
 
-// A truncation takes away what tells the gaps of a compaction from those of a power failure.
+// A truncation removes the snapshots that distinguish the gaps of a compaction from lost records.
 func TestCrashWhileACompactedLogIsSetAsideLosesNoRecord(t *testing.T) {
 	for _, to := range []int64{0, 2, 10} {
 		atEveryStep(t, func(f *dirsFixture, arm func()) func(bool) {

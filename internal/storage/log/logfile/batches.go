@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	ScanChunk   = 64 << 10 // for reading a whole file
-	LookupChunk = 4 << 10  // for finding a place that the index says is near
+	ScanChunk   = 64 << 10 // ScanChunk is the read size for scanning a whole file.
+	LookupChunk = 4 << 10  // LookupChunk is the read size for a short scan from an index entry.
 )
 
 // EachHeader calls do with the headers of the batches between two positions, for as long as do returns true. It returns the position
@@ -30,7 +30,8 @@ func EachHeader(f io.ReaderAt, chunk int, position, end int64, do func(record.Ba
 	return position, nil
 }
 
-// EachHeaderOf is eachHeader for a whole file. whole is false if it has stopped at a header that is damaged.
+// EachHeaderOf is like EachHeader, but reads the whole file at path, and stops when do returns an
+// error. whole is false if it stopped early, for example at an invalid header.
 func EachHeaderOf(fsys vfs.FS, path string, do func(record.Batch) error) (whole bool, err error) {
 	f, err := fsys.Open(path)
 	if err != nil {
@@ -64,7 +65,8 @@ func IsZeroed(f io.ReaderAt, from, to int64) bool {
 	return true
 }
 
-// FindBatch looks for an intact batch anywhere from a position on that may be one of a segment: it has at least an offset.
+// FindBatch searches byte by byte, from the position from, for an intact batch whose base offset is
+// at least minOffset and fits into a segment that begins at base.
 func FindBatch(f io.ReaderAt, from, size, minOffset, base int64) (at, offset int64, found bool, err error) {
 	s := record.NewScanner(f, ScanChunk)
 	defer s.Close()

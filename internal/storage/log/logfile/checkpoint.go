@@ -10,8 +10,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Kafka's checkpoint files are text: a version (0), the number of entries, and one entry a line. An empty file, as
-// Kafka makes it at its first start, has no entries.
+// Kafka's checkpoint files are text: a line with the version (0), a line with the number of
+// entries, and one line per entry. An empty file, which Kafka creates at its first start, has no
+// entries.
 
 // decodeCheckpoint returns the fields of each line. Error: ErrCorrupt.
 func decodeCheckpoint(path string, b []byte, fields int) ([][]string, error) {
@@ -40,13 +41,14 @@ func decodeCheckpoint(path string, b []byte, fields int) ([][]string, error) {
 	return entries, nil
 }
 
-// checkpointHead starts a checkpoint file.
+// checkpointHead returns the first two lines of a checkpoint with n entries.
 func checkpointHead(n int) []byte { return fmt.Appendf(nil, "0\n%d\n", n) }
 
 // OffsetCheckpoint is the content of the files that keep one offset for each partition of a log directory:
 // recovery-point-, log-start-, replication- and cleaner-offset-checkpoint. A line is "topic partition offset".
 type OffsetCheckpoint map[ident.TopicPartition]int64
 
+// DecodeOffsetCheckpoint decodes the content of an offset checkpoint.
 func DecodeOffsetCheckpoint(path string, b []byte) (OffsetCheckpoint, error) {
 	lines, err := decodeCheckpoint(path, b, 3)
 	if err != nil {
@@ -64,6 +66,7 @@ func DecodeOffsetCheckpoint(path string, b []byte) (OffsetCheckpoint, error) {
 	return c, nil
 }
 
+// Encode returns the content of the file.
 func (c OffsetCheckpoint) Encode() []byte {
 	b := checkpointHead(len(c))
 	for k, offset := range c {
@@ -75,7 +78,7 @@ func (c OffsetCheckpoint) Encode() []byte {
 	return b
 }
 
-// ReadOffsetCheckpoint reads a file; a missing one has no entries.
+// ReadOffsetCheckpoint reads an offset checkpoint. A missing file has no entries.
 func ReadOffsetCheckpoint(fsys vfs.FS, path string) (OffsetCheckpoint, error) {
 	b, err := logio.ReadFile(fsys, path)
 	if logio.IsNotExist(err) {
@@ -109,6 +112,7 @@ func DecodeEpochCheckpoint(path string, b []byte) ([]EpochStart, error) {
 	return list, nil
 }
 
+// EncodeEpochCheckpoint returns the content of leader-epoch-checkpoint.
 func EncodeEpochCheckpoint(list []EpochStart) []byte {
 	b := checkpointHead(len(list))
 	for _, e := range list {
@@ -117,7 +121,8 @@ func EncodeEpochCheckpoint(list []EpochStart) []byte {
 	return b
 }
 
-// CheckpointKind is one of the files with an offset for each log of a directory.
+// CheckpointKind identifies one of the checkpoint files that store an offset for each log of a
+// directory.
 type CheckpointKind int
 
 const (
@@ -128,6 +133,7 @@ const (
 	CheckpointKinds = 4
 )
 
+// File returns the name of the checkpoint file.
 func (k CheckpointKind) File() string {
 	return [...]string{HighWatermarkCheckpointFile, RecoveryPointCheckpointFile, LogStartCheckpointFile, CleanerCheckpointFile}[k]
 }
@@ -135,7 +141,8 @@ func (k CheckpointKind) File() string {
 // Offsets holds the entry of one log in each checkpoint file, or -1 where the log has no entry.
 type Offsets [CheckpointKinds]int64
 
-// EpochStart says that the records from Start on were appended in a leader epoch, up to the start of the next epoch.
+// EpochStart is a leader epoch with its first offset. The epoch lasts until the Start of the next
+// entry.
 type EpochStart struct {
 	Epoch int32
 	Start int64

@@ -16,15 +16,17 @@ type CleanShutdown struct {
 	BrokerEpoch int64 `json:"brokerEpoch"`
 }
 
+// Encode returns the content of the marker.
 func (c CleanShutdown) Encode() []byte {
 	b, err := json.Marshal(c)
 	if err != nil {
-		panic(err) // two numbers
+		panic(err) // Marshalling two integers cannot fail.
 	}
 	return b
 }
 
-// decodeCleanShutdown never fails: what counts is that the file exists. The epoch is -1 if it cannot be read.
+// decodeCleanShutdown decodes a marker. Only the file's existence matters for recovery, so invalid
+// content is not an error, and yields the broker epoch -1.
 func decodeCleanShutdown(b []byte) CleanShutdown {
 	c := CleanShutdown{BrokerEpoch: -1}
 	if err := json.NewDecoder(bytes.NewReader(b)).Decode(&c); err != nil {
@@ -41,8 +43,8 @@ func RemoveCleanShutdown(fsys vfs.FS, dir string) error {
 	return fsys.SyncDir(dir)
 }
 
-// ReadCleanShutdown reads a log directory's marker of a clean shutdown, and leaves it there. The epoch is -1 if there is no marker,
-// or if it has none.
+// ReadCleanShutdown reads the clean shutdown marker of a log directory, without removing it.
+// brokerEpoch is -1 if the marker is missing or contains no epoch.
 func ReadCleanShutdown(fsys vfs.FS, dir string) (brokerEpoch int64, found bool, err error) {
 	b, err := logio.ReadFile(fsys, filepath.Join(dir, CleanShutdownFile))
 	if logio.IsNotExist(err) {

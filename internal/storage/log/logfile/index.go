@@ -5,17 +5,18 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// indexFile is what is known about the file of an offset index or a time index. The zero value knows nothing: the next write
-// creates the file, or replaces its content.
+// indexFile tracks how much of an offset index or time index has been written to its file. With the
+// zero value, the next write creates or overwrites the file.
 type indexFile struct {
-	Written int  // entries that are in the file
-	Exact   bool // the file exists, and ends after them
+	Written int  // Written is the number of entries in the file.
+	Exact   bool // Exact is true if the file exists, and ends after the written entries.
 }
 
-// Holds reports whether the file has so many entries, and nothing else.
+// Holds reports whether the file contains exactly the given number of entries.
 func (x *indexFile) Holds(entries int) bool { return x.Exact && x.Written == entries }
 
-// Extend writes the encoded entries that follow the written ones, and ends the file there.
+// Extend writes the encoded entries b after the entries that are already written, and truncates the
+// file after them.
 func (x *indexFile) Extend(fsys vfs.FS, path string, b []byte, entrySize int, sync bool) error {
 	at := int64(x.Written * entrySize)
 	err := logio.UpdateFile(fsys, path, func(f vfs.File) error {
@@ -36,7 +37,8 @@ func (x *indexFile) Extend(fsys vfs.FS, path string, b []byte, entrySize int, sy
 	return err
 }
 
-// shorten truncates a file if it is longer than size. Asking costs much less than a truncation that changes nothing.
+// shorten truncates a file if it is longer than size. Checking the size first is much cheaper than
+// a needless truncation.
 func shorten(f vfs.File, size int64) error {
 	if has, err := f.Size(); err != nil || has <= size {
 		return err

@@ -11,8 +11,9 @@ type IndexProgress struct {
 	SinceIndex int       // bytes since the last entry
 }
 
-// Count takes note of a batch of a segment that begins at base. due says that the batch gets an entry in both indexes, since
-// more than interval bytes lie between it and the last one that did.
+// Count accounts for the next batch of a segment with the given base offset. It returns the batch's
+// relative last offset. due is true if the batch should be indexed, because more than interval
+// bytes have passed since the last indexed batch.
 func (x *IndexProgress) Count(b record.Batch, sizeBytes int, base int64, interval int) (last int32, due bool) {
 	last = int32(b.LastOffset() - base)
 	if ts := b.MaxTimestamp(); ts > x.MaxTs.TimestampMs {
@@ -26,12 +27,13 @@ func (x *IndexProgress) Count(b record.Batch, sizeBytes int, base int64, interva
 	return last, due
 }
 
-// IndexWriter writes the offset index and the time index of a segment of the metadata log, whose .log file the journal keeps.
-// Only Kafka's tools and followers read them, so they are not synced; whoever opens the segment writes them anew.
+// IndexWriter writes the offset index and the time index for a segment of the metadata log, whose
+// .log file the journal writes. Only Apache Kafka and its tools read these indexes. They are not
+// synced, because the journal rewrites them when it opens the segment.
 type IndexWriter struct {
 	base        int64
-	offsets     OffsetIndex // only the last entry
-	times       TimeIndex   // only the last entry
+	offsets     OffsetIndex // offsets keeps only the last entry in memory.
+	times       TimeIndex   // times keeps only the last entry in memory.
 	offsetsFile vfs.File
 	timesFile   vfs.File
 	offsetsSize int64
@@ -42,7 +44,7 @@ type IndexWriter struct {
 // indexIntervalBytes is index.interval.bytes of the metadata log.
 const indexIntervalBytes = 4096
 
-// CreateIndexes makes empty index files beside the segment of a directory that begins at base.
+// CreateIndexes creates empty index files in dir for the segment with the given base offset.
 func CreateIndexes(fsys vfs.FS, dir string, base int64) (*IndexWriter, error) {
 	w := &IndexWriter{base: base}
 	w.MaxTs.TimestampMs = -1
@@ -57,7 +59,7 @@ func CreateIndexes(fsys vfs.FS, dir string, base int64) (*IndexWriter, error) {
 	return w, nil
 }
 
-// Add takes note of the next batch, which lies at a position of the segment. Of b only the header is used.
+// Add indexes the next batch, which begins at position. b may be only the batch's header.
 func (w *IndexWriter) Add(b record.Batch, sizeBytes int, position int64) error {
 	last, due := w.Count(b, sizeBytes, w.base, indexIntervalBytes)
 	if !due {
@@ -74,7 +76,7 @@ func (w *IndexWriter) Seal() error {
 	return w.write()
 }
 
-// write appends what the files lack.
+// write appends the new entries to the files.
 func (w *IndexWriter) write() error {
 	if b := w.offsets.Encode(nil, w.offsets.Written); len(b) > 0 {
 		if _, err := w.offsetsFile.WriteAt(b, w.offsetsSize); err != nil {
@@ -95,7 +97,8 @@ func (w *IndexWriter) write() error {
 	return nil
 }
 
-// Reset empties the indexes: the segment was cut, and the entries only speed up a search.
+// Reset empties the indexes after the segment was truncated. That is safe, because entries only
+// speed up searches.
 func (w *IndexWriter) Reset() error {
 	*w = IndexWriter{base: w.base, offsetsFile: w.offsetsFile, timesFile: w.timesFile}
 	w.MaxTs.TimestampMs = -1

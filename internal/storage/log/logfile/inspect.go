@@ -10,36 +10,37 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Inspection is what the files of a partition's directory say about its log.
+// Inspection describes a log that is not open; see Inspect.
 type Inspection struct {
 	TopicID        [16]byte // zero if partition.metadata is missing or damaged
 	CreatedMs      int64    // when partition.metadata was written
 	EndOffset      int64
-	LatestEpoch    int32 // -1 if there is none
-	NextProducerID int64 // above the ids of all producers that the log remembers
+	LatestEpoch    int32 // LatestEpoch is the newest leader epoch, or -1.
+	NextProducerID int64 // NextProducerID is above every producer id found in the log.
 	SizeBytes      int64
-	Tiered         bool // the topic has had tiered storage, as far as the directory says
+	Tiered         bool // Tiered is true if the remote note confirms tiered storage.
 	StartsEarlier  bool // the leader epochs begin below the first segment
 
-	openTxns map[int64]bool // by producer id
+	openTxns map[int64]bool // openTxns holds the ids of the producers with an open transaction.
 }
 
 // HasOpenTxn reports whether a transaction lacks its marker.
 func (in *Inspection) HasOpenTxn() bool { return len(in.openTxns) > 0 }
 
-// maxAssignedProducerID is more than a controller ever assigns. A client can put any id into a batch, and one near the end of the
-// range must not make the ids look used up.
+// maxAssignedProducerID is above every producer id that a controller assigns. Inspect ignores
+// higher ids, because a client can put any id into a batch, and could otherwise make the ids look
+// exhausted.
 const maxAssignedProducerID = 1 << 62
 
-// Inspect reads a partition's directory that no process uses, and changes nothing. It reads only the batches after the newest
-// producer snapshot. Damaged files are no error: the result has what the others say.
+// Inspect reads the directory of a partition that is not in use, and changes nothing. It reads only
+// the batches after the newest producer snapshot, and skips damaged files without an error.
 func Inspect(fsys vfs.FS, dir string) (Inspection, error) {
 	in := Inspection{LatestEpoch: -1, openTxns: map[int64]bool{}}
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return in, err
 	}
-	var bases, snapshots []int64 // ascending, as the names are
+	var bases, snapshots []int64 // Both are ascending, because ReadDir sorts by name.
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil {
@@ -138,7 +139,8 @@ func (in *Inspection) noteTxn(producerID int64, isOpen bool) {
 	}
 }
 
-// readBatches reads a segment up to its first invalid batch. It skips what the index shows to be before an offset.
+// readBatches adds the batches of a segment to the result, up to the first invalid batch. It uses
+// the index to skip batches below the offset from.
 func (in *Inspection) readBatches(fsys vfs.FS, dir string, base, from int64) error {
 	f, err := fsys.Open(SegmentPath(dir, base, LogSuffix))
 	if err != nil {
@@ -177,7 +179,8 @@ func (in *Inspection) readBatches(fsys vfs.FS, dir string, base, from int64) err
 
 // indexedBefore returns the position of the last batch that a segment's index lists before an offset, or 0.
 func indexedBefore(fsys vfs.FS, dir string, base, offset, size int64) (pos int64) {
-	index, _ := logio.ReadFile(fsys, SegmentPath(dir, base, IndexSuffix)) // without it the whole segment is read
+	// Without an index, the whole segment is read.
+	index, _ := logio.ReadFile(fsys, SegmentPath(dir, base, IndexSuffix))
 	for ; len(index) >= 8; index = index[8:] {
 		at, next := base+int64(binary.BigEndian.Uint32(index)), int64(binary.BigEndian.Uint32(index[4:]))
 		if at >= offset || next < pos || next >= size {

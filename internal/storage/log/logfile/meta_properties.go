@@ -24,11 +24,11 @@ type MetaProperties struct {
 	DirectoryID [16]byte
 }
 
-// maxMetaBytes is the largest valid file.
+// maxMetaBytes is the maximum size of meta.properties.
 const maxMetaBytes = 64 << 10
 
-// DecodeMetaProperties reads a Java properties file. Version 0, of a ZooKeeper cluster, has broker.id for node.id.
-// Error: ErrCorrupt.
+// DecodeMetaProperties parses meta.properties. It accepts broker.id, which version 0 uses, in place
+// of node.id. An error wraps ErrCorrupt, and explains how to repair the file.
 func DecodeMetaProperties(path string, b []byte) (MetaProperties, error) {
 	m, err := parseMetaProperties(path, b)
 	if err != nil {
@@ -82,10 +82,10 @@ func parseMetaProperties(path string, b []byte) (MetaProperties, error) {
 	return m, nil
 }
 
-// nodeIDKey is the name of the node's id, by version.
+// nodeIDKey is the key of the node id in each version of meta.properties.
 var nodeIDKey = [2]string{"broker.id", "node.id"}
 
-// Encode makes the file's content.
+// Encode returns the content of the file, with now in its header comment.
 func (m MetaProperties) Encode(now time.Time) []byte {
 	b := fmt.Appendf(nil, "#\n#%s\n", now.UTC().Format("Mon Jan 02 15:04:05 MST 2006"))
 	b = fmt.Appendf(b, "cluster.id=%s\n", m.ClusterID)
@@ -94,8 +94,9 @@ func (m MetaProperties) Encode(now time.Time) []byte {
 	return fmt.Appendf(b, "version=%d\n", m.Version)
 }
 
-// CheckEngine returns ErrInconsistent for a directory of a node whose metadata is elsewhere, in ZooKeeper or on controllers.
-// Its topics would be unknown here, and its logs would be marked as stray.
+// CheckEngine returns ErrInconsistent if the directory was formatted for ZooKeeper and the node
+// uses controllers, or the reverse. The node's metadata would lack the directory's topics, so all
+// its logs would be marked as stray.
 func (m MetaProperties) CheckEngine(path string, zooKeeper bool) error {
 	switch {
 	case zooKeeper && m.Version != 0:
@@ -107,7 +108,7 @@ func (m MetaProperties) CheckEngine(path string, zooKeeper bool) error {
 	return nil
 }
 
-// MetaPropertiesPath is the path of a log directory's meta.properties.
+// MetaPropertiesPath returns the path of a log directory's meta.properties.
 func MetaPropertiesPath(dir string) string { return filepath.Join(dir, MetaPropertiesFile) }
 
 // ReadMetaProperties reads a log directory's meta.properties; nil if the directory was never formatted. It locks and writes
@@ -128,12 +129,12 @@ func ReadMetaProperties(fsys vfs.FS, dir string) (*MetaProperties, error) {
 	return &m, nil
 }
 
-// Format creates a log directory for a node and a cluster, with a new directory id, as OpenDirs does for an empty one.
+// Format creates a log directory, and writes its meta.properties with a new directory id.
 func Format(fsys vfs.FS, dir, clusterID string, nodeID int32) error {
 	return FormatAs(fsys, dir, clusterID, nodeID, [16]byte{})
 }
 
-// FormatAs is Format with a directory id; zero is a new one.
+// FormatAs is like Format, but uses directoryID unless it is zero.
 func FormatAs(fsys vfs.FS, dir, clusterID string, nodeID int32, directoryID [16]byte) error {
 	if err := vfs.MakeDir(fsys, dir); err != nil {
 		return err
@@ -151,7 +152,7 @@ func WriteMetaProperties(fsys vfs.FS, dir string, m MetaProperties) error {
 	return vfs.ReplaceFile(fsys, MetaPropertiesPath(dir), m.Encode(time.Now()), vfs.Synced)
 }
 
-// Map is the content by key.
+// Map returns the properties as keys and values.
 func (m MetaProperties) Map() map[string]string {
 	values := map[string]string{"version": strconv.Itoa(m.Version), "cluster.id": m.ClusterID}
 	if m.DirectoryID != [16]byte{} {
@@ -163,11 +164,13 @@ func (m MetaProperties) Map() map[string]string {
 	return values
 }
 
-// LockPath is the path of a directory's lock file.
+// LockPath returns the path of a directory's lock file.
 func LockPath(dir string) string { return filepath.Join(dir, LockFile) }
 
-// Origins returns what tells a log directory from its copies: the origins of two files that stay. Either may be replaced one day, as
-// Apache Kafka does with the lock. The directory itself would not do, because all machines of one image may have it.
+// Origins returns values that distinguish a log directory from its copies: the file identities of
+// meta.properties and of the lock file. It uses two files because either may be replaced, as Apache
+// Kafka does with the lock. The identity of the directory itself would not do, because all machines
+// built from one image may share it.
 func Origins(fsys vfs.FS, dir string) (origins []vfs.Origin) {
 	for _, name := range []string{MetaPropertiesFile, LockFile} {
 		if origin, err := vfs.OriginOf(fsys, filepath.Join(dir, name)); err == nil {

@@ -12,9 +12,9 @@ import (
 )
 
 var (
-	// ErrNotFound: the partition has no log on this node.
+	// ErrNotFound means that the partition has no log on this node.
 	ErrNotFound = errors.New("no such log")
-	// ErrInconsistent: a directory belongs to another cluster, node or topic.
+	// ErrInconsistent means that a directory belongs to another cluster, node or topic.
 	ErrInconsistent = errors.New("inconsistent metadata")
 )
 
@@ -44,29 +44,31 @@ const (
 	CleanShutdownFile           = ".kafka_cleanshutdown"
 	LockFile                    = ".lock"
 
-	// The files of our own. Apache Kafka ignores them.
-	RunFileName     = ".gregor_run"             // see file_run.go
-	NewIDsFile      = ".gregor_new_ids"         // see file_new_ids.go
-	DirMissingFile  = ".gregor_dir_missing"     // empty; see Dirs.DirMayBeMissing
-	UnconfirmedFile = ".gregor_unconfirmed"     // empty; a log was closed while it was Unconfirmed
-	SegmentListFile = ".gregor_segments"        // see file_segment_list.go
-	HoleFile        = "gregor-removed-segments" // the same, in the directory of a partition
-	DamagedFile     = "gregor-damaged-segments" // in the directory of a partition; see damage_remember.go
-	RemoteNoteFile  = "gregor-remote-part"      // in the directory of a partition; see file_remote_note.go
-	TxnChecksumFile = "gregor-txn-checksums"    // in the directory of a partition; see file_txn_checksums.go
-	SuccessorsFile  = ".gregor_successors"      // in the directory of a partition; see file_successors.go
-	ScrubFile       = ".gregor_scrub"           // see file_scrub.go
-	ProbeFile       = ".gregor_probe"           // exists for a moment; see Dirs.isWritable
-	SetAsideFile    = "gregor-set-aside.json"   // in a directory named -stray; see file_set_aside.go
-	TopicNameFile   = "gregor-topic-name"       // in a directory named -future, if that name is shortened
+	// These files are specific to gregor. Apache Kafka ignores them.
+	RunFileName     = ".gregor_run"             // lists the logs of the running process
+	NewIDsFile      = ".gregor_new_ids"         // holds the topic ids of logs that were never flushed
+	DirMissingFile  = ".gregor_dir_missing"     // marks that a whole log directory may have been lost
+	UnconfirmedFile = ".gregor_unconfirmed"     // marks that a checkpointed high watermark may be too low
+	SegmentListFile = ".gregor_segments"        // lists the segments at the last clean stop
+	HoleFile        = "gregor-removed-segments" // lists the missing segments of a partition
+	DamagedFile     = "gregor-damaged-segments" // lists the damaged segments of a partition
+	RemoteNoteFile  = "gregor-remote-part"      // holds the RemoteNote of a partition
+	TxnChecksumFile = "gregor-txn-checksums"    // holds the checksums of a partition's transaction indexes
+	SuccessorsFile  = ".gregor_successors"      // records which segment followed each sealed segment
+	ScrubFile       = ".gregor_scrub"           // holds the progress of the scrub
+	ProbeFile       = ".gregor_probe"           // is created briefly to test that a directory is writable
+	SetAsideFile    = "gregor-set-aside.json"   // holds the AsideNote of a -stray directory
+	TopicNameFile   = "gregor-topic-name"       // holds the topic of a -future directory with a shortened name
 
-	// MetadataTopicDir belongs to the journal, not to the replicas.
+	// MetadataTopicDir is the directory of the metadata log. The journal manages it, so it is not
+	// loaded as a partition.
 	MetadataTopicDir = "__cluster_metadata-0"
 )
 
 // MaxNameLen is the longest file name on the file systems in use.
 const MaxNameLen = 255
 
+// SegmentPath returns the path of a file of the segment with the given base offset.
 func SegmentPath(dir string, base int64, suffix string) string {
 	const padding = "00000000000000000000"
 	digits := strconv.FormatInt(base, 10)
@@ -86,7 +88,7 @@ func ParseSegmentName(name string) (base int64, suffix string, ok bool) {
 	return base, name[len(digits):], true
 }
 
-// PartitionDirName is the name of a partition's directory: TOPIC-PARTITION.
+// PartitionDirName returns the name of a partition's directory: TOPIC-PARTITION.
 func PartitionDirName(topic string, partition int32) string {
 	return topic + "-" + strconv.Itoa(int(partition))
 }
@@ -123,7 +125,8 @@ func ParseID(s string) ([16]byte, error) {
 	return id, nil
 }
 
-// NewRetiredPath returns an unused path in a log directory for a partition's directory that is not served.
+// NewRetiredPath returns a new random path in logDir of the form TOPIC-PARTITION.<32 hex digits> +
+// suffix.
 func NewRetiredPath(logDir string, name ident.TopicPartition, suffix string) string {
 	id := ident.NewUUID()
 	return filepath.Join(logDir, retiredDirName(name.Topic, name.Partition, id, suffix))
@@ -134,6 +137,7 @@ func ParseFutureName(name string) (topic string, partition int32, digits string,
 	return ParseRetiredName(name, FutureDirSuffix)
 }
 
+// ParseRetiredName splits a directory name of the form "TOPIC-PARTITION.<32 hex digits>" + suffix.
 func ParseRetiredName(name, suffix string) (topic string, partition int32, digits string, ok bool) {
 	rest, ok := strings.CutSuffix(name, suffix)
 	i := strings.LastIndexByte(rest, '.')
@@ -144,6 +148,7 @@ func ParseRetiredName(name, suffix string) (topic string, partition int32, digit
 	return topic, partition, rest[i+1:], ok
 }
 
+// IsSegmentSuffix reports whether suffix belongs to a segment file or to one of its indexes.
 func IsSegmentSuffix(suffix string) bool {
 	switch suffix {
 	case LogSuffix, IndexSuffix, TimeIndexSuffix, TxnIndexSuffix:

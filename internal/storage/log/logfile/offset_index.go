@@ -24,8 +24,9 @@ type OffsetIndex struct {
 	indexFile
 }
 
+// OffsetEntry is one entry of an OffsetIndex.
 type OffsetEntry struct {
-	Offset   int32 // relative
+	Offset   int32 // Offset is relative to the segment's base offset.
 	Position int32
 }
 
@@ -56,7 +57,7 @@ func (x *OffsetIndex) Lookup(offset int64) int64 {
 	return int64(e.Position)
 }
 
-// Entry returns the entry that lookup uses.
+// Entry returns the last entry at or below a relative offset.
 func (x *OffsetIndex) Entry(offset int64) (e OffsetEntry, ok bool) {
 	i := sort.Search(len(x.Entries), func(i int) bool { return int64(x.Entries[i].Offset) > offset })
 	if i == 0 {
@@ -93,7 +94,7 @@ func (x *OffsetIndex) TruncateTo(offset int64) {
 // Full reports whether a file of maxBytes has no space for another entry.
 func (x *OffsetIndex) Full(maxBytes int) bool { return len(x.Entries) >= maxBytes/OffsetEntrySize }
 
-// Encode appends the entries from the i-th on.
+// Encode appends the encoding of Entries[i:] to dst.
 func (x *OffsetIndex) Encode(dst []byte, i int) []byte {
 	for _, e := range x.Entries[i:] {
 		dst = binary.BigEndian.AppendUint32(dst, uint32(e.Offset))
@@ -123,7 +124,8 @@ func DecodeOffsetIndex(path string, b []byte, segmentSize int64) (OffsetIndex, e
 	return x, nil
 }
 
-// countEntries is the number of entries before the zeros that end an index file of full size.
+// countEntries returns the number of entries in an index file, ignoring the trailing zeros of a
+// preallocated file.
 func countEntries(b []byte, size int) int {
 	n := len(b)
 	for n > 0 && b[n-1] == 0 {

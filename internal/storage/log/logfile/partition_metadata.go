@@ -10,11 +10,13 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// partition.metadata is two lines, "version: 0" and "topic_id: <22 characters>".
+// EncodePartitionMetadata returns the content of partition.metadata, which is the two lines
+// "version: 0" and "topic_id: <22 characters>".
 func EncodePartitionMetadata(id [16]byte) []byte {
 	return []byte("version: 0\ntopic_id: " + ident.UUID(id).String())
 }
 
+// DecodePartitionMetadata returns the topic id in the content of a partition.metadata.
 func DecodePartitionMetadata(path string, b []byte) (id [16]byte, err error) {
 	if len(b) > math.MaxUint16 {
 		return id, logio.Corruptf(path, "%d bytes are too many", len(b))

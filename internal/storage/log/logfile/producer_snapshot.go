@@ -8,39 +8,42 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A producer snapshot, OFFSET.snapshot, holds what the records below OFFSET say of the producers that wrote them, so
-// that opening a log need not read all of it. Version 1 (ProducerSnapshot.json):
+// A producer snapshot, OFFSET.snapshot, stores the producer state after all records below OFFSET,
+// so that opening a log need not read these records. The format is version 1 of Kafka's
+// ProducerSnapshot.json:
 //
 //	int16 version, uint32 crc32c of the rest, int32 count, then for each producer
-//	int64 producer id, int16 epoch, int32 last sequence, int64 last offset, int32 offset delta, int64 timestamp,
-//	int32 coordinator epoch, int64 first offset of the open transaction or -1
+//	int64 producer id, int16 epoch, int32 last sequence, int64 last offset, int32 offset delta,
+//	int64 timestamp, int32 coordinator epoch, int64 first offset of the open transaction or -1
 const (
 	snapshotVersion    = 1
 	SnapshotHeaderSize = 10
 	SnapshotEntrySize  = 46
 )
 
+// Castagnoli is the table for CRC-32C, the checksum that the files of a log use.
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// SnapshotEntry is one producer in a snapshot, with only the last of its last five batches.
+// SnapshotEntry is the state of one producer in a snapshot. It includes only the producer's last
+// batch.
 type SnapshotEntry struct {
 	ProducerID       int64
 	Epoch            int16
-	LastSequence     int32 // -1 without a batch
-	LastOffset       int64 // -1 without a batch
+	LastSequence     int32 // LastSequence is -1 if no batch is known.
+	LastOffset       int64 // LastOffset is -1 if no batch is known.
 	OffsetDelta      int32 // last offset minus first offset of the last batch
 	TimestampMs      int64
 	CoordinatorEpoch int32
-	TxnFirstOffset   int64 // -1 if none
+	TxnFirstOffset   int64 // TxnFirstOffset is -1 if no transaction is open.
 }
 
-// String is in the words of Kafka's dump tool.
+// String formats the entry with the field names of kafka-dump-log.
 func (e SnapshotEntry) String() string {
 	return fmt.Sprintf("producerId: %d producerEpoch: %d coordinatorEpoch: %d currentTxnFirstOffset: %d lastTimestamp: %d lastSequence: %d lastOffset: %d offsetDelta: %d timestamp: %d",
 		e.ProducerID, e.Epoch, e.CoordinatorEpoch, e.TxnFirstOffset, e.TimestampMs, e.LastSequence, e.LastOffset, e.OffsetDelta, e.TimestampMs)
 }
 
-// EncodeSnapshot makes a file's content.
+// EncodeSnapshot returns the content of a snapshot file.
 func EncodeSnapshot(entries []SnapshotEntry) []byte {
 	b := make([]byte, SnapshotHeaderSize, SnapshotHeaderSize+len(entries)*SnapshotEntrySize)
 	binary.BigEndian.PutUint16(b, snapshotVersion)

@@ -8,24 +8,30 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// RemoteNote is the content of gregor-remote-part, in the directory of a partition with tiered storage. It says that the log may
-// start below its first segment, and keeps what the local records cannot tell: the log start and the leader epochs of the remote
-// records. Kafka's files have both too, but without a checksum, and the start up to a minute late. The file is text:
+// RemoteNote is the content of gregor-remote-part, in the directory of a partition with tiered
+// storage. Its presence means that the log may start below its first segment. It stores the log
+// start offset and the leader epochs of the remote records, which cannot be rebuilt from the local
+// records. Kafka's own files store both too, but without a checksum, and the start offset up to a
+// minute late.
 //
-//	the crc32c of the other lines, in hex
-//	version (0), log start, base of the first segment, and whether the topic is known to have had tiered storage;
-//	  then the result of [Log.OverruledStart] unless it is 0, which older releases skip
-//	the leader epochs, as in leader-epoch-checkpoint; those of records that are not copied yet may be out of date
+// The file is text:
+//
+//   - The first line is the CRC-32C of the other lines, in hex.
+//   - The second line has the version (0), Start, Base, Confirmed, and Overruled unless it is 0.
+//     Older releases ignore Overruled.
+//   - The rest has the format of leader-epoch-checkpoint. Epochs of records that are not uploaded
+//     yet may be stale.
 type RemoteNote struct {
-	Start     int64
-	Base      int64
-	Confirmed bool
-	Overruled int64
+	Start     int64 // Start is the log start offset.
+	Base      int64 // Base is the base offset of the first local segment.
+	Confirmed bool  // Confirmed is true if the topic is known to have had tiered storage.
+	Overruled int64 // Overruled is the result of log.Log.OverruledStart.
 	Epochs    []EpochStart
 }
 
 const remoteNoteHead = "0 %d %d %t"
 
+// Encode returns the content of the file.
 func (n RemoteNote) Encode() []byte {
 	body := fmt.Appendf(nil, remoteNoteHead, n.Start, n.Base, n.Confirmed)
 	if n.Overruled != 0 {

@@ -10,19 +10,21 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A list of segments is a text file. A log directory has one from a clean stop to the next start, and else an empty one. The
-// directory of a partition has one while segments are missing. See recover_removed.go.
+// Two text files list segments, so that a start can detect segments that an operator has removed.
+// SegmentListFile lists the segments of a log directory from a clean stop until the next start, and
+// is empty otherwise. HoleFile lists the segments that one partition is missing. The format is:
 //
-//	epoch EPOCH             the broker epoch of the stop; -1 in the directory of a partition
-//	log NAME START BASE...  a partition's directory, its log start offset, and the base offsets of its segments
+//	epoch EPOCH             the broker epoch of the stop; -1 in a HoleFile
+//	log NAME START BASE...  a partition's directory, its start offset, and segment base offsets
 //	end
 
-// SegmentList is what a log has had.
+// SegmentList records the local start offset and the segments that a log had at some earlier time.
 type SegmentList struct {
 	Start int64
-	Bases []int64 // ascending
+	Bases []int64 // Bases holds the base offsets in ascending order.
 }
 
+// EncodeSegmentLists returns the content of a file with the given lists, keyed by directory name.
 func EncodeSegmentLists(brokerEpoch int64, lists map[string]SegmentList) []byte {
 	b := fmt.Appendf(nil, "epoch %d\n", brokerEpoch)
 	for name, list := range lists {
@@ -35,7 +37,8 @@ func EncodeSegmentLists(brokerEpoch int64, lists map[string]SegmentList) []byte 
 	return append(b, "end\n"...)
 }
 
-// DecodeSegmentLists returns nil for a file that is damaged, or of another broker epoch.
+// DecodeSegmentLists parses the result of EncodeSegmentLists. It returns nil if the content is
+// damaged, or has another broker epoch.
 func DecodeSegmentLists(b []byte, brokerEpoch int64) map[string]SegmentList {
 	text, begins := strings.CutPrefix(string(b), fmt.Sprintf("epoch %d\n", brokerEpoch))
 	text, ends := strings.CutSuffix(text, "end\n")

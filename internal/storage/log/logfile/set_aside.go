@@ -11,28 +11,30 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// AsideNote is the content of gregor-set-aside.json, which says why a directory was set aside. A stray log of Apache Kafka, or
-// of an older version, has no such file.
+// AsideNote is the content of gregor-set-aside.json, which records why a directory was set aside.
+// Apache Kafka and older releases create stray logs without this file.
 type AsideNote struct {
 	Version   int    `json:"version"`
-	Topic     string `json:"topic"` // the name of the directory may be shortened
+	Topic     string `json:"topic"` // Topic is the full name, which the directory's name may shorten.
 	Partition int32  `json:"partition"`
 	Reason    string `json:"reason"`
 
-	// ComesBack says that this is a whole log, which is served again when the metadata places it on this broker.
+	// ComesBack is true for a complete log, which is served again if the metadata assigns it to
+	// this broker.
 	ComesBack bool `json:"comesBack"`
-	// Empty says that this is a log of the trash that never had records.
+	// Empty is true for a log in the trash that never had records.
 	Empty bool `json:"empty,omitempty"`
-	// LostID tells the operator how to give the log the topic id without which it cannot come back.
+	// LostID is set if the log has lost its topic id. It explains to the operator how to restore
+	// the id, without which the log cannot be served again.
 	LostID string `json:"lostId,omitempty"`
 
-	// The offsets that the checkpoints had for the log.
+	// These are the log's checkpoint entries at the time when it was set aside.
 	LogStartOffset int64 `json:"logStartOffset"`
 	RecoveryPoint  int64 `json:"recoveryPoint"`
 	HighWatermark  int64 `json:"highWatermark"`
 }
 
-// ReasonStray is the reason of a stray log.
+// ReasonStray is the AsideNote.Reason of a stray log.
 const ReasonStray = "the metadata does not place this log on this broker"
 
 // Write stores the note in a directory, durably.
@@ -40,8 +42,9 @@ func (n AsideNote) Write(fsys vfs.FS, dir string) error {
 	return jsonfile.Write(fsys, filepath.Join(dir, SetAsideFile), n)
 }
 
-// ReadAsideNote reads the note of a directory named -stray. Without one the directory is a stray log. With a damaged one it
-// may be a part of a log, which must not come back.
+// ReadAsideNote reads the note of a -stray directory. A directory without a note is an ordinary
+// stray log. If the note is damaged or has an unknown version, ComesBack is false, because the
+// directory may contain only a part of a log.
 func ReadAsideNote(fsys vfs.FS, dir string) (AsideNote, error) {
 	n := AsideNote{Reason: ReasonStray, ComesBack: true}
 	n.Topic, n.Partition, _, _ = ParseRetiredName(filepath.Base(dir), StrayDirSuffix)
@@ -61,8 +64,9 @@ func ReadAsideNote(fsys vfs.FS, dir string) (AsideNote, error) {
 	return read, nil
 }
 
-// firstEpochStart returns where the first leader epoch of a log begins; 0 if unknown. That follows the log start offset, in
-// Apache Kafka too, so it tells the start of a log that the checkpoints have forgotten.
+// firstEpochStart returns the start offset of a log's first leader epoch, or 0 if unknown. The
+// first epoch always begins at the log start offset, in Apache Kafka too, so this recovers the
+// start offset of a log that has no checkpoint entry.
 func firstEpochStart(fsys vfs.FS, dir string) int64 {
 	epochs, err := inspectFile(fsys, filepath.Join(dir, EpochCheckpointFile), DecodeEpochCheckpoint)
 	if err != nil || len(epochs) == 0 {
@@ -74,30 +78,32 @@ func firstEpochStart(fsys vfs.FS, dir string) int64 {
 // ReasonTrash is the reason of a stray log whose topic has gone into the trash.
 const ReasonTrash = "the topic was deleted, and was put into the trash"
 
-// What cannot be rebuilt is not erased, but set aside: in a directory that is named like Apache Kafka's stray logs,
-// T-P.<32 hex digits>-stray, because Kafka refuses to start beside other directories.
+// Data that cannot be rebuilt is set aside instead of erased. Its directory is named like Apache
+// Kafka's stray logs, TOPIC-PARTITION.<32 hex digits>-stray, because Kafka refuses to start if it
+// finds a directory with an unknown kind of name.
 
 // RemoveSetAsideCommand is the command that lists what was set aside, and removes it with --execute.
 const RemoveSetAsideCommand = "gregor recover --config FILE --remove-set-aside"
 
 // SetAside describes a directory that was set aside.
 type SetAside struct {
-	Name      string // of the directory, in its log directory
-	Topic     string // may be shortened if Apache Kafka or an older version has set it aside
+	Name      string // Name is the base name of the directory.
+	Topic     string // Topic may be shortened if the directory has no AsideNote.
 	Partition int32
 	TopicID   [16]byte // zero if unknown
-	LostID    string   // how to give it the topic id that it has lost; empty for other logs
+	LostID    string   // LostID explains how to restore a lost topic id, and is usually empty.
 	Reason    string
 	Bytes     int64
 
-	StartOffset, EndOffset int64 // of its records
-	Unreadable             bool  // its segments have bytes, but no batch whose header can be read
+	StartOffset, EndOffset int64 // StartOffset and EndOffset bound the records in the directory.
+	Unreadable             bool  // Unreadable is true if the segments have bytes, but no valid batch header.
 
-	ComesBack   bool // a stray log: it is served again when the metadata places it on this broker
-	MetadataLog bool // it is no partition, but a metadata log
+	ComesBack   bool // ComesBack is true if the log is served again once the metadata assigns it.
+	MetadataLog bool // MetadataLog is true for a copy of the metadata log.
 }
 
-// ListSetAside lists what was set aside in a log directory, by name. It changes nothing, and works beside a running node.
+// ListSetAside describes the set-aside directories in a log directory, sorted by name. It changes
+// nothing, and may be called while a node is running.
 func ListSetAside(fsys vfs.FS, dir string) ([]SetAside, error) {
 	paths, err := SetAsidePaths(fsys, dir)
 	if err != nil {
@@ -106,7 +112,8 @@ func ListSetAside(fsys vfs.FS, dir string) ([]SetAside, error) {
 	var list []SetAside
 	for _, path := range paths {
 		a, err := describeSetAside(fsys, path)
-		if logio.IsNotExist(err) { // it has come back meanwhile
+		// The log has been restored or removed since the listing.
+		if logio.IsNotExist(err) {
 			continue
 		}
 		if err != nil {
@@ -117,8 +124,8 @@ func ListSetAside(fsys vfs.FS, dir string) ([]SetAside, error) {
 	return list, nil
 }
 
-// SetAsideSize counts the directories that were set aside in a log directory, and their bytes. It reads no records. It leaves out the
-// topics for which inTrash is true, unless that is nil.
+// SetAsideSize returns the number and total size of the set-aside directories in a log directory,
+// without reading records. It skips the topics for which inTrash returns true. inTrash may be nil.
 func SetAsideSize(fsys vfs.FS, dir string, inTrash func(topicID [16]byte) bool) (directories int, bytes int64, err error) {
 	paths, err := SetAsidePaths(fsys, dir)
 	for _, path := range paths {
@@ -126,12 +133,13 @@ func SetAsideSize(fsys vfs.FS, dir string, inTrash func(topicID [16]byte) bool) 
 			continue
 		}
 		directories++
-		n, _ := SizeOf(fsys, path) // what cannot be read counts as empty
+		n, _ := SizeOf(fsys, path) // An unreadable directory counts as empty.
 		bytes += n
 	}
 	return directories, bytes, err
 }
 
+// SetAsidePaths returns the paths of the -stray directories in a log directory.
 func SetAsidePaths(fsys vfs.FS, dir string) ([]string, error) {
 	names, err := fsys.ReadDir(dir)
 	if logio.IsNotExist(err) {
@@ -173,8 +181,9 @@ func describeSetAside(fsys vfs.FS, path string) (SetAside, error) {
 	return a, err
 }
 
-// RemoveSetAside removes a directory that ListSetAside has named. It works beside a running node. Error: ErrNotFound if there
-// is no such directory, for example because the log has come back.
+// RemoveSetAside removes a directory that ListSetAside has returned. It may be called while a node
+// is running. It returns ErrNotFound if the directory no longer exists, for example because the log
+// has been restored.
 func RemoveSetAside(fsys vfs.FS, dir, name string) error {
 	doomed, err := RetireSetAside(fsys, dir, name)
 	if err != nil {
@@ -186,8 +195,9 @@ func RemoveSetAside(fsys vfs.FS, dir, name string) error {
 	return fsys.SyncDir(dir)
 }
 
-// RetireSetAside gives a directory the name of a deleted one, and returns its new path. The rename decides between the removal and a
-// node that takes the log back, and no half of a log is left to come back.
+// RetireSetAside renames a set-aside directory to -delete, and returns its new path. The rename is
+// atomic, so either the removal or a concurrent restore wins, and a partly removed log can never be
+// restored.
 func RetireSetAside(fsys vfs.FS, dir, name string) (string, error) {
 	path := filepath.Join(dir, name)
 	topic, partition, _, ok := ParseRetiredName(name, StrayDirSuffix)
@@ -205,8 +215,8 @@ func RetireSetAside(fsys vfs.FS, dir, name string) (string, error) {
 	return doomed, fsys.SyncDir(dir)
 }
 
-// WriteSetAsideReason stores why a directory is set aside, for ListSetAside. It is for the metadata log. dir is that directory,
-// before or after it gets its new name.
+// WriteSetAsideReason records why a metadata log is set aside, for ListSetAside. dir is the log's
+// directory, before or after its rename.
 func WriteSetAsideReason(fsys vfs.FS, dir, reason string) error {
 	n := AsideNote{Reason: reason}
 	name := filepath.Base(dir)

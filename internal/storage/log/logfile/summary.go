@@ -8,13 +8,17 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Summary is what a partition's directory holds, found without opening the log, which would change it.
+// Summary describes the records in a partition's directory.
 type Summary struct {
-	Start, End int64 // the base offset of the first segment, and the offset after the last batch that can be read
-	LastEpoch  int32 // of that batch; -1 if there is none
-	Bytes      int64 // of the segments
+	// Start is the base offset of the first segment, and End is the offset after the last readable
+	// batch.
+	Start, End int64
+	LastEpoch  int32 // LastEpoch is the leader epoch of the last readable batch, or -1.
+	Bytes      int64 // Bytes is the total size of the segments.
 }
 
+// Summarize reads the Summary of a partition's directory. Unlike opening the log, it changes no
+// file.
 func Summarize(fsys vfs.FS, dir string) (Summary, error) {
 	s := Summary{LastEpoch: -1}
 	names, err := fsys.ReadDir(dir)
@@ -47,8 +51,8 @@ func Summarize(fsys vfs.FS, dir string) (Summary, error) {
 	return s, nil
 }
 
-// LastBatchOf returns the offset after the last batch of a file whose header can be read, and its leader epoch; -1, -1 if there
-// is none.
+// LastBatchOf returns the next offset and the leader epoch of the last readable batch in a segment
+// file, or -1, -1 if there is none.
 func LastBatchOf(fsys vfs.FS, path string) (end int64, epoch int32, err error) {
 	end, epoch = -1, -1
 	_, err = EachHeaderOf(fsys, path, func(b record.Batch) error {

@@ -14,15 +14,16 @@ import (
 //	int32 offset of the last record of the batch that has it, relative to the segment's base offset
 //
 // with timestamps increasing and offsets not decreasing. The last entry of a rolled or closed segment has the largest
-// timestamp of the segment. Sizes are as in offsetIndex.
+// timestamp of the segment. Sizes are as in OffsetIndex.
 type TimeIndex struct {
 	Entries []TimeEntry
 	indexFile
 }
 
+// TimeEntry is one entry of a TimeIndex.
 type TimeEntry struct {
 	TimestampMs int64
-	Offset      int32 // relative
+	Offset      int32 // Offset is relative to the segment's base offset.
 }
 
 // TimeEntrySize is the size of an encoded TimeEntry.
@@ -33,7 +34,7 @@ func DecodeTimeEntry(b []byte) TimeEntry {
 	return TimeEntry{int64(binary.BigEndian.Uint64(b)), int32(binary.BigEndian.Uint32(b[8:]))}
 }
 
-// String is for messages.
+// String formats the entry for error messages.
 func (e TimeEntry) String() string {
 	return fmt.Sprintf("timestamp: %d offset: %d", e.TimestampMs, e.Offset)
 }
@@ -73,10 +74,11 @@ func (x *TimeIndex) TruncateTo(offset int64) {
 	x.indexFile = indexFile{Written: min(x.Written, i)}
 }
 
-// Full reports whether only one more entry fits. That place is for the entry that is added when the segment is rolled.
+// Full reports whether a file of maxBytes has room for at most one more entry. The last slot is
+// reserved for the entry that is added when the segment is rolled.
 func (x *TimeIndex) Full(maxBytes int) bool { return len(x.Entries) >= maxBytes/TimeEntrySize-1 }
 
-// Encode appends the entries from the i-th on.
+// Encode appends the encoding of Entries[i:] to dst.
 func (x *TimeIndex) Encode(dst []byte, i int) []byte {
 	for _, e := range x.Entries[i:] {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(e.TimestampMs))

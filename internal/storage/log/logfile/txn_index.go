@@ -12,11 +12,12 @@ type AbortedTxn struct {
 	ProducerID       int64
 	FirstOffset      int64
 	LastOffset       int64
-	LastStableOffset int64 // of the log when the marker was written
+	LastStableOffset int64 // LastStableOffset is the log's LSO just after the marker.
 }
 
-// A transaction index lists the transactions whose abort marker lies in the segment, in the markers' order. The file is
-// made with its first entry; entries are 34 bytes:
+// AbortedTxnSize is the size of an entry in a transaction index. The index lists the transactions
+// whose abort markers are in the segment, in the order of the markers. Its file is created with the
+// first entry. An entry is:
 //
 //	int16 version 0, int64 producer id, int64 first offset, int64 last offset, int64 last stable offset
 const AbortedTxnSize = 34
@@ -30,6 +31,7 @@ func (t AbortedTxn) AppendTo(dst []byte) []byte {
 	return dst
 }
 
+// EncodeTxnIndex returns the content of a transaction index.
 func EncodeTxnIndex(list []AbortedTxn) []byte {
 	b := make([]byte, 0, len(list)*AbortedTxnSize)
 	for _, t := range list {

@@ -13,21 +13,18 @@ import (
 )
 
 var (
-	// ErrNoSpace: the disk is full. Reads continue, and a later write may succeed (KAFKA_STORAGE_ERROR, retriable).
+	// ErrNoSpace means that the disk is full. Reads continue, and a later write may succeed (KAFKA_STORAGE_ERROR, retriable).
 	ErrNoSpace = errors.New("no space left on the log directory's disk")
-	// ErrTooManyFiles: the process has reached its limit of open files. A later try may succeed (KAFKA_STORAGE_ERROR,
+	// ErrTooManyFiles means that the process has reached its limit of open files. A later try may succeed (KAFKA_STORAGE_ERROR,
 	// retriable).
 	ErrTooManyFiles = errors.New("too many open files; raise the limit (ulimit -n, LimitNOFILE)")
-	// ErrBusy: the system lacks memory, or another temporary resource, for disk access. A later try may succeed
+	// ErrBusy means that the system lacks memory, or another temporary resource, for disk access. A later try may succeed
 	// (KAFKA_STORAGE_ERROR, retriable).
 	ErrBusy = errors.New("a file is in use, or the system is out of memory for disk accesses")
 )
 
-// There are two kinds of errors from the operating system. Temporary ones: the disk or a quota is full, no descriptor or no
-// memory is free. Then the operation fails, the log stays in use, and somebody tries again. All others, above all EIO and
-// EROFS, mean that the disk is broken: its log directory goes offline, so that the controller elects leaders on other brokers.
-
-// AsRetriable returns a temporary error in the form for callers; nil if err is not temporary.
+// AsRetriable wraps a temporary error in ErrNoSpace, ErrTooManyFiles or ErrBusy. It returns nil for
+// any other error.
 func AsRetriable(err error) error {
 	var as error
 	switch {
@@ -49,14 +46,15 @@ func AsRetriable(err error) error {
 // Retriable reports whether an operation that failed with err may succeed later without a repair.
 func Retriable(err error) bool { return AsRetriable(err) != nil }
 
-// IsShortage reports whether the process lacks descriptors or memory. A start then fails: it must not take a good disk offline.
+// IsShortage reports whether the process lacks descriptors or memory. During startup such an error
+// must fail the start, instead of taking a healthy disk offline.
 func IsShortage(err error) bool { return IsTooManyFiles(err) || isBusy(err) }
 
-// RetryTimeout is how long retryBriefly tries again.
+// RetryTimeout is how long RetryBriefly keeps retrying.
 const RetryTimeout = 5 * time.Second
 
-// RetryBriefly repeats an operation that fails with a temporary error. It is for operations that must not stop half way, or
-// that somebody waits for.
+// RetryBriefly calls do, and retries temporary errors for about RetryTimeout. Use it for operations
+// that must not stop halfway, or that a client is waiting for.
 func RetryBriefly(do func() error) error {
 	err := do()
 	pauses := backoff.Backoff{First: 5 * time.Millisecond, Max: RetryTimeout}
@@ -83,7 +81,7 @@ func isSyncError(err error) bool {
 	return errors.As(err, &failed)
 }
 
-// SyncOpen syncs an open file. Error: a *syncError.
+// SyncOpen syncs an open file, and marks a failure as not retriable.
 func SyncOpen(f vfs.File) error {
 	if err := f.Sync(); err != nil {
 		return SyncFailure(err)
@@ -91,23 +89,25 @@ func SyncOpen(f vfs.File) error {
 	return nil
 }
 
-// IsNoSpace reports whether the disk or a quota is full.
+// IsNoSpace is like IsDiskFull, but also matches ErrNoSpace, and excludes a failed fsync.
 func IsNoSpace(err error) bool {
 	return (IsDiskFull(err) || errors.Is(err, ErrNoSpace)) && !isSyncError(err)
 }
 
-// isBusy reports whether the system could not start the operation. That says nothing about the disk.
+// isBusy reports whether an operation failed for lack of memory, was interrupted, or found its file
+// in use. None of these is a disk failure.
 func isBusy(err error) bool {
 	busy := errors.Is(err, syscall.ENOMEM) || errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EINTR) || errors.Is(err, ErrBusy)
 	return (busy || vfs.IsInUse(err)) && !isSyncError(err)
 }
 
-// IsTooManyFiles reports whether the process, or the machine, has no free descriptor. That says nothing about the disk.
+// IsTooManyFiles reports whether the process or the machine has run out of file descriptors.
 func IsTooManyFiles(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, ErrTooManyFiles)
 }
 
-// IsDiskFailure reports whether the disk is broken. Temporary errors and wrong contents of a file are no disk failure.
+// IsDiskFailure reports whether err is a permanent error of the file system. It is false for
+// temporary errors and for invalid file content.
 func IsDiskFailure(err error) bool {
 	var path *fs.PathError
 	var errno syscall.Errno
@@ -129,7 +129,7 @@ func MayConcernOneLog(err error) bool {
 	return vfs.IsBadName(err) && !isSyncError(err)
 }
 
-// Corruptf returns an ErrCorrupt about a place in a file.
+// Corruptf returns an error that wraps record.ErrCorrupt, and names the file at path.
 func Corruptf(path string, format string, args ...any) error {
 	return fmt.Errorf("%w: %s: %s", record.ErrCorrupt, path, fmt.Sprintf(format, args...))
 }

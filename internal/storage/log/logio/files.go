@@ -15,7 +15,8 @@ import (
 // maxFileBytes is the largest index, checkpoint or snapshot file that is read into memory.
 const maxFileBytes = 1 << 30
 
-// ReadFile reads a whole small file.
+// ReadFile reads a whole index, checkpoint or snapshot. A file larger than maxFileBytes counts as
+// corrupt.
 func ReadFile(fsys vfs.FS, path string) ([]byte, error) {
 	b, err := vfs.ReadFile(fsys, path, maxFileBytes)
 	if errors.Is(err, vfs.ErrTooLarge) {
@@ -37,11 +38,12 @@ func UpdateFile(fsys vfs.FS, path string, do func(vfs.File) error) error {
 // SyncFile syncs an existing file. It opens the file for writing, because some systems do not sync otherwise.
 func SyncFile(fsys vfs.FS, path string) error {
 	if SyncsLater(fsys) {
-		return nil // without opening it
+		return nil // The deferred sync of the whole disk covers this file.
 	}
 	return UpdateFile(fsys, path, SyncOpen)
 }
 
+// SyncFileIfThere is like SyncFile, but does nothing if the file does not exist.
 func SyncFileIfThere(fsys vfs.FS, path string) error {
 	if SyncsLater(fsys) || !vfs.Exists(fsys, path) {
 		return nil
@@ -49,11 +51,12 @@ func SyncFileIfThere(fsys vfs.FS, path string) error {
 	return SyncFile(fsys, path)
 }
 
+// CutFile sets the size of a file, creating the file if necessary.
 func CutFile(fsys vfs.FS, path string, size int64) error {
 	return UpdateFile(fsys, path, func(f vfs.File) error { return f.Truncate(size) })
 }
 
-// RemoveFile deletes a file; a missing one is no error.
+// RemoveFile deletes a file. A missing file is not an error.
 func RemoveFile(fsys vfs.FS, path string) error {
 	if err := fsys.Remove(path); err != nil && !IsNotExist(err) {
 		return err
@@ -61,6 +64,7 @@ func RemoveFile(fsys vfs.FS, path string) error {
 	return nil
 }
 
+// IsNotExist reports whether err wraps fs.ErrNotExist.
 func IsNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
 // Parallel calls do for 0 to n-1 on at most width goroutines, and waits.
@@ -83,9 +87,11 @@ func Parallel(n, width int, do func(i int)) {
 	wg.Wait()
 }
 
-// NoIdentity stands for the identity of a file that is missing, or that the system cannot tell.
+// NoIdentity is the result of IdentityOf for a missing file, or on a system without file
+// identities.
 const NoIdentity = "-"
 
+// IdentityOf returns a word that distinguishes a file from its copies; see vfs.Identity.
 func IdentityOf(fsys vfs.FS, path string) string {
 	info, err := fsys.Stat(path)
 	if err != nil {

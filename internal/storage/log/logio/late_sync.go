@@ -10,16 +10,16 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// LateSync is the file system of one log directory. While the logs are closed, or synced after a recovery, it replaces their
-// fsyncs with a single sync of the whole disk.
-// Ten thousand logs with new records would need fifty thousand fsyncs, which take half a minute.
+// LateSync wraps the file system of one log directory. Between Begin and End, it skips all fsyncs,
+// and End replaces them with one sync of the whole disk. It is used while logs are closed or
+// recovered, where ten thousand logs would need fifty thousand fsyncs, or about half a minute.
 type LateSync struct {
 	vfs.FS
 	disk vfs.Disk
 	late atomic.Bool
 
 	mu     sync.Mutex
-	failed error // the disk reports an error only once
+	failed error // failed keeps sync errors, because the kernel reports each error only once.
 }
 
 func (l *LateSync) syncDisk() error {
@@ -40,7 +40,8 @@ type lateSyncFile struct {
 	fs *LateSync
 }
 
-// NewLateSync returns the file system unchanged if it cannot sync a whole disk.
+// NewLateSync returns a LateSync for dir as both results. If fsys cannot sync a whole disk, it
+// returns fsys and nil.
 func NewLateSync(fsys vfs.FS, dir string) (vfs.FS, *LateSync) {
 	opener, ok := fsys.(interface {
 		OpenDisk(name string) (vfs.Disk, error)
@@ -48,7 +49,8 @@ func NewLateSync(fsys vfs.FS, dir string) (vfs.FS, *LateSync) {
 	if !ok {
 		return fsys, nil
 	}
-	// It is opened now, because it reports errors since the opening.
+	// Open the disk now, because its Sync reports only the write errors that occur after it was
+	// opened.
 	disk, err := opener.OpenDisk(dir)
 	if err != nil {
 		return fsys, nil
@@ -57,17 +59,18 @@ func NewLateSync(fsys vfs.FS, dir string) (vfs.FS, *LateSync) {
 	return l, l
 }
 
-// Begin is called when nobody writes to the logs. It syncs the disk, as required before a log renames a
-// snapshot or raises its recovery point. After that, fsyncs are delayed, unless the disk had an error or does not report errors
-// reliably. It works on nil.
+// Begin syncs the disk, and then starts deferring fsyncs, unless the disk has had an error or does
+// not report errors reliably. The initial sync makes all records durable, which a log requires
+// before it gives a producer snapshot its final name. So nobody may append from Begin until End. l
+// may be nil.
 func (l *LateSync) Begin() {
 	if l != nil && l.syncDisk() == nil {
 		l.late.Store(l.disk.Reliable())
 	}
 }
 
-// WriteMeanwhile syncs the disk while the logs are closed, so that the last sync has less to write. The caller calls stop
-// before end.
+// WriteMeanwhile syncs the disk periodically, so that the final sync has less to write. The caller
+// must call stop before End.
 func (l *LateSync) WriteMeanwhile() (stop func()) {
 	if l == nil || !l.late.Load() {
 		return func() {}
@@ -82,7 +85,7 @@ func (l *LateSync) WriteMeanwhile() (stop func()) {
 			case <-done:
 				return
 			case <-tick.C:
-				_ = l.syncDisk() // end reports an error
+				_ = l.syncDisk() // syncDisk keeps the error for End.
 			}
 		}
 	})
@@ -92,7 +95,7 @@ func (l *LateSync) WriteMeanwhile() (stop func()) {
 	}
 }
 
-// End does the delayed sync. It works on nil.
+// End stops deferring fsyncs, and syncs the whole disk. l may be nil.
 func (l *LateSync) End() error {
 	if l == nil || !l.late.Swap(false) {
 		return nil
@@ -100,7 +103,7 @@ func (l *LateSync) End() error {
 	return l.syncDisk()
 }
 
-// Close is end for the last time.
+// Close calls End, and releases the disk. l may be nil.
 func (l *LateSync) Close() error {
 	if l == nil {
 		return nil
@@ -115,7 +118,7 @@ func (l *LateSync) file(f vfs.File, err error) (vfs.File, error) {
 	return &lateSyncFile{f, l}, nil
 }
 
-// Open implements vfs.FS, like the others.
+// Open implements vfs.FS.
 func (l *LateSync) Open(name string) (vfs.File, error) { return l.file(l.FS.Open(name)) }
 
 func (l *LateSync) OpenWrite(name string) (vfs.File, error) { return l.file(l.FS.OpenWrite(name)) }

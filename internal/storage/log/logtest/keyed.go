@@ -10,19 +10,19 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Keyed is a record of the naive log: everything that was ever appended.
+// Keyed is one record of a KeyedLog.
 type Keyed struct {
 	Offset   int64
 	Key      string
 	Value    string // empty: a tombstone
-	Producer int64  // of a transaction; 0: of none
+	Producer int64  // Producer is 0 unless the record is transactional.
 	aborted  bool
 	decided  int64 // offset of the marker; 0: none yet
 }
 
 func (r *Keyed) open(end int64) bool { return r.Producer > 0 && (r.decided == 0 || r.decided >= end) }
 
-// KeyedLog is a log as a slice, to compare a compacted one with.
+// KeyedLog is the model of a compacted log. It keeps every record that was appended.
 type KeyedLog struct {
 	records []Keyed
 	Start   int64
@@ -30,12 +30,14 @@ type KeyedLog struct {
 	Clean   int64 // nothing from here on was ever compacted
 }
 
+// Add appends a record.
 func (m *KeyedLog) Add(r Keyed) {
 	r.Offset = m.End
 	m.records = append(m.records, r)
 	m.End++
 }
 
+// Decide appends the marker that ends a producer's transaction.
 func (m *KeyedLog) Decide(producer int64, aborted bool) {
 	for i := range m.records {
 		if r := &m.records[i]; r.Producer == producer && r.open(m.End) {
@@ -45,6 +47,7 @@ func (m *KeyedLog) Decide(producer int64, aborted bool) {
 	m.End++ // the marker
 }
 
+// Truncate removes the records at and above end.
 func (m *KeyedLog) Truncate(end int64) {
 	m.End = end
 	for len(m.records) > 0 && m.records[len(m.records)-1].Offset >= end {
@@ -192,6 +195,7 @@ func CheckKeyed[S any, P slicePointer[S]](l Reader[S], fsys vfs.FS, m *KeyedLog,
 	return nil
 }
 
+// KeyedBatch builds a batch of the given records.
 func KeyedBatch(id int64, epoch int16, sequence int32, transactional bool, codec record.Codec, records ...Keyed) record.Batch {
 	o := record.BuilderOptions{Codec: codec, Transactional: transactional}
 	if id > 0 {

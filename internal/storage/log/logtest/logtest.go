@@ -14,6 +14,7 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
+// BenchBatch builds a batch with the given number and size of records.
 func BenchBatch(records, size int) record.Batch {
 	bb := record.NewBuilder(record.BuilderOptions{})
 	for range records {
@@ -22,8 +23,10 @@ func BenchBatch(records, size int) record.Batch {
 	return bb.Build()
 }
 
+// ErrPower is the error of disk operations after a simulated crash.
 var ErrPower = errors.New("power failure")
 
+// Flip inverts one bit of a file.
 func Flip(t testing.TB, fsys vfs.FS, path string, at int64, bit int) {
 	t.Helper()
 	if err := logio.UpdateFile(fsys, path, func(f vfs.File) error {
@@ -39,16 +42,19 @@ func Flip(t testing.TB, fsys vfs.FS, path string, at int64, bit int) {
 	}
 }
 
+// EpochMs is the time at which the clocks of tests start.
 const EpochMs = 1_700_000_000_000
 
 // Clock is a clock that a test moves.
 type Clock struct{ Ms int64 }
 
+// Now returns the current time of the clock.
 func (c *Clock) Now() time.Time { return time.UnixMilli(c.Ms) }
 
 // Batch makes a batch with one record for each value.
 func Batch(values ...string) record.Batch { return BatchAt(EpochMs, values...) }
 
+// BatchAt is like Batch, but uses the given timestamp.
 func BatchAt(ts int64, values ...string) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{})
 	for _, v := range values {
@@ -66,6 +72,7 @@ func ProducerBatch(id int64, epoch int16, sequence int32, values ...string) reco
 	return b.Build()
 }
 
+// TxnBatch is like ProducerBatch, but builds a transactional batch.
 func TxnBatch(id int64, epoch int16, sequence int32, values ...string) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{Transactional: true, Producer: &record.Producer{ID: id, Epoch: epoch, BaseSequence: sequence}})
 	for _, v := range values {
@@ -79,6 +86,7 @@ func Values[S any, P slicePointer[S]](l Reader[S], from int64) ([]string, error)
 	return ValuesTo[S, P](l, from, math.MaxInt64)
 }
 
+// ValuesTo is like Values, but stops at the offset limit.
 func ValuesTo[S any, P slicePointer[S]](l Reader[S], from, limit int64) ([]string, error) {
 	var got []string
 	for from < min(limit, l.EndOffset()) {
@@ -116,6 +124,7 @@ func ValuesTo[S any, P slicePointer[S]](l Reader[S], from, limit int64) ([]strin
 	return got, nil
 }
 
+// ExpectError fails the test unless err matches want.
 func ExpectError(t testing.TB, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
@@ -145,7 +154,7 @@ type slicePointer[S any] interface {
 	Close()
 }
 
-// flip changes one byte of a file.
+// FlipByte changes one byte of a file.
 func FlipByte(t testing.TB, fsys vfs.FS, path string, at int64) {
 	t.Helper()
 	err := logio.UpdateFile(fsys, path, func(file vfs.File) error {

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// FileState is all that a log says of itself.
+// FileState holds the answers of a log to all kinds of reads.
 type FileState struct {
 	Start, End, Stable int64
 	Records            map[int64]string // batches by offset
@@ -18,6 +18,7 @@ type FileState struct {
 	times              string
 }
 
+// StateOf commits all records of a log, and reads its FileState.
 func StateOf[S any, P slicePointer[S]](l Reader[S]) (s FileState, err error) {
 	l.SetHighWatermark(l.EndOffset())
 	s = FileState{Start: l.StartOffset(), End: l.EndOffset(), Stable: l.LastStableOffset(), Records: map[int64]string{}}
@@ -67,7 +68,7 @@ func StateOf[S any, P slicePointer[S]](l Reader[S]) (s FileState, err error) {
 	return s, nil
 }
 
-// Differs tells in what two states differ.
+// Differs describes the first difference between two states, or returns "".
 func (s FileState) Differs(o FileState) string {
 	switch {
 	case s.Start != o.Start || s.End != o.End || s.Stable != o.Stable:

@@ -10,24 +10,25 @@ import (
 )
 
 var (
-	// ErrOutOfOrderSequence: a sequence number that does not follow the producer's last, and is not one of its last five batches
-	// (OUT_OF_ORDER_SEQUENCE_NUMBER). As in Apache Kafka, a producer that nothing is known of may start with any number.
+	// ErrOutOfOrderSequence means that a batch neither continues its producer's sequence nor
+	// repeats one of its last five batches (OUT_OF_ORDER_SEQUENCE_NUMBER). As in Apache Kafka, an
+	// unknown producer may start with any sequence number.
 	ErrOutOfOrderSequence = errors.New("out of order sequence number")
-	// ErrInvalidProducerEpoch: a producer that has been replaced by a newer one (INVALID_PRODUCER_EPOCH).
+	// ErrInvalidProducerEpoch refuses a producer that has been replaced by a newer one (INVALID_PRODUCER_EPOCH).
 	ErrInvalidProducerEpoch = errors.New("invalid producer epoch")
-	// ErrInvalidTxnState: a batch outside the producer's open transaction (INVALID_TXN_STATE).
+	// ErrInvalidTxnState refuses a batch outside the producer's open transaction (INVALID_TXN_STATE).
 	ErrInvalidTxnState = errors.New("invalid transaction state")
-	// ErrCoordinatorFenced: a marker of a coordinator that has been replaced (TRANSACTION_COORDINATOR_FENCED).
+	// ErrCoordinatorFenced refuses a marker of a coordinator that has been replaced (TRANSACTION_COORDINATOR_FENCED).
 	ErrCoordinatorFenced = errors.New("transaction coordinator fenced")
 )
 
 // keptBatches is how many batches of a producer are remembered: as many as a client may have in flight.
 const keptBatches = 5
 
-// Batch identifies a batch when the producer sends it again.
+// Batch describes a stored batch, so that a retry of it can be recognized and answered.
 type Batch struct {
 	lastSequence int32
-	OffsetDelta  int32 // last offset minus first
+	OffsetDelta  int32 // OffsetDelta is the last offset minus the first offset.
 	LastOffset   int64
 	TimestampMs  int64
 }
@@ -46,8 +47,8 @@ type entry struct {
 	coordinatorEpoch int32
 	lastTimestampMs  int64
 	txnFirstOffset   int64              // -1 if no transaction is open
-	n                int8               // batches kept
-	batches          [keptBatches]Batch // oldest first
+	n                int8               // n is the number of valid elements of batches.
+	batches          [keptBatches]Batch // batches holds the most recent batches, oldest first.
 }
 
 func newEntry(id int64) entry {
@@ -61,7 +62,7 @@ func (p *entry) lastSequence() int32 {
 	return p.batches[p.n-1].lastSequence
 }
 
-// duplicate returns the earlier batch that an incoming one repeats.
+// duplicate returns the stored batch that b repeats, if any.
 func (p *entry) duplicate(b record.Batch) (Batch, bool) {
 	if p.epoch != b.ProducerEpoch() {
 		return Batch{}, false
@@ -74,7 +75,8 @@ func (p *entry) duplicate(b record.Batch) (Batch, bool) {
 	return Batch{}, false
 }
 
-// bump sets a new epoch, and forgets the batches of the old one: they cannot be repeated.
+// bump sets the producer's epoch. If the epoch changes, it forgets the stored batches, which can no
+// longer be retried.
 func (p *entry) bump(epoch int16) {
 	if p.epoch != epoch {
 		p.epoch, p.n = epoch, 0
@@ -90,8 +92,9 @@ func (p *entry) remember(b Batch) {
 	p.n++
 }
 
-// appendData checks a batch of data for a given offset, and applies it. Errors: ErrInvalidProducerEpoch, ErrOutOfOrderSequence,
-// ErrInvalidTxnState; then the caller discards p.
+// appendData validates a data batch that will be stored at offset, and applies it to p. After an
+// error the caller must discard p. Errors: ErrInvalidProducerEpoch, ErrOutOfOrderSequence,
+// ErrInvalidTxnState.
 func (p *entry) appendData(b record.Batch, t AppendOptions, offset int64) error {
 	if err := p.checkEpoch(b, t, offset); err != nil {
 		return err
@@ -166,8 +169,9 @@ func (p *entry) appendMarker(b record.Batch, m marker, t AppendOptions, offset i
 	return txn, ok, nil
 }
 
-// checkMarkerEpoch is checkEpoch for a marker. In transactions version 2 a marker has a higher epoch than its transaction. The
-// same epoch is valid in two cases: the marker is a repetition, or the producer has used up its epochs.
+// checkMarkerEpoch is like checkEpoch, but with transaction version 2 it requires a higher epoch
+// than the producer's. The same epoch is accepted in two cases: the marker is a retry, or the
+// producer has exhausted its epochs.
 func (p *entry) checkMarkerEpoch(b record.Batch, t AppendOptions, offset int64) error {
 	if t.TransactionVersion < 2 || t.Replicated || b.ProducerEpoch() != p.epoch {
 		return p.checkEpoch(b, t, offset)
@@ -186,7 +190,8 @@ type marker struct {
 	timestampMs      int64
 }
 
-// readMarker returns the marker of a control batch. ok is false if the batch has no record any more, or one of another type.
+// readMarker returns the transaction marker in a control batch. ok is false if compaction has
+// emptied the batch, or if it is another kind of control batch.
 func readMarker(b record.Batch) (m marker, ok bool, err error) {
 	for r, err := range b.Records() {
 		if err != nil {

@@ -12,15 +12,17 @@ import (
 type State struct {
 	ProducerID            int64
 	ProducerEpoch         int16
-	LastSequence          int32 // -1 if none
+	LastSequence          int32 // LastSequence is -1 if no batch is known.
 	LastTimestampMs       int64
-	CoordinatorEpoch      int32 // -1 if none
+	CoordinatorEpoch      int32 // CoordinatorEpoch is -1 if no marker is known.
 	CurrentTxnStartOffset int64 // -1 if no transaction is open
 }
 
+// List returns the state of all producers, sorted by id.
 func (ps *Table) List() []State { return statesOf(ps.byID) }
 
-// OpenBelow looks only at the open transactions, because a log may know very many other producers.
+// OpenBelow returns the producers whose open transaction began below offset, sorted by id. Its cost
+// depends only on the number of open transactions.
 func (ps *Table) OpenBelow(offset int64) []State {
 	open := map[int64]*entry{}
 	for _, txn := range ps.ongoing {
@@ -60,16 +62,18 @@ func stateOfEntry(e logfile.SnapshotEntry) State {
 	}
 }
 
-// CutTransaction is a transaction whose marker was lost with the end of a log, and perhaps its last records too.
+// CutTransaction is a transaction whose marker, and possibly last records, were lost with the end
+// of a log.
 type CutTransaction struct {
 	ProducerID    int64 `json:"producerId"`
 	ProducerEpoch int16 `json:"producerEpoch"`
 	FirstOffset   int64 `json:"firstOffset"`
-	End           int64 `json:"endOffset"` // its records from here on are lost
+	End           int64 `json:"endOffset"` // End is the first lost offset of the log.
 	Committed     bool  `json:"committed"`
 }
 
-// CutAt returns the open transaction of a producer in a log that has lost the records from an offset on.
+// CutAt describes the producer's open transaction in a log that has lost all records from the
+// offset end on.
 func (p State) CutAt(end int64, committed bool) CutTransaction {
 	return CutTransaction{
 		ProducerID:    p.ProducerID,

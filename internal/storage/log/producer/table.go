@@ -10,26 +10,28 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Table is the state of all producers of a log. The log's mutex guards it.
+// Table is the state of all producers of a log. It is not safe for concurrent use.
 //
-// A batch takes two steps: check changes copies in pending, and commit stores them after the batch was written. The next check
-// discards the copies of a failed append.
+// Check applies a batch to copies of the entries, and Commit stores these copies once the batches
+// are written. Begin discards the copies of a failed append.
 type Table struct {
 	byID map[int64]*entry
 
-	// Transactions by first offset, ascending. A transaction whose marker is above the high watermark still limits the last
-	// stable offset.
-	ongoing      []openTxn
-	unreplicated []endedTxn // also ascending by marker, see awaitReplication
+	// ongoing holds the open transactions, sorted by first offset.
+	ongoing []openTxn
+	// unreplicated holds the ended transactions whose markers are not below the high watermark yet,
+	// and which therefore still limit the last stable offset. It is sorted by both offsets; see
+	// awaitReplication.
+	unreplicated []endedTxn
 
 	// verifying holds the producers whose first batch of a transaction waits for the coordinator's answer.
 	verifying map[int64]*verification
 	lastGuard Guard
-	verified  []int64 // producers whose verification the pending append ends
+	verified  []int64 // verified lists the producers that Commit removes from verifying.
 
 	pending   []entry
-	pendingAt map[int64]int  // indexes of pending from fewPending on, by producer id
-	completed []completedTxn // by the batches of the pending append
+	pendingAt map[int64]int  // pendingAt maps producer ids to indexes in pending, from fewPending on.
+	completed []completedTxn // completed holds the transactions that the pending append ends.
 	started   []openTxn
 }
 
@@ -37,18 +39,19 @@ type openTxn struct{ producerID, firstOffset int64 }
 
 type endedTxn struct{ firstOffset, markerOffset int64 }
 
+// Reset forgets all producers, transactions and verifications.
 func (ps *Table) Reset() {
-	// Verifications end here, but no guard is used twice.
+	// Keep lastGuard, so that a guard from before the reset never becomes valid again.
 	*ps = Table{byID: map[int64]*entry{}, lastGuard: ps.lastGuard, pending: ps.pending[:0], completed: ps.completed[:0], started: ps.started[:0]}
 }
 
-// Begin discards the changes of a failed append.
+// Begin starts an append. It discards any changes that were checked but not committed.
 func (ps *Table) Begin() {
 	ps.pending, ps.completed, ps.started, ps.verified = ps.pending[:0], ps.completed[:0], ps.started[:0], ps.verified[:0]
 	ps.pendingAt = nil
 }
 
-// Duplicate returns the earlier batch that an incoming one repeats.
+// Duplicate returns the stored batch that b repeats, if any.
 func (ps *Table) Duplicate(b record.Batch) (Batch, bool) {
 	p := ps.byID[b.ProducerID()]
 	if p == nil {
@@ -57,8 +60,8 @@ func (ps *Table) Duplicate(b record.Batch) (Batch, bool) {
 	return p.duplicate(b)
 }
 
-// Check applies a batch with a producer id, for a given offset, to the pending state. mark is its marker if it is a control
-// batch.
+// Check validates a batch and stages its changes for Commit. The batch must have a producer id and
+// its final base offset.
 func (ps *Table) Check(b record.Batch, t AppendOptions) error {
 	offset := b.BaseOffset()
 	p := ps.pendingCopy(b.ProducerID())
@@ -85,7 +88,7 @@ func (ps *Table) Check(b record.Batch, t AppendOptions) error {
 	}
 	mark, ok, err := readMarker(b)
 	if !ok {
-		return err // its records were removed by compaction, or it is of another kind
+		return err // A control batch without a transaction marker changes nothing.
 	}
 	txn, ok, err := p.appendMarker(b, mark, t, offset)
 	if err == nil && ok {
@@ -97,7 +100,8 @@ func (ps *Table) Check(b record.Batch, t AppendOptions) error {
 	return err
 }
 
-// fewPending is how many pending producers are searched without a map. The append of a follower may have thousands.
+// fewPending is the number of pending entries that are searched linearly. Further entries are
+// indexed in a map, because a follower's append can contain thousands of producers.
 const fewPending = 32
 
 // pendingCopy returns the pending copy of a producer.
@@ -124,8 +128,8 @@ func (ps *Table) pendingCopy(id int64) *entry {
 	return &ps.pending[len(ps.pending)-1]
 }
 
-// Commit stores the pending state. end is the log's end after the append. aborted is called for each aborted transaction, in
-// the order of the markers, with the last stable offset at that time.
+// Commit stores the changes staged since Begin. It calls aborted with the index entry of each
+// aborted transaction, in the order of the markers.
 func (ps *Table) Commit(aborted func(txn logfile.AbortedTxn) error) error {
 	for i := range ps.pending {
 		p := &ps.pending[i]
@@ -159,15 +163,16 @@ func (ps *Table) Commit(aborted func(txn logfile.AbortedTxn) error) error {
 	return nil
 }
 
-// awaitReplication lets an ended transaction limit the last stable offset. Those that began after it and ended before it can never
-// be the limit, and are dropped.
+// awaitReplication makes an ended transaction limit the last stable offset until its marker is
+// replicated. It drops the transactions that began later and ended earlier, because they can never
+// be the limit.
 func (ps *Table) awaitReplication(txn completedTxn) {
 	n := len(ps.unreplicated)
 	for n > 0 && ps.unreplicated[n-1].firstOffset > txn.firstOffset {
 		n--
 	}
 	if n < len(ps.unreplicated) {
-		ps.unreplicated = slices.Clip(ps.unreplicated[:n]) // readers have the old entries
+		ps.unreplicated = slices.Clip(ps.unreplicated[:n]) // Force a copy, because readers share the old array.
 	}
 	ps.unreplicated = append(ps.unreplicated, endedTxn{txn.firstOffset, txn.lastOffset})
 }
@@ -181,14 +186,16 @@ func unreplicatedAt(ended []endedTxn, highWatermark int64) []endedTxn {
 	return ended[sort.Search(len(ended), func(i int) bool { return ended[i].markerOffset >= highWatermark }):]
 }
 
-// UnstableTxns is what a reader needs to find the first unstable offset for any high watermark. It is immutable.
+// UnstableTxns is an immutable view from which readers compute the first unstable offset for any
+// high watermark, without a lock.
 type UnstableTxns struct {
 	logStart  int64
 	firstOpen int64
 	ended     []endedTxn
 }
 
-// UnstableTxns returns nil if the first unstable offset does not depend on the high watermark.
+// UnstableTxns returns the current view for readers. It returns nil if all markers are replicated,
+// in which case FirstUnstable is enough.
 func (ps *Table) UnstableTxns(logStart int64) *UnstableTxns {
 	if len(ps.unreplicated) == 0 {
 		return nil
@@ -196,6 +203,8 @@ func (ps *Table) UnstableTxns(logStart int64) *UnstableTxns {
 	return &UnstableTxns{logStart, ps.FirstOpen(), ps.unreplicated}
 }
 
+// FirstAt returns the first unstable offset at the given high watermark, or MaxInt64 if there is
+// none.
 func (u *UnstableTxns) FirstAt(highWatermark int64) int64 {
 	first := u.firstOpen
 	if ended := unreplicatedAt(u.ended, highWatermark); len(ended) > 0 {
@@ -204,7 +213,7 @@ func (u *UnstableTxns) FirstAt(highWatermark int64) int64 {
 	return max(first, u.logStart)
 }
 
-// FirstOpen is the first offset of an open transaction; MaxInt64 if none.
+// FirstOpen returns the first offset of the oldest open transaction, or MaxInt64 if there is none.
 func (ps *Table) FirstOpen() int64 {
 	if len(ps.ongoing) == 0 {
 		return math.MaxInt64
@@ -212,7 +221,8 @@ func (ps *Table) FirstOpen() int64 {
 	return ps.ongoing[0].firstOffset
 }
 
-// FirstUnstable is the first offset of a transaction that is open or not yet replicated; MaxInt64 if none.
+// FirstUnstable is like FirstOpen, but includes ended transactions whose markers are not replicated
+// yet.
 func (ps *Table) FirstUnstable() int64 {
 	first := ps.FirstOpen()
 	if len(ps.unreplicated) > 0 {
@@ -231,7 +241,8 @@ func (ps *Table) HasMarkers() bool {
 	return false
 }
 
-// Expire removes producers without an open transaction that have written nothing since a time.
+// Expire removes the producers that have no open transaction and no write after beforeMs, and the
+// verifications that are as old.
 func (ps *Table) Expire(beforeMs int64) {
 	for id, p := range ps.byID {
 		if p.txnFirstOffset < 0 && p.lastTimestampMs <= beforeMs {
@@ -245,7 +256,7 @@ func (ps *Table) Expire(beforeMs int64) {
 	}
 }
 
-// Snapshot returns the state for a snapshot file, by producer id.
+// Snapshot returns the entries for a snapshot file, sorted by producer id.
 func (ps *Table) Snapshot() []logfile.SnapshotEntry {
 	list := slices.AppendSeq(make([]logfile.SnapshotEntry, 0, len(ps.byID)), ps.All)
 	slices.SortFunc(list, func(a, b logfile.SnapshotEntry) int { return cmp.Compare(a.ProducerID, b.ProducerID) })

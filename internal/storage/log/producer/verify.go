@@ -6,27 +6,32 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Guard allows the append that opens a transaction of a producer in this partition, after the coordinator has confirmed that
-// the partition belongs to the producer's transaction (KIP-890). It becomes invalid when a batch or the marker of that
-// transaction is written. So an append that is delayed until after the abort cannot open a transaction that nobody would end.
-// The zero Guard opens nothing.
+// A Guard permits the append that opens a producer's transaction in this partition, once the
+// coordinator has confirmed that the partition belongs to the transaction (KIP-890). Writing a
+// batch or the marker of that transaction invalidates the Guard. So an append that is delayed until
+// after an abort cannot open a transaction that nobody would end. The zero Guard cannot open a
+// transaction.
 type Guard uint64
 
-// Unverified is the Guard of an append without verification: it is switched off, or the caller is the coordinator.
+// Unverified is the Guard for an append that needs no verification, because verification is
+// disabled or the caller is the coordinator.
 const Unverified Guard = 1
 
-// verification is the state of a producer between the question to the coordinator and the append.
+// verification is the state of a producer whose first transactional batch is waiting for the
+// coordinator's confirmation.
 type verification struct {
 	guard Guard
 	atMs  int64
 	epoch int16
-	adds  bool // the coordinator adds the partition to the transaction: a producer of transactions version 2
+	adds  bool // adds is true for transaction version 2, where the coordinator also adds the partition.
 
 	// lowestSequence is the lowest sequence number of a waiting batch. Later batches must not be written before it, or it would
 	// be out of order for ever.
 	lowestSequence int32
 }
 
+// StartVerification returns the Guard for the first batch of a transaction, or 0 if the transaction
+// is already open. See log.Log.StartVerification for the arguments.
 func (ps *Table) StartVerification(id int64, epoch int16, sequence int32, adds bool, nowMs int64) (Guard, error) {
 	if p := ps.byID[id]; p != nil {
 		if epoch < p.epoch {
@@ -90,8 +95,9 @@ func (ps *Table) checkVerified(p *entry, b record.Batch, t AppendOptions, offset
 	return nil
 }
 
-// checkNotOvertaking refuses a client's batch that overtakes one which waits for verification. In transactions version 2 it also refuses
-// a first batch of an unknown producer with a sequence number above 0.
+// checkNotOvertaking refuses a client's batch if an earlier batch of its producer is still waiting
+// for verification. With transaction version 2, it also requires an unknown producer to start at
+// sequence number 0.
 func (ps *Table) checkNotOvertaking(p *entry, b record.Batch, offset int64) error {
 	v := ps.verifying[p.id]
 	if v == nil {
@@ -108,7 +114,7 @@ func (ps *Table) checkNotOvertaking(p *entry, b record.Batch, offset int64) erro
 	return nil
 }
 
-// endsVerification reports whether a marker ends the transaction that a waiting batch belongs to. In transactions version 2 the
+// endsVerification reports whether a marker ends the transaction that a waiting batch belongs to. In transaction version 2 the
 // marker has a later epoch than its transaction; a waiting batch with the marker's epoch belongs to the next transaction, which
 // waits for this marker.
 func (ps *Table) endsVerification(marker record.Batch, t AppendOptions) bool {
