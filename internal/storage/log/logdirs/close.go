@@ -100,9 +100,9 @@ func (d *Dirs) closeDir(dir *logDir) error {
 	if err != nil {
 		return err
 	}
-	// The marker covers the whole directory. A log that was never opened may still end in a torn
-	// write from an earlier crash, and the marker would make the next start skip its recovery.
 	if d.hasBroken(dir) {
+		// The marker covers the whole directory. A log that was never opened may still end in a torn
+		// write from an earlier crash, and the marker would make the next start skip its recovery.
 		d.slog.Warn("a log could not be opened: the next start recovers all logs of the directory", "dir", dir.path)
 		return nil
 	}
