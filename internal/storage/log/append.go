@@ -285,7 +285,7 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 		// Part of the batches may be in the file. Readers cannot see these bytes, because the size
 		// is not published. If the truncation fails too, the next append overwrites them, and
 		// tooLong makes the next roll or Close cut off the rest.
-		f.Truncate(position)
+		_ = f.Truncate(position)
 		s.zeroedTo, s.tooLong = 0, true
 		f.release()
 		return l.writeFailed(err)

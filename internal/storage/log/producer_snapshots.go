@@ -31,7 +31,7 @@ func (l *Log) takeSnapshot(offset int64) error {
 		path += vfs.TmpSuffix
 	}
 	if err := vfs.WriteFile(l.fs, path, logfile.EncodeSnapshot(l.producers.Snapshot()), vfs.Unsynced); err != nil {
-		logio.RemoveFile(l.fs, path)
+		_ = logio.RemoveFile(l.fs, path)
 		return err
 	}
 	l.snapshots = append(l.snapshots, offset)

@@ -81,7 +81,7 @@ func (s *segment) markDeleted() (remove func(), err error) {
 func (s *segment) markDeletedNow() {
 	s.retire()
 	for _, suffix := range [...]string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {
-		logio.RemoveFile(s.fs, s.path(suffix))
+		_ = logio.RemoveFile(s.fs, s.path(suffix))
 	}
 }
 

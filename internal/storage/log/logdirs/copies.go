@@ -103,14 +103,14 @@ func (d *Dirs) candidates(p Placement) ([]candidate, error) {
 	copies := slices.Clone(d.notOpen.copies[p.TopicPartition])
 	d.mu.Unlock()
 	if len(copies) == 0 {
-		return nil, fmt.Errorf("%w: %s", logfile.ErrNotFound, logfile.PartitionDirName(p.Topic, p.Partition))
+		return nil, fmt.Errorf("%w: %s", logfile.ErrNotFound, p.TopicPartition)
 	}
 	var list []candidate
 	for _, b := range copies {
 		b.wantedID = p.TopicID
 		c, err := d.candidateOf(b)
 		if err != nil {
-			return nil, fmt.Errorf("comparing the copies of %s: %w", logfile.PartitionDirName(p.Topic, p.Partition), err)
+			return nil, fmt.Errorf("comparing the copies of %s: %w", p.TopicPartition, err)
 		}
 		list = append(list, c)
 	}

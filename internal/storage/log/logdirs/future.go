@@ -171,7 +171,9 @@ func (d *Dirs) Promote(topic string, partition int32) (*log.Log, error) {
 	retired := filepath.Join(current.dir.path, strings.TrimSuffix(filepath.Base(future.l.Dir()), logfile.FutureDirSuffix)+logfile.DeleteDirSuffix)
 	l, err := d.swap(current, future, key, retired, log.Options{LogStartOffset: start, HighWatermark: hw, Config: config})
 	path := future.l.Dir()
-	if err != nil && !vfs.Exists(d.fs, path) {
+	if err == nil {
+		l.Maintenance().TakeOver(current.l)
+	} else if !vfs.Exists(d.fs, path) {
 		path = future.dir.pathOf(key)
 	}
 
@@ -184,7 +186,6 @@ func (d *Dirs) Promote(topic string, partition int32) (*log.Log, error) {
 		d.mu.Unlock()
 		return nil, fmt.Errorf("moving a replica to %s: %w", future.dir.path, err)
 	}
-	l.Maintenance().TakeOver(current.l)
 	d.logs[key] = future.dir.place(l)
 	d.mu.Unlock()
 	d.removeDirAfter(current.dir, time.Duration(config.FileDeleteDelayMs)*time.Millisecond, retired)
