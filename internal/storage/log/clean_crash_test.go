@@ -11,7 +11,7 @@ import (
 
 // Recovery must remove the .swap files of an uncommitted swap before the .cleaned files, which are
 // the evidence that the swap is uncommitted.
-func TestUndoneSwapGoesInOrder(t *testing.T) {
+func TestUncommittedSwapFilesAreRemovedFirst(t *testing.T) {
 	f := newFixture(t)
 	f.append(f.open(), logtest.Batch("a"))
 	for _, name := range []string{"00000000000000000000.txnindex.swap", "00000000000000000000.log.cleaned"} {
@@ -35,7 +35,7 @@ func TestUndoneSwapGoesInOrder(t *testing.T) {
 	}
 }
 
-// TestNeverFlushedLogIsNotTakenForFlushed: records of a new log are deleted, it is killed twice, and then flushed; the
+// Records of a new log are deleted, it is killed twice, and then flushed; the
 // power failure after that must not take it.
 func TestNeverFlushedLogIsNotTakenForFlushed(t *testing.T) {
 	f := newFixture(t)
@@ -63,9 +63,9 @@ func TestNeverFlushedLogIsNotTakenForFlushed(t *testing.T) {
 	}
 }
 
-// TestStableOffsetAfterARestart: a transaction whose marker is not replicated holds the last stable offset back after a
+// A transaction whose marker is not replicated holds the last stable offset back after a
 // clean restart too, though the producers' snapshot does not tell of it.
-func TestStableOffsetAfterARestart(t *testing.T) {
+func TestUnreplicatedMarkerHoldsTheStableOffsetAfterARestart(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	f.append(l, logtest.Batch("a"))

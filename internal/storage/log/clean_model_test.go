@@ -34,7 +34,7 @@ var smallMap = CleanOptions{MapBytes: 1 << 20, LoadFactor: 0.9, Chunk: 512}
 
 // The same operations run on a log that is sometimes compacted, and on a slice. Compaction, segment
 // sizes and restarts may affect only superseded records.
-func TestCompactionModel(t *testing.T) {
+func TestCompactedLogAgreesWithItsModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		f := newFixture(t)
 		cfg := f.opts.Config
@@ -250,7 +250,7 @@ func TestCompactionWaitsForItsTurn(t *testing.T) {
 
 // Compaction removes aborted records at once, and a marker once its records are gone and its delete
 // horizon has passed. The last batch of an active producer stays, without records.
-func TestCompactionOfTransactions(t *testing.T) {
+func TestCompactionRemovesAbortedRecordsAndExpiredMarkers(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.CleanupCompact, f.opts.Config.CleanupDelete, f.opts.Config.DeleteRetentionMs = true, false, 1000
 	l := f.open()

@@ -153,8 +153,8 @@ func repairFrom(t *testing.T, l, other *Log) {
 	}
 }
 
-// TestRepairRefusesOthers: batches that are not those of the damaged range change nothing.
-func TestRepairRefusesOthers(t *testing.T) {
+// Batches that are not those of the damaged range change nothing.
+func TestRepairRefusesBatchesThatDoNotFit(t *testing.T) {
 	l := damagedLog(t, 20, func(fsys vfs.FS, dir string) {
 		logtest.Flip(t, fsys, logfile.SegmentPath(dir, 0, logfile.LogSuffix), 300, 3)
 	})

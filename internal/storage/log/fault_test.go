@@ -23,9 +23,9 @@ func (f *fixture) faulty() *vfs.Fault {
 	return fault
 }
 
-// TestFullDisk refuses appends while there is no space, keeps serving reads, deletes and retention, and goes on when
+// The test refuses appends while there is no space, keeps serving reads, deletes and retention, and goes on when
 // there is space again.
-func TestFullDisk(t *testing.T) {
+func TestFullDiskRefusesOnlyAppends(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.RetentionMs = -1
@@ -58,8 +58,8 @@ func TestFullDisk(t *testing.T) {
 	f.expect(l, 9, "9:9", "10:x", "11:x", "12:x")
 }
 
-// TestDiskFailure takes the log out of service at an I/O error of a write or of an fsync.
-func TestDiskFailure(t *testing.T) {
+// The test takes the log out of service at an I/O error of a write or of an fsync.
+func TestIOErrorTakesTheLogOffline(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir} {
 		t.Run(string(op), func(t *testing.T) {
 			f := newFixture(t)
@@ -95,8 +95,8 @@ func TestDiskFailure(t *testing.T) {
 	}
 }
 
-// TestGroupCommit lets many appenders wait for one fsync.
-func TestGroupCommit(t *testing.T) {
+// The test lets many appenders wait for one fsync.
+func TestConcurrentAppendsShareOneSync(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		fault := f.faulty()
@@ -143,8 +143,8 @@ func TestGroupCommit(t *testing.T) {
 	})
 }
 
-// TestFlushBeforeAcknowledge crashes after each acknowledged append, rolls included.
-func TestFlushBeforeAcknowledge(t *testing.T) {
+// The test crashes after each acknowledged append, rolls included.
+func TestFlushedAppendsSurviveAPowerFailure(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
@@ -162,8 +162,8 @@ func TestFlushBeforeAcknowledge(t *testing.T) {
 	}
 }
 
-// TestTruncatedDuringFlush truncates while an fsync is under way, whose end must not be published.
-func TestTruncatedDuringFlush(t *testing.T) {
+// The test truncates while an fsync is under way, whose end must not be published.
+func TestFlushDoesNotPublishTruncatedRecords(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		fault := f.faulty()
@@ -195,9 +195,9 @@ func TestTruncatedDuringFlush(t *testing.T) {
 	})
 }
 
-// TestFailedSyncDoesNotPass gives the log up after an fsync that failed for want of space, too: the system may have dropped what it
+// The test gives the log up after an fsync that failed for want of space, too: the system may have dropped what it
 // could not write, and a second fsync would succeed without it.
-func TestFailedSyncDoesNotPass(t *testing.T) {
+func TestFailedSyncIsNeverRetriable(t *testing.T) {
 	f := newFixture(t)
 	fault := f.faulty()
 	var told error

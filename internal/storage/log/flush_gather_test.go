@@ -13,7 +13,7 @@ import (
 )
 
 // A flush waits for as many appends as the last one served, but no longer than that one took.
-func TestGather(t *testing.T) {
+func TestFlushWaitsBrieflyForAsManyAppendsAsBefore(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const took = 200 * time.Microsecond
 		f := newFixture(t)

@@ -9,7 +9,7 @@ import (
 
 // After a kill, unflushed records are recovered, and a retry of them is acknowledged. With
 // flush.messages=1 they must then survive a power failure too.
-func TestFlushRecovered(t *testing.T) {
+func TestRecoveredRecordsAreFlushedIfTheTopicRequiresIt(t *testing.T) {
 	f := newFixture(t)
 	mem := f.fs.(*vfstest.Mem)
 	f.append(f.open(), logtest.Batch("a"))

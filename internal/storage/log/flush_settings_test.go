@@ -11,9 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestSettingsChangeDuringFlush changes settings while an append waits for the disk, and appends on: what is read is always
+// The test changes settings while an append waits for the disk, and appends on: what is read is always
 // what was appended from the asked offset on, before the flush ends, after it, and after a restart.
-func TestSettingsChangeDuringFlush(t *testing.T) {
+func TestReadsStayCorrectIfSettingsChangeDuringAFlush(t *testing.T) {
 	size := len(logtest.Batch("six six"))
 	for name, change := range map[string]func(c *Config){
 		"flush.messages is taken back":                   func(c *Config) { c.FlushMessages = math.MaxInt64 },

@@ -83,7 +83,7 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 	})
 }
 
-func TestPendingIsCutOff(t *testing.T) {
+func TestTruncatedAppendsStopWaitingForTheirFlush(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()
@@ -107,7 +107,7 @@ func TestPendingIsCutOff(t *testing.T) {
 }
 
 // After a failed fsync, pending appends stop waiting, and new appends are refused.
-func TestPendingWhenTheDiskFails(t *testing.T) {
+func TestFailedSyncReleasesPendingAppends(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()

@@ -56,7 +56,7 @@ func (f *fixture) expect(l *Log, from int64, want ...string) {
 	}
 }
 
-func TestAppendAndRead(t *testing.T) {
+func TestAppendedRecordsCanBeRead(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	f.append(l, logtest.Batch("a", "b"))
@@ -82,7 +82,7 @@ func TestAppendAndRead(t *testing.T) {
 	f.expect(l, 0, "0:a", "1:b", "2:c", "3:d")
 }
 
-func TestReadLimits(t *testing.T) {
+func TestReadRespectsItsLimits(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.IndexIntervalBytes = 1
 	l := f.open()

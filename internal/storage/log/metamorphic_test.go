@@ -109,10 +109,10 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// TestSameReads does the same operations, of transactions too, with other sizes of segments, intervals of indexes, flushes,
+// The test does the same operations, of transactions too, with other sizes of segments, intervals of indexes, flushes,
 // restarts, kills and compactions. What is read, with both isolation levels, is the same: every record and every answer about
 // producers, epochs, aborted transactions and times, or with compaction the last committed value of every key.
-func TestSameReads(t *testing.T) {
+func TestReadsDoNotDependOnSegmentsOrRestarts(t *testing.T) {
 	plain := manner{name: "plain", segmentBytes: 1 << 20, indexBytes: 4096}
 	manners := []manner{
 		{name: "small segments", segmentBytes: 400, indexBytes: 0},

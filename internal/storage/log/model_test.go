@@ -26,9 +26,9 @@ type model struct {
 	epoch      int32
 }
 
-// TestModel runs the same operations on a log and on a slice. Segment size, index density and restarts, by which the
+// The test runs the same operations on a log and on a slice. Segment size, index density and restarts, by which the
 // log's files differ, must not be seen in what it answers.
-func TestModel(t *testing.T) {
+func TestLogAgreesWithItsModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		f := newFixture(t)
 		cfg := f.opts.Config

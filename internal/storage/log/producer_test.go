@@ -12,7 +12,7 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-func TestIdempotentProducer(t *testing.T) {
+func TestRetriesAreDeduplicatedAndSequenceGapsRefused(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	try := func(epoch int16, sequence int32, values ...string) (AppendInfo, error) {
@@ -69,8 +69,8 @@ func TestSequenceWrapsAround(t *testing.T) {
 	}
 }
 
-// TestProducersSurvive restarts: from a snapshot, from the segments alone, with a damaged snapshot.
-func TestProducersSurvive(t *testing.T) {
+// TestProducerStateSurvivesRestarts restarts: from a snapshot, from the segments alone, with a damaged snapshot.
+func TestProducerStateSurvivesRestarts(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		clean  bool
@@ -133,7 +133,7 @@ func TestProducersExpire(t *testing.T) {
 	}
 }
 
-func TestTransactions(t *testing.T) {
+func TestMarkersEndTransactionsAndMoveTheStableOffset(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	end := func(id int64, commit bool, coordinatorEpoch int32) error {

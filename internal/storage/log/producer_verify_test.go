@@ -130,8 +130,8 @@ func TestVerificationExpires(t *testing.T) {
 	logtest.ExpectError(t, err, ErrInvalidTxnState)
 }
 
-// TestMarkersOfTransactionsVersion2 end a transaction with an epoch above its own.
-func TestMarkersOfTransactionsVersion2(t *testing.T) {
+// TestMarkerOfVersion2NeedsAHigherEpoch end a transaction with an epoch above its own.
+func TestMarkerOfVersion2NeedsAHigherEpoch(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	mark := func(epoch int16, version int8, coordinator int32) error {
@@ -164,7 +164,7 @@ func TestMarkersOfTransactionsVersion2(t *testing.T) {
 	}
 }
 
-// TestReadCommittedListsTheRange: a reader that is far behind is not told of every abort up to the end.
+// A reader that is far behind is not told of every abort up to the end.
 func TestReadCommittedListsTheRange(t *testing.T) {
 	f := newFixture(t)
 	c := *DefaultConfig()
@@ -204,8 +204,8 @@ func TestReadCommittedListsTheRange(t *testing.T) {
 	slice.Close()
 }
 
-// TestStableOffsetNotBelowTheStart: records of an open transaction may be deleted.
-func TestStableOffsetNotBelowTheStart(t *testing.T) {
+// Records of an open transaction may be deleted.
+func TestStableOffsetIsNeverBelowTheLogStart(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	f.append(l, logtest.TxnBatch(1, 0, 0, "a"))

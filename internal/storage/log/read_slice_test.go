@@ -42,9 +42,9 @@ func diskLog(t testing.TB) (*fixture, *Log) {
 // onlyWriter hides that a connection is more than a writer, as TLS does.
 type onlyWriter struct{ io.Writer }
 
-// TestSliceToSocket sends slices of one segment to two sockets at once, with sendfile and without: the file is shared,
+// The test sends slices of one segment to two sockets at once, with sendfile and without: the file is shared,
 // so nobody may move its position.
-func TestSliceToSocket(t *testing.T) {
+func TestSlicesOfOneFileCanBeSentConcurrently(t *testing.T) {
 	f, l := diskLog(t)
 	values := make([]string, 64)
 	for i := range values {
@@ -87,7 +87,7 @@ func TestSliceToSocket(t *testing.T) {
 	wg.Wait()
 }
 
-func TestSliceOfTruncatedLog(t *testing.T) {
+func TestSliceEndsAtATruncation(t *testing.T) {
 	f, l := diskLog(t)
 	f.append(l, logtest.Batch("a"))
 	f.append(l, logtest.Batch("b"))
@@ -110,7 +110,7 @@ func TestSliceOfTruncatedLog(t *testing.T) {
 	}
 }
 
-func TestSliceToClosedSocket(t *testing.T) {
+func TestSendingToAClosedSocketFails(t *testing.T) {
 	f, l := diskLog(t)
 	f.append(l, logtest.Batch(string(make([]byte, 900_000))))
 	s, err := l.Read(0, 1, 1000, true)
@@ -194,7 +194,7 @@ func (f *countedFile) Close() error {
 
 // An append publishes the segment's size before the log end offset. A read in between must respect
 // its limit.
-func TestReadDuringPublication(t *testing.T) {
+func TestReadDuringPublicationRespectsItsLimit(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	defer l.Close()
@@ -218,7 +218,7 @@ func TestReadDuringPublication(t *testing.T) {
 
 // Readers follow an append without a lock. No read may return a batch beyond its limit, not even between the moment when
 // the segment's new size is visible and the moment when the log's new end is.
-func TestConcurrentReaders(t *testing.T) {
+func TestConcurrentReadersNeverPassTheirLimit(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.SegmentBytes = 5000
 	f.opts.Config.IndexIntervalBytes = 300
@@ -262,10 +262,10 @@ func TestConcurrentReaders(t *testing.T) {
 	wg.Wait()
 }
 
-// TestSlowResponse truncates a log while a response of it is being sent, and appends the records of the next leader there.
+// The test truncates a log while a response of it is being sent, and appends the records of the next leader there.
 // The response ends with what the truncation left, to followers and consumers alike; and if its bytes were on their way
 // already, the follower stores none of the newer epoch.
-func TestSlowResponse(t *testing.T) {
+func TestSlowResponseEndsAtATruncation(t *testing.T) {
 	f, old := diskLog(t)
 	common, one, two := logtest.Batch("common"), logtest.Batch("old-1"), logtest.Batch("old-2")
 	for _, b := range []record.Batch{common, one, two} {
@@ -330,7 +330,7 @@ func TestSlowResponse(t *testing.T) {
 }
 
 // The response is so slow that a sweep considers the segment's file idle.
-func TestSlowResponseOfIdleSegment(t *testing.T) {
+func TestSlowResponseOfASweptSegmentEndsAtATruncation(t *testing.T) {
 	l := newFixture(t).open()
 	for _, v := range []string{"common", "old"} {
 		if _, err := l.AppendLeader(logtest.Batch(v), 5, Client); err != nil {

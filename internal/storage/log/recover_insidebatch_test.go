@@ -8,9 +8,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// TestOpenTransactionAcrossTheLogStart: a log start inside a batch, and no snapshot behind it, as a power failure may leave
+// A log start inside a batch, and no snapshot behind it, as a power failure may leave
 // it. The batch's transaction is open still, so what is left of it is not stable.
-func TestOpenTransactionAcrossTheLogStart(t *testing.T) {
+func TestTransactionStaysOpenAcrossTheLogStart(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	b := logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "1"}, logtest.Keyed{Key: "b", Value: "2"})

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// TestRecoveryMemory recovers a segment of large batches, the last of which is torn, within a few megabytes of memory.
-func TestRecoveryMemory(t *testing.T) {
+// The test recovers a segment of large batches, the last of which is torn, within a few megabytes of memory.
+func TestRecoveryOfLargeBatchesNeedsLittleMemory(t *testing.T) {
 	o := Options{Dir: filepath.Join(t.TempDir(), "t-0"), Topic: "t", Config: DefaultConfig()}
 	o.Config.MaxMessageBytes = 1 << 30
 	l, err := Open(o)

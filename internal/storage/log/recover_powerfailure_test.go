@@ -44,7 +44,7 @@ func TestGapsStayAfterAPowerFailure(t *testing.T) {
 
 // If a power failure has lost the end of a segment, the later segments are removed, even in a
 // compacted log.
-func TestLostTailOfACompactedLog(t *testing.T) {
+func TestSegmentsAfterALostTailAreRemoved(t *testing.T) {
 	f := newFixture(t)
 	l := compactedCopy(f)
 	first, second := (*l.segments.Load())[0], (*l.segments.Load())[1]
@@ -60,7 +60,7 @@ func TestLostTailOfACompactedLog(t *testing.T) {
 }
 
 // The last batch begins some bytes before the end of a page, and only its second page reaches the disk.
-func TestTornHead(t *testing.T) {
+func TestBatchThatLostItsFirstBytesIsATornWrite(t *testing.T) {
 	for lost := int64(1); lost < 20; lost++ {
 		f := newFixture(t)
 		l := f.open()

@@ -11,7 +11,7 @@ import (
 )
 
 // Records that are deleted before they are flushed never reach the disk. So the log start says nothing about the recovery point.
-func TestDeletedUnflushedThenKillThenPower(t *testing.T) {
+func TestDeletingUnflushedRecordsDoesNotRaiseTheRecoveryPoint(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(40, 200)) {
 		f := newFixture(t)
 		l := f.open()

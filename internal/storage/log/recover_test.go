@@ -16,8 +16,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// TestDamage flips one byte of a log of ten batches in two segments, and opens it as after a kill, or a power failure.
-func TestDamage(t *testing.T) {
+// The test flips one byte of a log of ten batches in two segments, and opens it as after a kill, or a power failure.
+func TestRecoveryCutsTornWritesAndRefusesDamage(t *testing.T) {
 	size := int64(len(logtest.Batch("0")))
 	const first, second = "/data/t-0/00000000000000000000.log", "/data/t-0/00000000000000000005.log"
 	for _, c := range []struct {
@@ -134,7 +134,7 @@ func TestIndexesAreRebuilt(t *testing.T) {
 	}
 }
 
-func TestOrphansAndLeftovers(t *testing.T) {
+func TestOpenRemovesOrphanedAndTemporaryFiles(t *testing.T) {
 	f := newFixture(t)
 	l := f.rolled(2)
 	if err := l.Close(); err != nil {
@@ -163,9 +163,9 @@ func TestOrphansAndLeftovers(t *testing.T) {
 	}
 }
 
-// TestInterruptedCompaction finds what Kafka's cleaner leaves when it is ended between writing its result and putting
+// The test finds what Kafka's cleaner leaves when it is ended between writing its result and putting
 // it in place.
-func TestInterruptedCompaction(t *testing.T) {
+func TestOpenFinishesAnInterruptedCompaction(t *testing.T) {
 	f := newFixture(t)
 	l := f.rolled(3)
 	if err := l.Close(); err != nil {
@@ -184,7 +184,7 @@ func TestInterruptedCompaction(t *testing.T) {
 	f.expect(l, 2, "3:3", "4:4", "5:5")
 }
 
-func TestPartitionMetadata(t *testing.T) {
+func TestTopicIDIsStoredAndChecked(t *testing.T) {
 	f := newFixture(t)
 	f.opts.TopicID = [16]byte{1, 2, 3}
 	if err := f.open().Close(); err != nil {

@@ -59,7 +59,7 @@ func TestAppendsDoNotWaitForRetention(t *testing.T) {
 	})
 }
 
-// TestFlushLeavesTheActiveSegmentAlone: a segment that was rolled gets to disk without the one that is written to, whose
+// A segment that was rolled gets to disk without the one that is written to, whose
 // appends would wait for it.
 func TestFlushLeavesTheActiveSegmentAlone(t *testing.T) {
 	f := newFixture(t)

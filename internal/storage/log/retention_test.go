@@ -26,7 +26,7 @@ func (f *fixture) rolled(segments int) *Log {
 	return l
 }
 
-func TestRetention(t *testing.T) {
+func TestRetentionDeletesOldSegments(t *testing.T) {
 	size := int64(2 * len(logtest.Batch("0")))
 	for _, c := range []struct {
 		name          string
@@ -80,7 +80,7 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-func TestDeleteRecords(t *testing.T) {
+func TestDeletingRecordsRaisesTheLogStart(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.RetentionMs = -1
 	l := f.rolled(5)
@@ -154,7 +154,7 @@ func TestReadersKeepDeletedFiles(t *testing.T) {
 	}
 }
 
-func TestRollByTime(t *testing.T) {
+func TestOldSegmentIsRolled(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.SegmentMs = 1000
 	l := f.open()
@@ -172,7 +172,7 @@ func TestRollByTime(t *testing.T) {
 	}
 }
 
-func TestRollByFullIndex(t *testing.T) {
+func TestSegmentWithAFullIndexIsRolled(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.IndexIntervalBytes, f.opts.Config.SegmentIndexBytes = 0, 5*logfile.TimeEntrySize
 	l := f.open()

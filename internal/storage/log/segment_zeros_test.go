@@ -25,7 +25,7 @@ func sizes(t *testing.T, f *fixture, base int64, l *Log) (file, written int64) {
 }
 
 // Small appends that are flushed are written over zeros: one write of the file's size serves many of them.
-func TestZerosAhead(t *testing.T) {
+func TestFlushedAppendsOverwriteZeros(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.FlushMessages = 1
 	l := f.open()
@@ -59,7 +59,7 @@ func TestZerosAhead(t *testing.T) {
 }
 
 // Without flush.messages=1 a file ends where its records do.
-func TestNoZerosAhead(t *testing.T) {
+func TestUnflushedAppendsWriteNoZeros(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	f.append(l, logtest.Batch("a"))
@@ -69,7 +69,7 @@ func TestNoZerosAhead(t *testing.T) {
 }
 
 // After a crash, recovery removes the zeros without a warning.
-func TestZerosAfterACrash(t *testing.T) {
+func TestRecoveryRemovesZerosSilently(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
@@ -96,7 +96,7 @@ func TestZerosAfterACrash(t *testing.T) {
 
 // Zeros that a recovery cut off, and that a power failure brings back when the segment was just rolled, are not taken for
 // damage of what was flushed.
-func TestZerosComeBack(t *testing.T) {
+func TestZerosThatReappearAreNotDamage(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
@@ -132,7 +132,7 @@ func TestZerosComeBack(t *testing.T) {
 }
 
 // A disk that has room for the records and not for zeros takes the records.
-func TestNoRoomForZeros(t *testing.T) {
+func TestAppendSucceedsWithoutRoomForZeros(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-func TestTruncate(t *testing.T) {
+func TestTruncationRemovesLaterRecords(t *testing.T) {
 	for to := int64(0); to <= 11; to++ {
 		t.Run(fmt.Sprint(to), func(t *testing.T) {
 			f := newFixture(t)
@@ -48,7 +48,7 @@ func TestTruncate(t *testing.T) {
 	}
 }
 
-func TestTruncateInsideBatch(t *testing.T) {
+func TestTruncationInsideABatchRemovesTheWholeBatch(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	f.append(l, logtest.Batch("a"))
@@ -63,7 +63,7 @@ func TestTruncateInsideBatch(t *testing.T) {
 	f.expect(l, 0, "0:a", "1:e")
 }
 
-func TestTruncateFully(t *testing.T) {
+func TestFullTruncationRestartsAtTheGivenOffset(t *testing.T) {
 	f := newFixture(t)
 	l := f.rolled(3)
 	f.append(l, logtest.ProducerBatch(1, 0, 0, "p"))
@@ -84,7 +84,7 @@ func TestTruncateFully(t *testing.T) {
 	f.expect(l, 0, "0:y")
 }
 
-func TestFollower(t *testing.T) {
+func TestFollowerKeepsOffsetsAndRefusesBadBatches(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	put := func(offset int64, epoch int32, values ...string) error {
@@ -142,7 +142,7 @@ func batchAtOffset(offset int64) record.Batch {
 	return b
 }
 
-func TestEpochs(t *testing.T) {
+func TestLeaderEpochsFollowTheRecords(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	put := func(epoch int32) {
@@ -196,7 +196,7 @@ func TestEpochs(t *testing.T) {
 
 // A kill leaves in the file the entry of an epoch without records, which an older epoch of another leader contradicts,
 // and lacks those that were noted since the last flush. The records tell what is right.
-func TestEpochsAfterKill(t *testing.T) {
+func TestRecoveryCorrectsTheEpochsFromTheRecords(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	f.append(l, logtest.Batch("a"))
@@ -232,7 +232,7 @@ func TestEpochsAfterKill(t *testing.T) {
 	}
 }
 
-func TestTimestamps(t *testing.T) {
+func TestRecordsAreFoundByTimestamp(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.IndexIntervalBytes = 0
 	l := f.open()
@@ -285,7 +285,7 @@ func TestTimestamps(t *testing.T) {
 	}
 }
 
-func TestLogAppendTime(t *testing.T) {
+func TestLogAppendTimeReplacesTheTimestamps(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.LogAppendTime = true
 	l := f.open()
@@ -300,7 +300,7 @@ func TestLogAppendTime(t *testing.T) {
 	f.expect(l, 0, "0:a", "1:b")
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidBatchesAreRefused(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	set := func(change func(*Config)) {
@@ -335,7 +335,7 @@ func TestRefused(t *testing.T) {
 	f.expect(l, 0, "0:fine")
 }
 
-func TestCompressionType(t *testing.T) {
+func TestBatchesGetTheCodecOfTheTopic(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.CompressionType = "gzip"
 	l := f.open()

@@ -8,7 +8,7 @@ import (
 )
 
 // The test covers offsets below the map, within its bitmap, and beyond the bitmap.
-func TestSuperseded(t *testing.T) {
+func TestRecordIsSupersededOnlyByALaterOffsetOfItsKey(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	random := rand.New(rand.NewPCG(kit.Seed(), 2))
 	const from = 50

@@ -111,7 +111,7 @@ func TestCaseCollisionLeavesTheOtherTopicAlone(t *testing.T) {
 }
 
 // While Orders is being created, orders is refused if the file system ignores case, and only then.
-func TestCaseCollisionOfNewLogs(t *testing.T) {
+func TestCaseCollisionOfNewLogsIsRefused(t *testing.T) {
 	for _, ignoresCase := range []bool{false, true} {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]

@@ -16,7 +16,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-func TestCheck(t *testing.T) {
+func TestCheckClassifiesEachFault(t *testing.T) {
 	one := int64(len(logtest.BatchAt(1, "0")))
 	first, second := "/a/orders-3/00000000000000000000", "/a/orders-3/00000000000000000005"
 	for _, c := range []struct {
@@ -117,7 +117,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestCheckRefused(t *testing.T) {
+func TestCheckStopsIfLockedOrCancelled(t *testing.T) {
 	f := newDirsFixture(t)
 	f.o.Paths = []string{"/a"}
 	d := f.open()

@@ -200,9 +200,9 @@ func (c *cleanCrash) faultsOn(disk *vfstest.Mem) vfs.FS {
 	}}
 }
 
-// TestCompactionCrashAtEveryChange ends the process, or the power, at each change of the disk that appends and compactions
+// The test ends the process, or the power, at each change of the disk that appends and compactions
 // make, and then at each that the next start makes.
-func TestCompactionCrashAtEveryChange(t *testing.T) {
+func TestCompactionSurvivesACrashAtEveryStep(t *testing.T) {
 	for _, groups := range []bool{false, true} {
 		for first := range 2 { // two at a time
 			t.Run(fmt.Sprintf("groups=%v, from %d on", groups, first), func(t *testing.T) {

@@ -39,9 +39,9 @@ func compactDirs(t *testing.T, path string, threads int) *Dirs {
 	return d
 }
 
-// TestCompactionBesideAppendsAndReads writes the same few keys for long, in transactions and without, to several logs that
+// The test writes the same few keys for long, in transactions and without, to several logs that
 // are compacted meanwhile and read all the time.
-func TestCompactionBesideAppendsAndReads(t *testing.T) {
+func TestCompactionDisturbsNoAppendOrRead(t *testing.T) {
 	path := t.TempDir()
 	d := compactDirs(t, path, 2)
 	const rounds = 600
@@ -138,7 +138,7 @@ func TestCompactionBesideAppendsAndReads(t *testing.T) {
 	}
 }
 
-// TestDamagedLogIsNotCompacted: it stays as it is, and others are compacted.
+// It stays as it is, and others are compacted.
 func TestDamagedLogIsNotCompacted(t *testing.T) {
 	path := t.TempDir()
 	d := compactDirs(t, path, 0)
@@ -193,8 +193,8 @@ func TestDamagedLogIsNotCompacted(t *testing.T) {
 	}
 }
 
-// TestCompactionOfALogThatIsDeleted ends without harm.
-func TestCompactionOfALogThatIsDeleted(t *testing.T) {
+// The test ends without harm.
+func TestCompactionOfADeletedLogStopsHarmlessly(t *testing.T) {
 	d := compactDirs(t, t.TempDir(), 0)
 	defer d.Close()
 	flushing := func(l *log.Log) error {

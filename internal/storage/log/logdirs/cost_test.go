@@ -75,7 +75,7 @@ func openStepped(t *testing.T, fsys vfs.FS) *Dirs {
 
 // Each step in the life of a partition takes only the file operations that it needs, and a power failure after the stop loses
 // neither records nor epochs nor producers.
-func TestFileOperationsOfAPartition(t *testing.T) {
+func TestPartitionNeedsFewFileOperations(t *testing.T) {
 	for producers, batch := range [][]byte{logtest.BenchBatch(1, 100), logtest.ProducerBatch(7, 0, 0, "a")} {
 		t.Run(fmt.Sprint("producers=", producers), func(t *testing.T) {
 			disk := newCountingDisk(vfstest.NewMem(nil))

@@ -209,9 +209,9 @@ func (c *crashRun) check(disk *vfstest.Mem) error {
 	return nil
 }
 
-// TestCrashAtEveryOperation ends the scenario at each operation that changes the disk, in three ways, and opens what is
+// The test ends the scenario at each operation that changes the disk, in three ways, and opens what is
 // left: only what was synced, what was synced and by chance some of the rest, and everything (the process was killed).
-func TestCrashAtEveryOperation(t *testing.T) {
+func TestFlushedRecordsSurviveACrashAtEveryOperation(t *testing.T) {
 	for what, c := range map[string]struct{ flushes, preallocate bool }{
 		"flushed by the system": {}, "flush.messages=1": {true, false}, "flush.messages=1, preallocate": {true, true},
 	} {

@@ -109,7 +109,7 @@ func noise(n int, rnd *rand.Rand) []byte {
 
 // The test damages each file that can be derived from the records, after a clean stop and after a
 // kill. The log must either read as before, or be refused with advice.
-func TestDamagedFiles(t *testing.T) {
+func TestDamagedDerivedFilesAreRebuiltOrRefused(t *testing.T) {
 	if kit.Race {
 		t.Skip("this takes many seconds under the race detector; the gate runs this package without it too")
 	}

@@ -27,7 +27,7 @@ func TestLogWithoutDamageLeavesTheListOfDamagedLogs(t *testing.T) {
 
 // The scrub finds and reports damage that no consumer reads. Only a directory that cannot be read
 // goes offline.
-func TestScrubFinds(t *testing.T) {
+func TestScrubFindsDamageThatNobodyReads(t *testing.T) {
 	f := newDirsFixture(t)
 	failing := ""
 	fault := &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, name string) error {

@@ -68,7 +68,7 @@ func put(t testing.TB, l *log.Log, values ...string) {
 	}
 }
 
-func TestDirs(t *testing.T) {
+func TestLogsAreCreatedAndFoundAfterARestart(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		d := f.open()
@@ -113,7 +113,7 @@ func TestDirs(t *testing.T) {
 	})
 }
 
-func TestDirsOfOthers(t *testing.T) {
+func TestDirectoriesOfAnotherProcessNodeOrClusterAreRefused(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		d := f.open()
@@ -139,8 +139,8 @@ func TestDirsOfOthers(t *testing.T) {
 	})
 }
 
-// TestDeleteManyLogs: what is synced for a deletion does not grow with the number of logs, of a topic or of all.
-func TestDeleteManyLogs(t *testing.T) {
+// What is synced for a deletion does not grow with the number of logs, of a topic or of all.
+func TestDeletingMoreLogsTakesNoMoreSyncs(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		var syncs atomic.Int64 // what runs in the background syncs too
@@ -180,7 +180,7 @@ func TestDeleteManyLogs(t *testing.T) {
 	})
 }
 
-func TestDeleteLog(t *testing.T) {
+func TestDeletedLogLeavesNothingToItsSuccessor(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
@@ -238,8 +238,8 @@ func TestDeleteLog(t *testing.T) {
 	})
 }
 
-// TestLeftDeletes removes what was to be deleted when the node ended.
-func TestLeftDeletes(t *testing.T) {
+// The test removes what was to be deleted when the node ended.
+func TestStartFinishesPendingDeletions(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
@@ -264,8 +264,8 @@ func TestLeftDeletes(t *testing.T) {
 	})
 }
 
-// TestBrokenLog keeps a damaged log out of use, and only that one.
-func TestBrokenLog(t *testing.T) {
+// The test keeps a damaged log out of use, and only that one.
+func TestOnlyTheDamagedLogStaysClosed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
@@ -296,8 +296,8 @@ func TestBrokenLog(t *testing.T) {
 	})
 }
 
-// TestDirFails lets one of two directories fail.
-func TestDirFails(t *testing.T) {
+// The test lets one of two directories fail.
+func TestOnlyTheFailedDirectoryGoesOffline(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		fault := &vfs.Fault{FS: f.disk, Hook: func(vfs.Op, string) error { return nil }}
@@ -334,7 +334,7 @@ func TestDirFails(t *testing.T) {
 	})
 }
 
-func TestDirUnreadableAtStart(t *testing.T) {
+func TestUnreadableDirectoryStartsOffline(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.close(f.open())
@@ -358,8 +358,8 @@ func TestDirUnreadableAtStart(t *testing.T) {
 	})
 }
 
-// TestBackground lets time pass: checkpoints, flush.ms, retention.
-func TestBackground(t *testing.T) {
+// The test lets time pass: checkpoints, flush.ms, retention.
+func TestCheckpointsFlushesAndRetentionRunPeriodically(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
@@ -404,7 +404,7 @@ func TestBackground(t *testing.T) {
 func pass(d time.Duration) { <-time.After(d) }
 
 // A full disk is logged once a minute, not for each refused append, and takes no directory offline.
-func TestFullDiskIsSaid(t *testing.T) {
+func TestFullDiskIsLoggedOnceAMinute(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		var out strings.Builder

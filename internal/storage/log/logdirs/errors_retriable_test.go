@@ -17,7 +17,7 @@ import (
 // Each disk access in the life of a log fails in turn with a temporary error, as do the next few
 // attempts. The directory must stay online, no acknowledged record may be lost, and a restart must
 // find the same records.
-func TestErrorsThatPass(t *testing.T) {
+func TestTemporaryErrorsLoseNoRecord(t *testing.T) {
 	for _, c := range []struct {
 		errno syscall.Errno
 		hits  func(op vfs.Op) bool
@@ -176,8 +176,8 @@ func (h *passingLife) run() {
 	}
 }
 
-// TestStartOnFullDisk starts on a file system that needs room to write over a file, and has none when the logs are recovered.
-func TestStartOnFullDisk(t *testing.T) {
+// The test starts on a file system that needs room to write over a file, and has none when the logs are recovered.
+func TestStartSucceedsOnAFullDisk(t *testing.T) {
 	h := passingLife{t: t, fs: &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 		if op == vfs.OpWrite && strings.HasSuffix(name, ".lock") {
 			return syscall.ENOSPC

@@ -29,7 +29,7 @@ func (f *dirsFixture) wantAllOnline(d *Dirs) {
 }
 
 // A real file system, which limits the length of names.
-func TestLongestTopicName(t *testing.T) {
+func TestLogWithTheLongestTopicNameCanMove(t *testing.T) {
 	f := newSteppedFixture(t)
 	a, b := t.TempDir(), t.TempDir()
 	f.o.FS, f.o.Paths = vfs.OS{}, []string{a, b}
@@ -103,7 +103,7 @@ func TestPartitionWithoutPermissionsHarmsOnlyItself(t *testing.T) {
 	logtest.ExpectError(t, err, log.ErrDirOffline)
 }
 
-func TestFilesRemovedUnderARunningLog(t *testing.T) {
+func TestRemovedFilesFailOnlyTheirLog(t *testing.T) {
 	for name, c := range map[string]struct {
 		path    string
 		missing bool

@@ -83,11 +83,11 @@ func moveIt(fsys vfs.FS, clock *logtest.Clock) error {
 	return err
 }
 
-// TestCrashInMove ends the move at each operation that changes the disk, in two ways: only what was synced is left, or
+// The test ends the move at each operation that changes the disk, in two ways: only what was synced is left, or
 // everything. What had been flushed is there afterwards, in one of the directories, and a move that was begun can be ended.
 // A crash that leaves some of the rest by chance is not tried: it may take both names of a directory that was renamed,
 // which file systems do not do.
-func TestCrashInMove(t *testing.T) {
+func TestMoveSurvivesACrashAtEveryStep(t *testing.T) {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	prepare := func() *vfstest.Mem {
 		disk := vfstest.NewMem(clock.Now)
@@ -178,7 +178,7 @@ func TestCrashInMove(t *testing.T) {
 	}
 }
 
-func TestFutureLogs(t *testing.T) {
+func TestFutureLogNeedsALogAndAnotherDirectory(t *testing.T) {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	disk := vfstest.NewMem(clock.Now)
 	d, err := twoDirs(disk, clock)

@@ -83,7 +83,7 @@ func checkGolden(t *testing.T, d *Dirs) {
 	}
 }
 
-func TestOpenKafkaDirectory(t *testing.T) {
+func TestDirectoryOfApacheKafkaCanBeOpened(t *testing.T) {
 	dir := kafkaDir(t)
 	d, err := Open(kafkaOptions(dir))
 	if err != nil {
@@ -104,8 +104,8 @@ func TestOpenKafkaDirectory(t *testing.T) {
 	compareGolden(t, dir, "*-checkpoint")
 }
 
-// TestRecoverKafkaDirectory makes indexes and snapshots anew from Kafka's segments. They must be those of Kafka.
-func TestRecoverKafkaDirectory(t *testing.T) {
+// The test makes indexes and snapshots anew from Kafka's segments. They must be those of Kafka.
+func TestRecoveryRebuildsTheSameFilesAsApacheKafka(t *testing.T) {
 	dir := kafkaDir(t)
 	for _, pattern := range []string{"*-checkpoint", ".kafka_cleanshutdown", "*/*.index", "*/*.timeindex", "*/*.txnindex", "*/*.snapshot"} {
 		names, err := filepath.Glob(filepath.Join(dir, pattern))

@@ -16,7 +16,7 @@ import (
 )
 
 // Whatever the operator does to the files after a stop, the stop is not clean and the logs are not intact.
-func TestLastRunAfterMistakes(t *testing.T) {
+func TestChangedFilesMakeTheLastRunUnclean(t *testing.T) {
 	first := logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix)
 	for name, c := range map[string]struct {
 		mistake func(f *dirsFixture)

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// TestMetaPropertiesOnZooKeeper: a broker on ZooKeeper writes version 0, opens what Apache Kafka 3.9 wrote there, and keeps
+// A broker on ZooKeeper writes version 0, opens what Apache Kafka 3.9 wrote there, and keeps
 // the directory's id.
-func TestMetaPropertiesOnZooKeeper(t *testing.T) {
+func TestBrokerOnZooKeeperUsesMetaPropertiesVersion0(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, logfile.MetaPropertiesFile)
 	if err := os.WriteFile(path, []byte("#\n#Sun Nov 22 20:00:00 UTC 2026\nbroker.id=3\ncluster.id=AAAAAAAAAAAAAAAAAAAAAg\nversion=0\n"), 0o600); err != nil {
@@ -45,8 +45,8 @@ func TestMetaPropertiesOnZooKeeper(t *testing.T) {
 	}
 }
 
-// TestMetaPropertiesOfTheOtherEngine: a directory whose topics only the other kind of cluster knows is not touched.
-func TestMetaPropertiesOfTheOtherEngine(t *testing.T) {
+// A directory whose topics only the other kind of cluster knows is not touched.
+func TestDirectoryOfTheOtherEngineIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		text string
 		zk   bool

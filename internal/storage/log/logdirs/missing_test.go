@@ -35,7 +35,7 @@ func TestRemovedLogIsMissingUntilItIsBack(t *testing.T) {
 	}
 }
 
-func TestWhichLogsAreMissing(t *testing.T) {
+func TestOnlyLogsThatHadRecordsAreMissing(t *testing.T) {
 	remove := func(f *dirsFixture) { f.must(f.disk.RemoveAll("/a/t-0")) }
 	for name, c := range map[string]struct {
 		story func(f *dirsFixture, d *Dirs)

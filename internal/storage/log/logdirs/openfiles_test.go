@@ -16,7 +16,7 @@ import (
 )
 
 // A lack of descriptors is not a disk failure: the append is refused, and a later append succeeds.
-func TestNoDescriptorLeft(t *testing.T) {
+func TestLackOfDescriptorsIsRetriable(t *testing.T) {
 	var short atomic.Bool
 	fsys := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 		if short.Load() && (op == vfs.OpOpen || op == vfs.OpCreate) && strings.HasSuffix(name, logfile.LogSuffix) {

@@ -319,7 +319,7 @@ func TestRemovedSegmentsAreAProblem(t *testing.T) {
 	problems.Want(t, d.ReportProblems)
 }
 
-func TestTimestampInTheFuture(t *testing.T) {
+func TestTimestampInTheFutureIsAProblem(t *testing.T) {
 	const day = 24 * time.Hour
 	cases := map[string]struct {
 		change func(*log.Config)

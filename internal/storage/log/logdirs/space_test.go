@@ -18,7 +18,7 @@ import (
 
 // A directory that is nearly full refuses records of clients and of leaders, and takes what the broker itself writes. Reads,
 // retention and deletion go on, and with them comes the room to go on.
-func TestNearlyFull(t *testing.T) {
+func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		var out strings.Builder
@@ -82,7 +82,7 @@ func TestNearlyFull(t *testing.T) {
 
 // The ballast is made where there is room, given up when somebody else has filled the disk, while the node runs and at its
 // start, and made again.
-func TestBallast(t *testing.T) {
+func TestBallastIsFreedOnAFullDiskAndRecreated(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths, f.o.Ballast = []string{"/a"}, 100_000

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-func TestFormat(t *testing.T) {
+func TestFormatWritesMetaProperties(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "dir")
 	if m, err := ReadMetaProperties(vfs.OS{}, dir); m != nil || err != nil {
 		t.Fatalf("of a directory that is not there: %v, %v", m, err)
