@@ -85,7 +85,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.sessions.end(c.token(r))
-	schemas, _ := c.o.Registry.forUser(user, r.PostForm.Get("password"), c.schemaCache) // New has checked the options
+	schemas, _ := c.o.Registry.forUser(user, r.PostForm.Get("password"), c.schemaCache) // New has validated the options.
 	token, ok := c.sessions.add(user, kafka, schemas)
 	if !ok {
 		kafka.Close()

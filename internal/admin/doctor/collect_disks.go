@@ -41,7 +41,8 @@ func (v *visit) logDirs(ctx context.Context, s *sample) error {
 		}
 		s.Dirs = append(s.Dirs, dir)
 	}
-	// Unlike Metadata, this answer has the topics that the user may not describe.
+	// Unlike Metadata, DescribeLogDirs includes topics that the user may not describe, so it
+	// reveals hidden topics.
 	if unlisted && (v.broker.settings == nil || v.broker.settings["authorizer.class.name"] != "") {
 		v.recordGap("", errors.New("some topics are new, or hidden from this user. Allow it Describe on all topics"), checksOfTopics()...)
 	}

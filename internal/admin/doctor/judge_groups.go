@@ -52,7 +52,8 @@ func judgeGroups(f *facts) (found findings) {
 	return found
 }
 
-// stuckPartitions lists the partitions in which records waited, and the group's offset stayed the same.
+// stuckPartitions lists the partitions in which the group had lag, but did not advance between the
+// samples.
 func stuckPartitions(before, after *group, ends map[ident.TopicPartition]int64) (stuck affected) {
 	was := map[position]bool{}
 	for _, p := range before.Positions {

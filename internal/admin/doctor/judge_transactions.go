@@ -9,7 +9,7 @@ import (
 
 const (
 	defaultMaxTimeoutMs = 900_000 // transaction.max.timeout.ms
-	abortGraceMs        = 60_000  // a coordinator looks for expired transactions only now and then
+	abortGraceMs        = 60_000  // abortGraceMs allows for the coordinator's periodic expiry check.
 )
 
 func judgeTransactions(f *facts) (found findings) {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answer has settings such as "a=1 b". One without a value is hidden.
+// answer builds a response from settings such as "a=1 b". A setting without a value is hidden.
 func answer(text string, source kmsg.ConfigSource) (r kmsg.DescribeConfigsResponseResource) {
 	for setting := range strings.FieldsSeq(text) {
 		name, value, isShown := strings.Cut(setting, "=")

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// checkCopies refuses if a replica that leaves cannot be copied, because its partition has no leader. The disk of a broker that is down
-// may then have the only complete copy, and only the operator may give that up.
+// checkCopies returns a refusal if a leaving node has a replica of a leaderless partition, which
+// cannot be copied. That node's disk may hold the only complete copy, and only the operator may
+// decide to abandon it.
 func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes []int32) error {
 	var leaderless []ident.TopicPartition
 	replicas := map[ident.TopicPartition][]int32{}

@@ -138,7 +138,8 @@ func (s settings) uncordoning(dirs []string) (changes []request.ConfigEdit) {
 	return append(changes, s.cordonOf(next))
 }
 
-// forgetting returns the changes that remove the cordon and the mark of a directory that has left log.dirs; none if it has neither.
+// forgetting returns the edits that remove the cordon and mark of a directory that is no longer in
+// log.dirs. It returns nil if the directory has neither.
 func (s settings) forgetting(dir string) []request.ConfigEdit {
 	entries := entriesFor(s.cordoned(), dir)
 	if len(entries) == 0 {
@@ -183,7 +184,8 @@ func alter(ctx context.Context, broker kmsg.Requestor, id int32, changes []reque
 	return request.AlterConfigs(ctx, withTimeout(broker), req, needing("AlterConfigs"))
 }
 
-// cordon cordons one entry of a broker's log.dirs, or all of them for "". It reports whether that has changed anything.
+// cordon cordons one entry of a broker's log.dirs, or all entries if entry is empty. It reports
+// whether a change was needed.
 func cordon(ctx context.Context, broker kmsg.Requestor, id int32, entry string) (changed bool, err error) {
 	s, err := readSettings(ctx, broker, id)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// maxRounds limits how often the replicas are moved away, for a broker that keeps getting new ones.
+// maxRounds limits how often a broker is emptied if it keeps receiving new replicas.
 const maxRounds = 20
 
 // decommission holds the state of one call of Execute.
@@ -89,15 +89,18 @@ func (d *decommission) emptyDirectory(ctx context.Context) error {
 	return nil
 }
 
-// removeNodes repeats the steps until no replica is on the nodes at their end. A broker that is down cannot be cordoned, so the
-// controller may give it new replicas until it is unregistered.
+// removeNodes empties the nodes, removes them from the quorum, and unregisters them. It starts over
+// if the nodes have received new replicas. That can happen because a broker that is down cannot be
+// cordoned.
 func (d *decommission) removeNodes(ctx context.Context, p *Preview) error {
 	for {
 		err := d.empty(ctx)
 		if err != nil {
 			return err
 		}
-		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes, d.dir) // a topic may have been deleted before its replicas had moved
+		// Check the trash again, because a topic may have been deleted before its replicas were
+		// moved.
+		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes, d.dir)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 // running node fetches twice a second.
 const silenceMs = 2000
 
-// members are the nodes of a cluster at one moment.
+// members is a snapshot of the cluster's brokers and controllers.
 type members struct {
 	nodes      map[int32]member
 	leader     int32 // the active controller of the quorum

@@ -155,7 +155,8 @@ func (p *Preview) addNodeSteps(nodes []int32) {
 	}
 }
 
-// defaultsNotes warns of the topics that could not be created, or not be written, with the brokers that stay.
+// defaultsNotes warns about default replication settings that exceed the number of remaining
+// brokers.
 func defaultsNotes(c *plan.Cluster, s settings, brokers int) (notes []string) {
 	check := func(setting, effect string) {
 		if needed, err := strconv.Atoi(s.value(setting)); err == nil && needed > brokers {

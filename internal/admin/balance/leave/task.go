@@ -34,7 +34,7 @@ type Preview struct {
 
 	goal    plan.Goal
 	members *members
-	dir     *directory // nil unless the task has a LogDir that the broker still has
+	dir     *directory // dir is nil unless Task.LogDir is set and still in log.dirs.
 }
 
 // Outcome describes what Execute has done. It is valid even if Execute returns an error.

@@ -76,8 +76,8 @@ func (m *members) checkQuorum(nodes []int32) error {
 	return nil
 }
 
-// awaitQuorum returns members that pass checkQuorum. It refuses only after a while, because a controller that has just been elected has
-// not yet heard from all voters.
+// awaitQuorum reads the members and checks them with checkQuorum. It retries briefly before
+// refusing, because a newly elected controller has not yet heard from all voters.
 func awaitQuorum(ctx context.Context, client run.Client, nodes []int32, t timing) (*members, error) {
 	began := time.Now()
 	for {

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// meetDemands makes the moves that the goal demands whatever they cost: it changes replication factors, and empties brokers and disks.
+// meetDemands makes the mandatory moves of the goal, regardless of cost: it changes replication
+// factors, and empties brokers and disks.
 func (m *model) meetDemands() error {
 	var incomplete []int32
 	for i := range m.partitions {

@@ -183,7 +183,7 @@ func mustMake(t failer, c *Cluster, g Goal) *Plan {
 	return p
 }
 
-// mustSolve is mustMake with access to the model, before and after the search.
+// mustSolve is like mustMake, but exposes the model before and after the search.
 func mustSolve(t failer, c *Cluster, g Goal, prepare func(*model)) (*model, *Plan) {
 	t.Helper()
 	m, err := newModel(c, g)

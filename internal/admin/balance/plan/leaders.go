@@ -142,7 +142,8 @@ func (l *leaderSearch) even(mayTake func(*broker) bool, beyondAverage bool) {
 	}
 }
 
-// fillUpTo hands partitions from the brokers that lead the most to those that lead fewer than a limit.
+// fillUpTo moves preferred leaderships from the most loaded brokers to brokers that have fewer than
+// limit.
 func (l *leaderSearch) fillUpTo(limit int, mayTake func(*broker) bool) {
 	l.settled = make([]bool, len(l.brokers))
 	for level := slices.Max(l.counts); level > slices.Min(l.counts)+1; level-- {

@@ -45,12 +45,12 @@ type model struct {
 	withheld         string // withheld is the reason for the first partition skipped under Goal.Partial.
 }
 
-// bin is something that holds replicas and has a share of them: a broker or a disk.
+// bin is the load of a broker or a disk. It lets the same code even out both.
 type bin struct {
 	count  gauge
 	bytes  gauge
-	broker *broker // the broker itself, or the broker of the disk
-	disks  []*disk // the disks of the broker, or the disk itself
+	broker *broker // broker is the broker that this bin is, or belongs to.
+	disks  []*disk // disks holds all disks of a broker, or just the one disk.
 }
 
 type broker struct {
@@ -133,7 +133,7 @@ func (m *model) given(p int32) *Partition {
 	return &m.cluster.Topics[t].Partitions[p-m.topics[t].firstPartition]
 }
 
-// diskAt returns a disk, or nil for none.
+// diskAt returns the disk at index, or nil if index is none.
 func (m *model) diskAt(index int32) *disk {
 	if index == none {
 		return nil
@@ -156,7 +156,7 @@ func (m *model) needsCopy(p int32, d *disk) bool {
 	return true
 }
 
-// isCopy reports whether a replica is on a disk that its partition must be copied to.
+// isCopy reports whether r is on a disk that did not hold its partition at the start of the round.
 func (m *model) isCopy(r int32) bool { return m.needsCopy(m.replicas[r].partition, m.diskOf(r)) }
 
 // listReplicas fills each disk's list of movable replicas.

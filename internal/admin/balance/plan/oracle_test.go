@@ -27,7 +27,7 @@ type oracle struct {
 type verdict struct {
 	keepsRacksAndCounts bool
 	bytes               float64 // the sum of the squares of the distances from the bands
-	topics              int     // likewise
+	topics              int     // the same sum for the topics
 }
 
 func (v verdict) isNoWorseThan(other verdict) bool {

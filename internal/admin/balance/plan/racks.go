@@ -88,7 +88,8 @@ func (m *model) hasUnknownRack(p int32) bool {
 	return false
 }
 
-// bestRackChange returns the lowest rackChange of all open brokers that lack the partition, whether or not they have room.
+// bestRackChange returns the best change in rack spread (see rackChange) that moving r to an open
+// broker could achieve, ignoring disk space.
 func (m *model) bestRackChange(r int32) int {
 	best := math.MaxInt
 	for _, rack := range m.racks {

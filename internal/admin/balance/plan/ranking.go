@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// measure returns the gauge of a bin that is being evened out.
+// measure selects the quantity of a bin to even out, such as its replica count or bytes.
 type measure func(*bin) gauge
 
 func countOf(b *bin) gauge { return b.count }

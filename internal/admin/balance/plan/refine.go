@@ -218,7 +218,8 @@ func (m *model) stepPreferringHome(r int32, to *disk) step {
 	return step{r, to}
 }
 
-// takeIfNoWorse takes some steps unless they add a copy, worsen the score, or gain too few bytes for their price.
+// takeIfNoWorse applies the steps and returns true, unless they add a copy, worsen the score, or
+// copy too many bytes for their gain.
 func (m *model) takeIfNoWorse(steps ...step) bool {
 	change, allowed := m.effectOf(steps...)
 	if !allowed || change.copies > 0 || change.compare(&score{}) > 0 {

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// repair takes steps for each rule that is still broken, also if they add copies. It reports whether it has taken any.
+// repair takes steps to fix each balancing rule that is still violated, even at the cost of
+// additional copies. It reports whether it changed the model.
 func (m *model) repair() bool {
 	changed := m.evenCounts()
 	changed = m.evenOutBrokers(bytesOf, anyPartner, m.transferBytes) || changed
@@ -132,7 +133,8 @@ func (m *model) transferBytes(from, to *bin) bool {
 		return false
 	}
 	small := m.sample(to, from, 2*m.sampleSize())
-	// A sample misses the few replicas that matter most if sizes are skewed.
+	// Also consider the best-fitting and the smallest replica, which a random sample would miss if
+	// sizes are skewed.
 	fitting, found := m.closest(from, to, min(need, gap/2), 0, gap)
 	if found {
 		large = append(large, fitting)
@@ -165,7 +167,8 @@ func (m *model) transferDiskBytes(from, to *bin) bool {
 	return m.transferBytes(from, to)
 }
 
-// bestExchange returns the two offers that achieve most for each byte that is copied, or none if no pair is worth its price.
+// bestExchange returns the pair of offers with the highest gain per copied byte, or zero offers if
+// no pair is worth its price.
 func (m *model) bestExchange(from, to gauge, offers, returns []offer) (bestGiven, bestReturned offer) {
 	gap := from.surplus() - to.surplus()
 	need := max(from.outside(0), -to.outside(0))
@@ -178,7 +181,8 @@ func (m *model) bestExchange(from, to gauge, offers, returns []offer) (bestGiven
 				continue
 			}
 			price := max(given.price+returned.price, copyOverhead)
-			yield := gain / (price + need/4) // with the addition one large exchange is better than many small ones
+			// The fixed cost need/4 favours one large exchange over many small exchanges.
+			yield := gain / (price + need/4)
 			if yield > bestYield && gain*maxPricePerByte > price && from.penaltyChange(-net)+to.penaltyChange(net) < 0 {
 				bestGiven = given
 				bestReturned = returned
@@ -213,7 +217,8 @@ func (m *model) fillWithTopics() {
 	}
 }
 
-// spreadTopic evens out the brokers' replicas of a topic. transfer gets some allowed steps of the topic to choose from.
+// spreadTopic evens out a topic's replicas across the brokers. For each pair of brokers it passes a
+// sample of allowed steps to transfer.
 func (m *model) spreadTopic(t *topic, with partners, transfer func(from, to *bin, steps []step) bool) bool {
 	if !m.hasBudget() || m.topicPenalty(t) == 0 {
 		return false
@@ -247,8 +252,8 @@ func (m *model) spreadTopic(t *topic, with partners, transfer func(from, to *bin
 	})
 }
 
-// exchangeForTopic takes the cheapest of some steps that spread a topic. If that would break a more important rule, a replica of
-// another topic goes the other way.
+// exchangeForTopic takes the most cost-effective of steps, which spread a topic. It may also move a
+// replica in the opposite direction, so that no more important rule is violated.
 func (m *model) exchangeForTopic(from, to *bin, steps []step) bool {
 	offers := m.offers(steps)
 	slices.SortStableFunc(offers, func(a, b offer) int { return cmp.Compare(a.price, b.price) })

@@ -28,7 +28,7 @@ const (
 // score says how far a model is from the rules, or how a step changes that. Lower is better.
 type score struct {
 	broken     [rules]float64 // how badly each rule is broken
-	price      float64        // the bytes to copy, and a little for each topic that is not perfectly even
+	price      float64        // price is the bytes to copy, plus a small penalty for uneven topics.
 	copies     int
 	extraBytes float64 // extraBytes is the total distance of bins from their acceptable sizes.
 }
@@ -47,7 +47,8 @@ func (s *score) compare(other *score) int {
 	return cmp.Or(slices.Compare(s.broken[:], other.broken[:]), cmp.Compare(s.price, other.price))
 }
 
-// decidingRule returns the most important rule that a step changes, or rules if it changes none.
+// decidingRule returns the most important rule that a step affects. If there is none, it returns
+// the constant rules.
 func (s *score) decidingRule() int {
 	for rule, change := range s.broken {
 		if change != 0 {
@@ -63,7 +64,8 @@ func (s *score) isGain() bool {
 	return rule < rules && s.broken[rule] < 0
 }
 
-// gauge is a number of replicas or bytes, with the band that it should be in.
+// gauge is a replica count or a size, with its ideal value (share) and its acceptable range (the
+// band, from low to high).
 type gauge struct {
 	value     float64
 	start     float64 // the value at the beginning of the round
@@ -87,7 +89,9 @@ func (g *gauge) outside(change float64) float64 {
 // evens out what it can even if the bands cannot be reached.
 func (g *gauge) penalty(change float64) float64 {
 	distance := g.outside(change)
-	return float64(distance * distance) // the conversion forbids a fused multiply-add, which not every processor would use
+	// The conversion prevents a fused multiply-add, which would make plans differ between
+	// processors.
+	return float64(distance * distance)
 }
 
 func (g *gauge) penaltyChange(change float64) float64 { return g.penalty(change) - g.penalty(0) }

@@ -134,7 +134,8 @@ func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
 	return f.used+bytes <= relieved*f.total
 }
 
-// capacity returns the most bytes that balancing can leave in a bin.
+// capacity returns the number of bytes that a bin can hold within its space limit. It returns +Inf
+// if a file system is shared or of unknown size.
 func (b *bin) capacity() float64 {
 	bytes := b.bytes.value
 	var counted []*fileSystem
@@ -184,7 +185,7 @@ func (m *model) relieve(from *disk, targets *ranking) bool {
 
 func (m *model) relieveTo(from *disk, b *broker) bool {
 	for _, to := range b.disks {
-		// A disk of unknown size may be just as full.
+		// Skip disks of unknown size, which may be as full as the source.
 		f := to.fileSystem
 		if !to.open || f == from.fileSystem || f.total == 0 || f.used >= relieved*f.total {
 			continue

@@ -90,7 +90,8 @@ func (m *model) mayCopy(r int32, to *disk) bool {
 	return m.receives(to.broker) && m.mayLeave(r, to)
 }
 
-// mayLeave reports whether a replica may leave its disk. A cordoned disk keeps its replicas unless racks are the reason.
+// mayLeave reports whether a replica may leave its disk. A replica leaves a cordoned disk only to
+// improve the rack spread.
 func (m *model) mayLeave(r int32, to *disk) bool {
 	return !m.diskOf(r).cordoned || m.rackChange(r, to.broker) < 0
 }
@@ -189,7 +190,7 @@ func (m *model) addDiskChange(s *score, p int32, d, other *disk, sign float64) {
 	}
 }
 
-// maxSteps is the most steps that are judged together.
+// maxSteps is the maximum number of steps that effectOf evaluates together.
 const maxSteps = 3
 
 // effectOf returns how some steps of different partitions would change the score, or false if they are not allowed.

@@ -60,7 +60,8 @@ func (m *model) setTopicShares() {
 	}
 }
 
-// brokerParts returns the part of a topic's replicas that each broker has if the topic is spread evenly.
+// brokerParts returns each broker's fraction of an evenly spread topic with the given replication
+// factor.
 func (m *model) brokerParts(factor int) []float64 {
 	brokers := make([]bounds, len(m.brokers))
 	for i := range brokers {

@@ -29,7 +29,7 @@ const (
 
 var errBehind = errors.New("the broker is behind the controller")
 
-// marker reads and writes the marks for one run.
+// marker reads and writes the marks of one run: the cluster-wide settings that store its state.
 type marker struct {
 	client Client
 	claim  claim

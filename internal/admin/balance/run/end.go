@@ -128,7 +128,7 @@ func (r *runner) settleAll(ctx context.Context) (*facts, error) {
 		return nil, err
 	}
 	r.up = f.up
-	_, _ = r.settle(f, time.Now()) // the run is ending anyway
+	_, _ = r.settle(f, time.Now()) // Elections and cancellations no longer matter.
 	return f, nil
 }
 

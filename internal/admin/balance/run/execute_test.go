@@ -22,7 +22,7 @@ var emptyThird = plan.Goal{Empty: []int32{3}}
 // slow makes a partition of 100 MiB take 10 s alone.
 func slow() Options { return Options{Throttle: 10 * mib, Parallel: 2} }
 
-// job is a run beside the test.
+// job is a run in a background goroutine.
 type job struct {
 	interrupt context.CancelFunc
 	done      chan struct{}
@@ -256,7 +256,7 @@ func TestListsForAllReplicasStay(t *testing.T) {
 
 func containsLines(all, some []string) bool { return len(without(some, all)) == 0 }
 
-// failing returns a client whose requests go through, until fail says for a write that it is lost, or that its answer is.
+// failing returns a client that loses the write requests, or their responses, that fail selects.
 func failing(f *fake, fail func(write int) (request, response bool)) Client {
 	writes := 0
 	return func(broker int32) kmsg.Requestor {
@@ -707,7 +707,7 @@ func TestLooksDuringARunAskOnlyAboutWhatMoves(t *testing.T) {
 	})
 }
 
-// withProducers returns a cluster to each of whose partitions so many bytes are written in a second.
+// withProducers returns a cluster whose partitions each grow at the given rate.
 func withProducers(t *testing.T, partitions int, rate int64) *fake {
 	f := newFake(t, 4, partitions, 100*mib)
 	f.prepare(func() { f.each(func(_ ident.TopicPartition, p *fakePartition) { p.writeRate = rate }) })

@@ -24,7 +24,7 @@ import (
 const (
 	mib       = 1 << 20
 	fakeStep  = 100 * time.Millisecond
-	fakeSpeed = 1000 * mib // of a copy without a throttle
+	fakeSpeed = 1000 * mib // bytes per second of an unthrottled copy
 )
 
 // fake is a cluster on the clock of a bubble. It follows Kafka's rules for reassignments and throttles, and its brokers answer from
@@ -107,7 +107,7 @@ func (f *fake) createTopic(name string, partitions int, bytes int64) {
 	f.topics[name] = topic
 }
 
-// change changes the cluster as somebody else.
+// change modifies the cluster as another tool would.
 func (f *fake) change(do func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -116,7 +116,7 @@ func (f *fake) change(do func()) {
 	f.remember()
 }
 
-// prepare is a change that all brokers know at once.
+// prepare is like change, but all brokers see the result immediately.
 func (f *fake) prepare(do func()) {
 	f.change(func() {
 		do()

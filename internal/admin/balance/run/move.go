@@ -77,7 +77,7 @@ func topicsOf(moves []*move) []string {
 	return sortedKeys(topics)
 }
 
-// adding returns the brokers that get a replica.
+// adding returns the brokers that gain a new replica.
 func (m *move) adding() []int32 {
 	var brokers []int32
 	for _, id := range m.to {
@@ -88,7 +88,8 @@ func (m *move) adding() []int32 {
 	return brokers
 }
 
-// receivers returns the brokers that write a copy. Without any, the move is complete as soon as the controller has accepted it.
+// receivers returns the brokers that copy data for this move. A move without receivers completes as
+// soon as the controller accepts it.
 func (m *move) receivers() []int32 { return append(m.adding(), m.betweenDirs...) }
 
 // key identifies a move across plans.
@@ -185,7 +186,7 @@ func (m *move) objection(f *facts) string {
 	case !exists || !m.isOfTopic(state):
 		return "its topic was deleted"
 	case reassigning && slices.Equal(r.to, m.to):
-		return "" // an earlier request has arrived late, and asking again changes nothing
+		return "" // Our earlier request arrived late. Repeating it is harmless.
 	case reassigning || !slices.Equal(state.replicas, m.from):
 		return "somebody else has reassigned it"
 	case state.leader < 0 && len(m.receivers()) > 0:
@@ -233,7 +234,7 @@ func (m *move) obstacle(f *facts) string {
 	if f.disks[state.leader] == nil && len(m.adding()) > 0 {
 		return f.whyUnavailable(state.leader)
 	}
-	// Some versions complete a reassignment only when the replicas that stay are in sync too.
+	// Some Kafka versions complete a reassignment only when the retained replicas are also in sync.
 	_, reassigning := f.reassignments[m.TopicPartition]
 	behind := without(m.to, state.isr)
 	if reassigning && len(behind) > 0 && containsAll(state.isr, m.adding()) {

@@ -15,14 +15,14 @@ type copyProgress struct {
 	// is set.
 	closest  int64
 	measured bool
-	advanced time.Time // when closest was reached
+	advanced time.Time // advanced is when the move last made progress.
 	// atHalfTime is the number of remaining bytes when half of the stall timeout had elapsed.
 	atHalfTime int64
 }
 
 func (a *copyProgress) remaining() int64 { return max(a.total-a.copied, 0) }
 
-// measure returns the size that the copies of a move must reach, and the size that they have.
+// measure returns the total bytes that a move must copy, and the bytes copied so far.
 func (m *move) measure(f *facts) (total, copied int64) {
 	state := f.partitions[m.TopicPartition]
 	original := f.size(state.leader, m.TopicPartition)
@@ -76,8 +76,8 @@ type stage int
 const (
 	flowing  stage = iota
 	noticed        // Warn the operator, or raise the throttle.
-	halfTime       // let one move have the whole throttle
-	hopeless       // give up
+	halfTime       // Continue with one move, which gets the whole throttle.
+	hopeless       // Cancel the stalled moves.
 )
 
 // advance ends the current stall, if any. It is called when a move starts, ends, or gets closer to
@@ -122,7 +122,7 @@ func (p *rateMeter) record(now time.Time) {
 	}
 }
 
-// rates returns the recent bytes per second.
+// rates returns the recent copy rate and the producers' write rate, in bytes per second.
 func (p *rateMeter) rates() (copied, written int64) {
 	if len(p.samples) < 2 {
 		return 0, 0

@@ -33,7 +33,8 @@ type planner struct {
 	failed map[string]failure               // failed is indexed by move.key.
 	// abandoned maps each move that could neither complete nor be cancelled to the reason.
 	abandoned map[ident.TopicPartition]string
-	// disturbed says that a move of the last plan was not carried out.
+	// disturbed is set if a move of the last plan was not executed, so that the whole goal must be
+	// planned again.
 	disturbed bool
 	// notBefore is the earliest time for the next plan.
 	notBefore      time.Time

@@ -76,7 +76,8 @@ type storedLog struct {
 	bytes int64
 }
 
-// disks asks a broker for its log directories with the logs of some partitions, or of all if only is nil.
+// disks describes a broker's log directories. It includes the logs of the given partitions, or all
+// logs if the list is nil.
 func (c Client) disks(ctx context.Context, broker int32, only []ident.TopicPartition) (*disks, error) {
 	req := request.NewDescribeLogDirs(only...)
 	if only == nil {

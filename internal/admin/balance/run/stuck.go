@@ -19,7 +19,8 @@ const movesPerSlot = 4
 // flagStuckMoves flags moves without recent progress as stuck, so that queued moves can start. Stuck moves
 // keep running, and keep the data that they have copied.
 func (r *runner) flagStuckMoves(now time.Time) {
-	// While the throttle is used up a move may only be waiting for its turn, and more moves would gain nothing.
+	// While the throttle is saturated, an idle move may just be waiting for bandwidth, and starting
+	// more moves would not help.
 	limit := r.limiter.lowest()
 	copied, _ := r.meter.rates()
 	isThrottled := r.meter.isLimitedBy(limit) || limit > 0 && copied >= limit/2

@@ -35,7 +35,7 @@ func imbalance(image *metadata.Image, self int32) (found []health.Problem) {
 	return found
 }
 
-// eligible returns the brokers that could take replicas, by id.
+// eligible returns the brokers that can receive replicas, sorted by id.
 func eligible(image *metadata.Image) []share {
 	var shares []share
 	for b := range image.Brokers() {

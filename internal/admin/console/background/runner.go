@@ -24,7 +24,8 @@ type Job struct {
 	Title string // such as "Decommission of node 4"
 	User  string // User started the job. It is empty in a console without login.
 
-	// Execute does the work, with options that report to the runner. It returns sentences about the result.
+	// Execute runs the job, and returns messages about the result. The Runner sets the callbacks in
+	// the options to collect progress.
 	Execute func(context.Context, run.Options) ([]string, error)
 	// Cancel cancels the changes that Execute has begun, with the permissions of the given client.
 	Cancel func(context.Context, run.Client) error

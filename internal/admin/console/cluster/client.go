@@ -62,7 +62,8 @@ func New(addr string, dial Dialer, login sasl.Mechanism) (*Client, error) {
 	return &Client{kafka: kafka, options: options, forMoves: connect.Through(kafka), trends: map[string]trend{}}, nil
 }
 
-// Probe returns another client of the same user, for one address. The caller must close it.
+// Probe returns a new Kafka client with the same credentials and addr as its seed. The caller must
+// close it.
 func (c *Client) Probe(addr string, options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat(c.options, options, []kgo.Opt{kgo.SeedBrokers(addr)})...)
 }

@@ -66,7 +66,7 @@ func (p *Partition) IsOffline() bool { return p.Leader < 0 }
 // IsUnderReplicated reports whether the partition has a leader, and a replica that is not in sync.
 func (p *Partition) IsUnderReplicated() bool { return !p.IsOffline() && len(p.ISR) < len(p.Replicas) }
 
-// lazy is a part of a state that is read when the first page needs it.
+// lazy holds a part of a State that is fetched on first use.
 type lazy[T any] struct {
 	once  sync.Once
 	value T

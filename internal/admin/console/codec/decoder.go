@@ -76,7 +76,8 @@ func NewDecoder(ctx context.Context, schemas *serde.Serde, topic, keyAs, valueAs
 // Close releases the decoder's timer.
 func (d *Decoder) Close() { d.stop() }
 
-// GaveUp reports whether the registry was dead or slow, so that a later Decoder may decode more.
+// GaveUp reports whether the Decoder stopped fetching schemas because the registry was down or
+// slow.
 func (d *Decoder) GaveUp() bool { return d.unavailable != nil }
 
 // Decode decodes the key and value of a record. The results may alias the record's bytes.

@@ -81,7 +81,8 @@ func planDeletion(ctx context.Context, r *Request) (d deletion, err error) {
 	return d, err
 }
 
-// unread lists the groups that would lose records.
+// unread returns a section that lists the groups that have not yet consumed the records to be
+// deleted.
 func (d deletion) unread(ctx context.Context, r *Request) view.Section {
 	readings, readingsErr := r.Kafka.Readings(ctx, r.state)
 	var readers []cluster.Listing

@@ -132,7 +132,8 @@ func (d *drawing) brokers() (boxes []view.Box) {
 	return boxes
 }
 
-// client draws a producer or a member, with wires to the leaders of its partitions.
+// client returns the box for a producer or group member, connected to the leaders of its
+// partitions.
 func (d *drawing) client(name string, partitions []*cluster.Partition) view.Box {
 	box := view.Box{Name: view.Text(view.Line(name, 40)), Wires: map[int32]bool{}}
 	box.Lanes = d.lanes(func(p *cluster.Partition) (string, bool) {

@@ -31,7 +31,8 @@ type Node struct {
 	ID             int32
 	SuperUsers     []string
 	AllowUnguarded bool // allow.everyone.if.no.acl.found
-	// ZooKeeperContact returns how long the broker has been connected, or if negative, disconnected. It is nil without ZooKeeper.
+	// ZooKeeperContact returns how long the broker has been connected to ZooKeeper. A negative
+	// result is the time since the connection was lost. The field is nil without ZooKeeper.
 	ZooKeeperContact func() time.Duration
 }
 

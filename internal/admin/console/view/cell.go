@@ -17,7 +17,7 @@ const (
 	Tag   = "tag"
 )
 
-// Cell is a value in a table or a fact.
+// Cell is a displayed value in a Table or a Fact.
 type Cell struct {
 	Text, URL, Look string
 	Percent         string // Percent, if set, draws a progress bar.
@@ -85,7 +85,8 @@ func Trend(values []int64) Cell {
 	return c
 }
 
-// To makes the cell a link; see URL. A name of thousands of characters, which Kafka allows for groups, gets no link.
+// To makes the cell a link; see URL. It omits the link if the URL exceeds 2000 bytes, as it can for
+// a long group name.
 func (c Cell) To(path string, pairs ...string) Cell {
 	if to := URL(path, pairs...); len(to) <= 2000 {
 		c.URL = to

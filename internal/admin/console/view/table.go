@@ -10,7 +10,7 @@ import (
 const (
 	// PageRows is the most rows that a table shows.
 	PageRows   = 50
-	tableBytes = 48 << 10 // a table ends with the row that reaches this size
+	tableBytes = 48 << 10 // A page of a table ends once its cells reach tableBytes.
 )
 
 // Row is a row of a table.

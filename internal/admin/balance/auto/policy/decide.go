@@ -200,7 +200,7 @@ func cleanup(survey Survey) []work {
 	return []work{{Decision: Decision{Action: CleanUp, Reason: "an earlier run has left its throttles"}}}
 }
 
-// maxDoublings bounds the growth of waits.
+// maxDoublings is how often a waiting period can double.
 const maxDoublings = 6
 
 // doubled returns ms doubled the given number of times, but at most maxDoublings times. The result

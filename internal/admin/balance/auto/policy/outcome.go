@@ -94,12 +94,14 @@ func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, 
 		p.filled(d.Brokers, outcome)
 	}
 	if d.Action == Relieve && !unsuccessful {
-		p.movedMs = nowMs // the metadata shows no reassignment for a move between the disks of a broker
+		// Record the move here, because the metadata shows no reassignment for a move within a
+		// broker.
+		p.movedMs = nowMs
 	}
 	next := &attempt{}
 	switch {
 	case outcome == Interrupted:
-		p.reassignedMs = nowMs // the cause may be the run of an operator
+		p.reassignedMs = nowMs // Wait for a stable cluster again: an operator may be moving replicas.
 		return
 	case unsuccessful:
 		if outcome == Failed {
@@ -114,7 +116,7 @@ func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, 
 		next.retryMs = nowMs + doubled(s.IntervalMs, next.failures)
 		next.pause = "the last attempt has failed"
 	case d.Action == Fill:
-		next = nil // the next new broker need not wait
+		next = nil // No pause, so that another new broker can be filled promptly.
 	case outcome == Cancelled:
 		next.retryMs = nowMs + pauseAfterCancel*s.IntervalMs
 		next.pause = fmt.Sprintf("somebody has cancelled the moves, so they begin again only after %s; balance.auto.enable=false prevents that",

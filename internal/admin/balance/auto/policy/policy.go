@@ -185,8 +185,9 @@ func (p *Policy) Follow(nowMs int64, c Controller) {
 	}
 }
 
-// Responsible returns the broker that acts, or -1. That is the active controller if it is a broker. A node that is only a controller
-// has no login for the brokers' listeners, so the running broker with the lowest id acts for it.
+// Responsible returns the id of the broker that runs automatic balancing, or -1. That is the active
+// controller if it is a running broker. A controller-only node has no credentials for the brokers'
+// listeners, so the running broker with the lowest id acts instead.
 func (p *Policy) Responsible() int32 {
 	if p.controller.ID < 0 {
 		return -1

@@ -11,7 +11,7 @@ const (
 	deadTime = 600_000
 )
 
-// story is a cluster as broker 1 sees it, which is the active controller.
+// story simulates a cluster as seen by broker 1, the active controller.
 type story struct {
 	*testing.T
 	policy   *Policy
@@ -22,7 +22,7 @@ type story struct {
 	survey   Survey
 }
 
-// newStory begins with brokers 1, 2 and so on, which have so many replicas.
+// newStory begins with brokers 1, 2 and so on, with the given replica counts.
 func newStory(t *testing.T, replicas ...int) *story {
 	s := &story{T: t, settings: Settings{IntervalMs: interval, DeadBrokerMs: deadTime}}
 	for i, count := range replicas {
@@ -116,7 +116,7 @@ func TestNewBrokersAreFilledTogetherAndOnce(t *testing.T) {
 	s.add()
 	s.waits(interval-1, "stay unchanged for 30 s")
 	s.add()
-	s.change(4, func(b *Broker) { b.Replicas = 3 }) // of a new topic
+	s.change(4, func(b *Broker) { b.Replicas = 3 }) // A new topic was placed here.
 	s.waits(interval-2, "stay unchanged")
 	d := s.acts(1, Fill, 4, 5)
 	s.move(40, 1, 4)
@@ -274,7 +274,7 @@ func TestOperatorComesFirst(t *testing.T) {
 	s.finish(s.acts(1, Fill, 4), Cancelled)
 	s.waits(100*deadTime, "was cancelled")
 
-	s.moving = true // and never ends
+	s.moving = true // This reassignment never ends.
 	s.stop(3)
 	s.finish(s.acts(deadTime, Replace, 3), Cancelled)
 	s.waits(pauseAfterCancel*interval-1, "somebody has cancelled")
@@ -326,7 +326,7 @@ func TestReliefWaitsUntilOldCopiesAreDeleted(t *testing.T) {
 	d := s.acts(1, Relieve)
 	s.settings.DeleteDelayMs = 20 * interval
 	s.nowMs += 100 * interval
-	s.finish(d, Done) // between the disks of a broker
+	s.finish(d, Done) // The relief moved replicas within a broker.
 	s.waits(21*interval-1, "must first be deleted")
 	s.acts(1, Relieve)
 }
