@@ -35,7 +35,7 @@ func worldOf(t *testing.T) *testBroker {
 
 // Metadata describes partitions with replicas that are fenced, unregistered, on a failed disk, or without the client's
 // listener.
-func TestMetadataOfManyBrokers(t *testing.T) {
+func TestMetadataReportsUnreachableReplicas(t *testing.T) {
 	c := worldOf(t).dial()
 	name := "t"
 	type partition struct {
@@ -110,7 +110,7 @@ func TestDescribeClusterOfManyBrokers(t *testing.T) {
 	}
 }
 
-func TestDescribeClientQuotas(t *testing.T) {
+func TestDescribeClientQuotasAppliesItsFilter(t *testing.T) {
 	tb := startBroker(t, nil)
 	alice, app := "alice", "app"
 	user := func(name *string) metadata.QuotaEntity {

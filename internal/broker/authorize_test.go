@@ -72,7 +72,8 @@ func loaded(superUsers ...string) *acl.Authorizer {
 	return a
 }
 
-// An Envelope needs the permission of the broker that sends it, and what is in it that of its client.
+// An Envelope is authorized for the broker that sends it, and the inner request for the original
+// client.
 func TestEnvelopeIsAuthorized(t *testing.T) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version = 5
@@ -129,7 +130,8 @@ func TestPrivateRequestsAreAuthorized(t *testing.T) {
 	}
 }
 
-// The permission is that for the topic which gets the records, whatever the connection and the image know about its id.
+// Produce is authorized by the name of the topic that receives the records, even if the
+// connection's cache or the image is stale.
 func TestProduceByIDNeedsThePermissionOfTheTopic(t *testing.T) {
 	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
 	d := metadata.NewDelta(metadata.NewImage("cluster"))

@@ -3,7 +3,7 @@ package broker
 import "testing"
 
 // A topic that is created on demand gets the controller's defaults, unless this broker has configured its own.
-func TestNewTopicsDefaults(t *testing.T) {
+func TestAutoCreatedTopicsUseConfiguredDefaults(t *testing.T) {
 	for _, c := range []struct {
 		props      map[string]string
 		partitions int32

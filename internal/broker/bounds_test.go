@@ -14,7 +14,7 @@ import (
 
 // A request that names the same thing many times is short, but its response would be large. So each thing is answered
 // once.
-func TestRepeatedNames(t *testing.T) {
+func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 3)
 	c := tb.dial()
@@ -55,7 +55,7 @@ func TestRepeatedNames(t *testing.T) {
 }
 
 // Errors quote names that are as long as the response allows. The response must still be readable.
-func TestLongErrorMessages(t *testing.T) {
+func TestLongErrorMessagesFitIntoTheResponse(t *testing.T) {
 	c := startBroker(t, nil).dial()
 	name := strings.Repeat("n", 1<<15-1)
 	req := kmsg.NewPtrDescribeConfigsRequest()
@@ -75,7 +75,7 @@ func TestLongErrorMessages(t *testing.T) {
 }
 
 // The time to answer a request with very many names must be proportional to their number.
-func TestManyNames(t *testing.T) {
+func TestManyNamesTakeLinearTime(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
 	before, _ := cpuTime() // the clock would also count other processes

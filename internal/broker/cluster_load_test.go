@@ -16,7 +16,7 @@ import (
 
 // Leaders change repeatedly while an idempotent producer and consumers work. No acknowledged record is lost, duplicated
 // or out of order. The race detector runs this test too.
-func TestLeaderChangesUnderLoad(t *testing.T) {
+func TestLeaderChangesUnderLoadLoseNoRecord(t *testing.T) {
 	c := startCluster(t, 3, 2*time.Second)
 	const partitions = 4
 	c.createTopic("t", partitions, 1, 2, 3)

@@ -241,7 +241,7 @@ func followerFetch(id, epoch int32, waitMs int32, topic string, offsets map[int3
 
 // A follower's session returns only changes. The follower does not have to name idle partitions again, and a new
 // request ends the long poll of the previous one.
-func TestFollowerSession(t *testing.T) {
+func TestFollowerSessionReturnsOnlyChanges(t *testing.T) {
 	tb := startBroker(t, nil)
 	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: topicID("t")},
 		&metadata.RegisterBrokerRecord{BrokerID: 2, BrokerEpoch: 5}}
@@ -318,7 +318,7 @@ func (tb *testBroker) waitParked(id int32) {
 }
 
 // Fetches are refused from a broker that has no replica of the partition, and from an older process of a broker.
-func TestRefusedFollowers(t *testing.T) {
+func TestUnknownAndStaleFollowersAreRefused(t *testing.T) {
 	tb := startLeader(t)
 	c := tb.dial()
 	for _, tc := range []struct {

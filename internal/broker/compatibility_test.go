@@ -88,7 +88,7 @@ func versions(lowest, highest int16) string {
 }
 
 // Each API has one row in a table, and each of its versions has a shape to check requests against.
-func TestTable(t *testing.T) {
+func TestTableHasOneCheckedRowPerAPI(t *testing.T) {
 	b, shapes := new(Broker), wire.NewShapes()
 	for _, apis := range [][]api{
 		append(b.apis(), b.quorumAPIs()...), append(b.apis(), new(controlPlane).apis()...), new(ControllerListener).apis(),

@@ -34,7 +34,7 @@ func (tb *testBroker) alive() {
 	}
 }
 
-func TestRandomBytes(t *testing.T) {
+func TestRandomBytesDoNotStopTheBroker(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
 	t.Logf("seed %d", kit.Seed())
@@ -55,7 +55,7 @@ func TestRandomBytes(t *testing.T) {
 	tb.alive()
 }
 
-func TestTruncatedFrames(t *testing.T) {
+func TestTruncatedFramesDoNotStopTheBroker(t *testing.T) {
 	tb := startBroker(t, nil)
 	whole := tb.dial().Encode(apiVersions(3))
 	for n := range len(whole) {
@@ -67,7 +67,7 @@ func TestTruncatedFrames(t *testing.T) {
 	tb.alive()
 }
 
-func TestApiVersions(t *testing.T) {
+func TestApiVersionsListsAPIsAndFeatures(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
 	for v := int16(0); v <= 4; v++ {
@@ -104,7 +104,7 @@ func TestApiVersions(t *testing.T) {
 }
 
 // A request that waits does not delay the handling of the next ones, and the responses keep the order of the requests.
-func TestPipelinedRequests(t *testing.T) {
+func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
 	c := tb.dial()
@@ -131,7 +131,7 @@ func TestPipelinedRequests(t *testing.T) {
 }
 
 // Many clients send pipelined requests at the same time, and each gets its responses in order.
-func TestManyPipelinedClients(t *testing.T) {
+func TestManyPipelinedClientsGetOrderedResponses(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 4)
 	var wg sync.WaitGroup
@@ -168,7 +168,7 @@ func TestManyPipelinedClients(t *testing.T) {
 
 // The broker stops reading from a client that does not read its responses, and finally disconnects it. Other clients
 // are served.
-func TestSlowReader(t *testing.T) {
+func TestSlowReaderIsDisconnected(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, map[string]string{"connections.max.idle.ms": "2000", "socket.send.buffer.bytes": "8192"})
 	tb.createTopic("t", 1)
@@ -193,7 +193,7 @@ func TestSlowReader(t *testing.T) {
 }
 
 // Idle connections are closed. A connection that waits for its response is not idle.
-func TestIdleConnections(t *testing.T) {
+func TestIdleConnectionsAreClosed(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, map[string]string{"connections.max.idle.ms": "1500"})
 	tb.createTopic("t", 1)

@@ -326,7 +326,7 @@ func TestBrokerListenerHasNoControllerRequests(t *testing.T) {
 	tb.alive()
 }
 
-func TestPrivateRequests(t *testing.T) {
+func TestPrivateRequestsAreServed(t *testing.T) {
 	h := startController(t)
 	c := h.dial()
 	if got := kit.Do[*secretResponse](c.Conn, &secretRequest{text: "hello"}).text; got != "got hello" {
@@ -350,7 +350,7 @@ func metadataFetch(version int16, offset int64, waitMs int32) *kmsg.FetchRequest
 	return req
 }
 
-func TestFetchMetadata(t *testing.T) {
+func TestFetchMetadataServesTheMetadataLog(t *testing.T) {
 	h := startController(t)
 	h.quorum.log, h.quorum.snapEnd = "--cdef", 2
 	c := h.dial()
@@ -486,7 +486,7 @@ func TestFetchMetadataWaits(t *testing.T) {
 	kit.Until(t, "no fetch waits", func() bool { return h.quorum.waiting.Load() == 0 })
 }
 
-func TestFetchSnapshot(t *testing.T) {
+func TestFetchSnapshotServesSnapshotChunks(t *testing.T) {
 	h := startController(t)
 	h.quorum.snapshot, h.quorum.snapEnd = "0123456789", 4
 	ask := func(change func(*kmsg.FetchSnapshotRequest, *kmsg.FetchSnapshotRequestTopicPartition)) *kmsg.FetchSnapshotResponse {
@@ -535,7 +535,7 @@ func TestFetchSnapshot(t *testing.T) {
 	}
 }
 
-func TestEnvelope(t *testing.T) {
+func TestEnvelopeReachesTheActiveController(t *testing.T) {
 	h := startController(t)
 	c := h.dial()
 	inner := kmsg.NewPtrCreateTopicsRequest()
@@ -589,7 +589,7 @@ func TestEnvelope(t *testing.T) {
 	}
 }
 
-func TestDescribeControllers(t *testing.T) {
+func TestDescribeControllersListsTheVoters(t *testing.T) {
 	h := startController(t)
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.Version, req.EndpointType = 2, 2
@@ -626,7 +626,7 @@ func (c *clusterController) mustLose(t *testing.T, ids ...int32) {
 	}
 }
 
-func TestEndedBrokerProcess(t *testing.T) {
+func TestEndedBrokerProcessIsReported(t *testing.T) {
 	h := startController(t)
 	h.register(1, 2, 3)
 	c, other := h.dial(), h.dial()
@@ -696,7 +696,7 @@ func TestOnlyRefusalProvesEnd(t *testing.T) {
 }
 
 // A controller that becomes active probes all brokers.
-func TestProbeBrokers(t *testing.T) {
+func TestNewControllerProbesBrokers(t *testing.T) {
 	h := startController(t)
 	var ids []int32
 	for id := range int32(3 * maxProbes) {

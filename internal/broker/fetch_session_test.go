@@ -55,7 +55,7 @@ func contents(t *testing.T, resp *kmsg.FetchResponse) string {
 }
 
 // The life of a session, with and without topic ids.
-func TestFetchSession(t *testing.T) {
+func TestFetchSessionSendsOnlyChanges(t *testing.T) {
 	for _, v := range []int16{7, 12, 13, 18} {
 		t.Run(fmt.Sprint("version ", v), func(t *testing.T) {
 			tb := startBroker(t, nil)

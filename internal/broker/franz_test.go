@@ -13,7 +13,7 @@ import (
 )
 
 // A current client produces with each codec and idempotence, and consumes in sessions with topic ids.
-func TestFranzGo(t *testing.T) {
+func TestFranzGoProducesAndConsumes(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 3)
 	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)

@@ -10,7 +10,7 @@ import (
 	"gregor/test/kit"
 )
 
-func TestGroupLocks(t *testing.T) {
+func TestGroupLocksAreExclusiveAndFair(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		var locks groupLocks
 		unlock := locks.lock(t.Context(), "g")

@@ -59,7 +59,7 @@ func TestEveryVersionProducesAndFetches(t *testing.T) {
 	}
 }
 
-func TestProduceErrors(t *testing.T) {
+func TestInvalidProduceRequestsAreRefused(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
 	tb.createTopic("small", 1, "max.message.bytes", "200")
@@ -158,7 +158,7 @@ func TestProduceToSeveralPartitions(t *testing.T) {
 }
 
 // A request with acks=0 gets no response. An error closes the connection, so that the client looks for the leader.
-func TestAcksZero(t *testing.T) {
+func TestAcksZeroGetsNoResponse(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
 	c := tb.dial()
@@ -170,7 +170,7 @@ func TestAcksZero(t *testing.T) {
 	c.Ended()
 }
 
-func TestLogAppendTime(t *testing.T) {
+func TestLogAppendTimeIsReturned(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1, "message.timestamp.type", "LogAppendTime")
 	before := time.Now().UnixMilli()
@@ -180,7 +180,7 @@ func TestLogAppendTime(t *testing.T) {
 	}
 }
 
-func TestIdempotentProducer(t *testing.T) {
+func TestIdempotentProducerSequencesAreChecked(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
 	c := tb.dial()
@@ -220,7 +220,7 @@ func TestIdempotentProducer(t *testing.T) {
 	}
 }
 
-func TestFetchLimits(t *testing.T) {
+func TestFetchRespectsSizeLimits(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 3)
 	c := tb.dial()
@@ -260,7 +260,7 @@ func TestFetchLimits(t *testing.T) {
 	}
 }
 
-func TestFetchErrors(t *testing.T) {
+func TestInvalidFetchesAreRefused(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
 	tb.createTopic("zstd", 1, "compression.type", "zstd")
@@ -315,7 +315,7 @@ func TestFetchErrors(t *testing.T) {
 }
 
 // A long poll ends when there are enough bytes, or at its deadline.
-func TestLongPoll(t *testing.T) {
+func TestLongPollEndsWithEnoughBytesOrAtItsDeadline(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 2)
 	consumer, producer := tb.dial(), tb.dial()
@@ -384,7 +384,7 @@ func TestLongPollsLeaveNoWaiters(t *testing.T) {
 	kit.Until(t, "no waiter is left", func() bool { return p.Waiters() == 0 })
 }
 
-func TestListOffsets(t *testing.T) {
+func TestListOffsetsFindsOffsetsByTimestamp(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
 	c := tb.dial()
@@ -495,7 +495,7 @@ func TestDeleteRecordsAndLeaderEpochs(t *testing.T) {
 	}
 }
 
-func TestInitProducerID(t *testing.T) {
+func TestInitProducerIDAssignsIDs(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
 	ask := func(version int16, transactional *string) *kmsg.InitProducerIDResponse {

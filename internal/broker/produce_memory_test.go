@@ -93,7 +93,7 @@ func TestProduceAllocatesNothing(t *testing.T) {
 }
 
 // A reused request contains nothing of an earlier response.
-func TestReusedRequests(t *testing.T) {
+func TestReusedRequestsKeepNoOldState(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 2)
 	c := tb.dial()

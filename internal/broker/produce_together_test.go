@@ -25,8 +25,9 @@ func (tb *testBroker) atOnce(reqs ...kmsg.Request) (answers []kmsg.Response) {
 	return answers
 }
 
-// Requests that arrive at once have the answers, and leave the log, of the same requests one by one.
-func TestTogetherAsAlone(t *testing.T) {
+// Requests that arrive together produce the same responses and the same log as when they are sent
+// one by one.
+func TestJoinedAppendsEqualSingleAppends(t *testing.T) {
 	tb := startBroker(t, nil)
 	for round, seed := range slices.Collect(kit.Seeds(kit.Size(8, 40), 721690211636, 721690211637)) {
 		requests := func(topic string) (list []kmsg.Request) {

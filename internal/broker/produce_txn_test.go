@@ -153,7 +153,7 @@ func TestClientDisconnectsWhileItsBatchIsVerified(t *testing.T) {
 
 // A read_committed consumer sees only finished transactions, gets a list of the aborted ones, and is woken by the
 // marker.
-func TestReadCommitted(t *testing.T) {
+func TestReadCommittedSeesOnlyFinishedTransactions(t *testing.T) {
 	tb, questions := startTransactional(t)
 	c := tb.dial()
 	produce := func(producer int64, value string) {

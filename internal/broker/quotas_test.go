@@ -40,7 +40,7 @@ func takesAtLeast(t *testing.T, c *client, began time.Time, least time.Duration)
 	}
 }
 
-func TestProducerQuota(t *testing.T) {
+func TestProducerQuotaThrottlesProducers(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
@@ -75,7 +75,7 @@ func TestProducerQuota(t *testing.T) {
 }
 
 // A consumer above its quota gets no records, but the time to wait. Then it gets what it asked for, within its session too.
-func TestConsumerQuota(t *testing.T) {
+func TestConsumerQuotaDelaysRecords(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
@@ -136,7 +136,7 @@ func TestConsumerQuotaBelowBatch(t *testing.T) {
 }
 
 // A follower's Fetch is free, and so is a request between nodes. Other requests count by the time that they take.
-func TestRequestQuota(t *testing.T) {
+func TestRequestQuotaExemptsOtherNodes(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)

@@ -54,7 +54,7 @@ func searchFor(q *searchQueue, partitions int, timeout time.Duration) <-chan sea
 }
 
 // Two workers serve two requests in turns, and refuse a third. A request that times out keeps what was found.
-func TestSearchQueue(t *testing.T) {
+func TestSearchQueueIsFairAndBounded(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		q := &searchQueue{limits: func() (int, int) { return 2, 2 }}
 		q.start = func(f func()) bool {

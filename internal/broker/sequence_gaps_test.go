@@ -29,7 +29,7 @@ func sequenced(epoch int16, sequence int32, values ...string) record.Batch {
 	return b.Build()
 }
 
-func TestBatchAfterARefusedOne(t *testing.T) {
+func TestBatchAfterARefusedOneGetsTheSameError(t *testing.T) {
 	part, other := ident.PartitionKey{Topic: "t"}, ident.PartitionKey{Topic: "t", Partition: 1}
 	for _, c := range []struct {
 		name       string
@@ -183,7 +183,7 @@ func (p *pipeline) oneByOne() {
 
 // Whatever is refused in a pipeline, every batch is written once and in order, and the producer never gets
 // OUT_OF_ORDER_SEQUENCE_NUMBER.
-func TestPipelinedProducers(t *testing.T) {
+func TestPipelinedProducersWriteEachBatchOnce(t *testing.T) {
 	for name, send := range map[string]func(*pipeline){"librdkafka": (*pipeline).drains, "java": (*pipeline).oneByOne} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range kit.Seeds(kit.Size(25, 200)) {

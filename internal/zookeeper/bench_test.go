@@ -36,7 +36,7 @@ func benchStop(b *testing.B, s *Server) {
 	}
 }
 
-// drive sends n requests of each client, so many of which wait for their answers at a time.
+// drive sends n requests from each client, with a bounded number of them in flight.
 func drive(b *testing.B, s *Server, clients, window, n int, request func(client, i int) proto.Request) {
 	var wg sync.WaitGroup
 	for c := range clients {

@@ -26,7 +26,7 @@ func parseWith(text, options string) (*Config, error) {
 	return parse(props, kafkaOpts(options))
 }
 
-// TestProtectionIsNotDropped: a setting that asks for protection and would have no effect stops the start. Others do not.
+// A setting that asks for protection and would have no effect stops the start. Others do not.
 func TestProtectionIsNotDropped(t *testing.T) {
 	for _, c := range []struct{ text, options, want string }{
 		{"sessionRequireClientSASLAuth=yes", "", "must be true or false"},
@@ -51,8 +51,8 @@ func TestProtectionIsNotDropped(t *testing.T) {
 	}
 }
 
-// TestSystemProperties: settings count in each of Java's variables, also those without the prefix and with blanks.
-func TestSystemProperties(t *testing.T) {
+// Settings count in each of Java's variables, also those without the prefix and with blanks.
+func TestSystemPropertiesConfigureTheServer(t *testing.T) {
 	c, err := parse(map[string]string{"dataDir": "/a", "clientPort": "1", "requireClientAuthScheme": "digest"}, jvm.Read(jvm.ZooKeeperServer, func(name string) string {
 		return map[string]string{
 			"SERVER_JVMFLAGS":   "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=x509",
@@ -67,8 +67,8 @@ func TestSystemProperties(t *testing.T) {
 	}
 }
 
-// TestRevocation: with ssl.crl or ssl.ocsp, a peer whose certificate cannot be checked stays out, on either side.
-func TestRevocation(t *testing.T) {
+// With ssl.crl or ssl.ocsp, a peer whose certificate cannot be checked stays out, on either side.
+func TestUnknownRevocationStatusIsRefused(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	keys := ca.Issue("app", tomorrow())
 	unchecked := secureServer(t, ca)
@@ -91,8 +91,8 @@ func TestRevocation(t *testing.T) {
 	}
 }
 
-// TestClientProperties: a client takes its TLS from ZooKeeper's system properties, and refuses what it cannot follow.
-func TestClientProperties(t *testing.T) {
+// A client takes its TLS from ZooKeeper's system properties, and refuses what it cannot follow.
+func TestClientPropertiesConfigureTLS(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca)
 	tls := fmt.Sprintf("-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=%s -Dzookeeper.ssl.keyStore.location=%s ", ca.File, ca.Issue("app", tomorrow()))
@@ -132,8 +132,8 @@ func TestClientProperties(t *testing.T) {
 	}
 }
 
-// TestMaxCnxns: the server closes the connections above its limit.
-func TestMaxCnxns(t *testing.T) {
+// The server closes the connections above its limit.
+func TestMaxCnxnsLimitsConnections(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.MaxCnxns = 1 })
 	if _, err := connect(t, ts.Addr(), &secure.Dialer{}); err != nil {
 		t.Fatal(err)

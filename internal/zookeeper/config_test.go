@@ -42,7 +42,7 @@ clientPort=2181
 #autopurge.snapRetainCount=3
 `
 
-func TestParseConfig(t *testing.T) {
+func TestParseConfigReadsStockFiles(t *testing.T) {
 	c, err := parseText(t, kafkaProperties)
 	if err != nil || len(c.Warnings) != 0 || c.DataDir != "/tmp/zookeeper" || c.DataLogDir != "/tmp/zookeeper" || c.ClientPort != 2181 || c.MaxClientCnxns != 0 ||
 		c.TickTime != 3*time.Second || c.MinSessionTimeout != 6*time.Second || c.MaxSessionTimeout != time.Minute {
@@ -87,8 +87,7 @@ server.1=localhost:2888:3888
 	}
 }
 
-// TestWarnings names what has no effect, and what was corrected.
-func TestWarnings(t *testing.T) {
+func TestWarningsNameIgnoredAndCorrectedSettings(t *testing.T) {
 	c, err := parseText(t, "dataDir=data\nclientPort=2181\nfoo.bar=1\nmetricsProvider.maxQueueSize=5\nautopurge.snapRetainCount=1\nsnapCount=1\nsnapshot.compression.method=lzo\n")
 	if err != nil {
 		t.Fatal(err)
@@ -104,7 +103,7 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-func TestBadConfig(t *testing.T) {
+func TestBadConfigIsRefused(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"clientPort=2181", "dataDir is not set"},
 		{"dataDir=/a", "clientPort is not set"},
@@ -128,8 +127,9 @@ func TestBadConfig(t *testing.T) {
 	}
 }
 
-// TestSecureConfig has the settings of guides to TLS and SASL. Those in KAFKA_OPTS count where the file has none.
-func TestSecureConfig(t *testing.T) {
+// The settings come from common guides to TLS and SASL. KAFKA_OPTS supplies the settings that the
+// file lacks.
+func TestSecureConfigIsParsed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "zookeeper.properties")
 	text := "dataDir=/a\nclientPort=2181\nsecureClientPort=2182\nserverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n" +
 		"authProvider.x509=" + x509Provider + "\nauthProvider.sasl=" + saslProvider + "\nssl.keyStore.location=/a/keys.jks\nssl.keyStore.password=secret\n" +
@@ -152,8 +152,8 @@ func TestSecureConfig(t *testing.T) {
 	}
 }
 
-// TestBadSecureConfig: the file can be read, but such a server does not start.
-func TestBadSecureConfig(t *testing.T) {
+// The file can be read, but such a server does not start.
+func TestBadSecureConfigPreventsTheStart(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "jaas.conf")
 	if err := os.WriteFile(empty, []byte("KafkaServer { };"), 0o600); err != nil {
 		t.Fatal(err)
@@ -188,8 +188,7 @@ func TestBadSecureConfig(t *testing.T) {
 	}
 }
 
-// TestEditors: the file as editors and Windows save it means the same.
-func TestEditors(t *testing.T) {
+func TestConfigIsReadHoweverAnEditorSavesIt(t *testing.T) {
 	want, err := parseText(t, kafkaProperties)
 	if err != nil {
 		t.Fatal(err)

@@ -16,8 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestKill ends the server under load, again and again, by turns alone and with the power: nothing that was acknowledged is lost.
-func TestKill(t *testing.T) {
+// The server is killed repeatedly under load, alternately with and without a power failure.
+func TestKillLosesNoAcknowledgedWrite(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.SnapCount = 300 })
 	var mu sync.Mutex
 	acked := map[string]string{}
@@ -88,8 +88,8 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// TestFullDisk ends the server with a clear message, and nothing that was acknowledged is lost.
-func TestFullDisk(t *testing.T) {
+// TestFullDiskStopsTheServer ends the server with a clear message, and nothing that was acknowledged is lost.
+func TestFullDiskStopsTheServer(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(60000)
 	p.must(create("/a", "1"))
@@ -118,8 +118,8 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestNothingLeavesBeforeTheDisk holds an fsync up: neither the answer, nor an event, nor what another client reads of
-// the change comes before it ends.
+// While an fsync is blocked, the server sends neither the reply, nor a watch event, nor the changed
+// data to another client.
 func TestNothingLeavesBeforeTheDisk(t *testing.T) {
 	ts := newServer(t)
 	if err := ts.stop(); err != nil {
@@ -211,9 +211,9 @@ var register = porcupine.Model{
 	Equal: func(a, b any) bool { return a == b },
 }
 
-// TestLinearizable has clients read and write the same nodes while the server is killed and the power fails now and then, and looks whether there
-// is one order of all that explains what each was told.
-func TestLinearizable(t *testing.T) {
+// Clients read and write the same nodes while the server is killed and the power fails. One
+// sequential order of all operations must explain every reply.
+func TestHistoryWithCrashesIsLinearizable(t *testing.T) {
 	const nodes, clients, rounds = 3, 5, 4
 	ts := newServer(t, func(c *Config) { c.SnapCount = 50 })
 	ts.slow.Store(true)

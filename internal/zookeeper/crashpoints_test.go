@@ -18,9 +18,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestEveryChangeOfTheDisk cuts the power at every change of the disk of a server that is written to, takes snapshots and
-// purges: what it acknowledged is there afterwards, and the tree is what the log says, to the digest.
-func TestEveryChangeOfTheDisk(t *testing.T) {
+// The power fails at each disk operation in turn, during writes, snapshots and purges. All
+// acknowledged changes must survive, and the tree must match the digests in the log.
+func TestPowerFailureAtAnyPointLosesNothing(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	total := crashAt(t, -1, nil)
 	if total < 70 {
@@ -35,8 +35,8 @@ func TestEveryChangeOfTheDisk(t *testing.T) {
 	}
 }
 
-// killAt kills the server at a change of the disk, lets another one start on what it wrote, and cuts the power then: what
-// clients have seen of the second is there with the third.
+// killAt kills the server at a disk operation, starts a second server on its files, and then cuts
+// the power. A third server must have all data that clients read from the second.
 func killAt(t *testing.T, n int) {
 	t.Helper()
 	ts := &testServer{t: t, cfg: testConfig(), logs: &kit.Buffer{}}

@@ -108,7 +108,7 @@ func (ts *testServer) kill() {
 	ts.start()
 }
 
-// client is one of go-zookeeper's.
+// client returns a go-zookeeper client for the server.
 func (ts *testServer) client(timeout time.Duration) *zk.Conn {
 	ts.t.Helper()
 	c, events, err := zk.Connect([]string{ts.Addr().String()}, timeout, zk.WithLogger(quiet{}), zk.WithLogInfo(false))

@@ -17,8 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestPipelining sends a thousand requests before it reads an answer.
-func TestPipelining(t *testing.T) {
+// TestPipelinedRequestsAreAnswered sends a thousand requests before it reads an answer.
+func TestPipelinedRequestsAreAnswered(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(20000)
 	const n = 1000
@@ -41,8 +41,8 @@ func TestPipelining(t *testing.T) {
 	}
 }
 
-// TestWatchOrder has the event before the answer to whoever made the change, and before anything that shows it.
-func TestWatchOrder(t *testing.T) {
+// A watch event precedes the reply to the change, and every reply that shows the change.
+func TestWatchEventPrecedesTheChangedData(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(20000)
 	p.must(create("/w", ""))
@@ -65,8 +65,7 @@ func TestWatchOrder(t *testing.T) {
 	}
 }
 
-// TestClient is what a client library sees.
-func TestClient(t *testing.T) {
+func TestClientLibraryWorks(t *testing.T) {
 	ts := newServer(t)
 	c, other := ts.client(20*time.Second), ts.client(20*time.Second)
 	acl := zk.WorldACL(zk.PermAll)
@@ -117,8 +116,8 @@ func TestClient(t *testing.T) {
 	})
 }
 
-// TestManySessions opens sessions by the thousand, each with an ephemeral node, and ends them all.
-func TestManySessions(t *testing.T) {
+// TestManySessionsOpenAndClose opens sessions by the thousand, each with an ephemeral node, and ends them all.
+func TestManySessionsOpenAndClose(t *testing.T) {
 	n := kit.Size(200, 2000)
 	ts := newServer(t)
 	var all []*peer
@@ -148,8 +147,8 @@ func TestManySessions(t *testing.T) {
 	}
 }
 
-// TestManyWatches sets a hundred thousand watches, fires them all, and has another client served meanwhile.
-func TestManyWatches(t *testing.T) {
+// TestManyWatchesDoNotBlockOtherClients sets a hundred thousand watches, fires them all, and has another client served meanwhile.
+func TestManyWatchesDoNotBlockOtherClients(t *testing.T) {
 	clients, each := 10, kit.Size(500, 10_000)
 	ts := newServer(t)
 	maker := ts.session(60000)
@@ -205,8 +204,8 @@ func TestManyWatches(t *testing.T) {
 	}
 }
 
-// TestSlowReader has a client that asks for much more than it reads: the server keeps little for it, and serves others.
-func TestSlowReader(t *testing.T) {
+// TestSlowReaderUsesBoundedMemory has a client that asks for much more than it reads: the server keeps little for it, and serves others.
+func TestSlowReaderUsesBoundedMemory(t *testing.T) {
 	ts := newServer(t)
 	other := ts.session(60000)
 	other.must(create("/big", strings.Repeat("x", 500_000)))
@@ -234,8 +233,8 @@ func TestSlowReader(t *testing.T) {
 	}
 }
 
-// TestDeafWatcher ends the connection of a client that lets its watch events pile up.
-func TestDeafWatcher(t *testing.T) {
+// TestWatcherThatDoesNotReadIsDisconnected ends the connection of a client that lets its watch events pile up.
+func TestWatcherThatDoesNotReadIsDisconnected(t *testing.T) {
 	ts := newServer(t)
 	deaf := ts.session(60000)
 	_ = deaf.Conn.(*net.TCPConn).SetReadBuffer(4096)
@@ -263,8 +262,7 @@ func TestDeafWatcher(t *testing.T) {
 	}
 }
 
-// TestHostileFrames sends what no client sends. Each time its connection alone ends.
-func TestHostileFrames(t *testing.T) {
+func TestMalformedFrameClosesOnlyItsConnection(t *testing.T) {
 	ts := newServer(t)
 	good := ts.session(60000)
 	frame := func(n int, b string) []byte { return append(binary.BigEndian.AppendUint32(nil, uint32(n)), b...) }
@@ -321,8 +319,8 @@ func TestHostileFrames(t *testing.T) {
 	kit.Until(t, "no request waits", func() bool { return ts.limiter.waiting() == 0 }) // a request counts until after its answer is sent
 }
 
-// TestConnectionsOfOneAddress refuses more connections than are allowed, and takes new ones when old ones end.
-func TestConnectionsOfOneAddress(t *testing.T) {
+// TestConnectionsOfOneAddressAreLimited refuses more connections than are allowed, and takes new ones when old ones end.
+func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.MaxClientCnxns = 3 })
 	var all []*peer
 	for range 3 {
@@ -334,8 +332,8 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 	ts.session(60000).must(create("/a", ""))
 }
 
-// TestGlobalLimit holds readers back while many requests wait, and lets each client come in with one.
-func TestGlobalLimit(t *testing.T) {
+// Readers block while too many requests are unanswered, but every connection may have one request.
+func TestGlobalLimitBlocksReaders(t *testing.T) {
 	g := newRequestLimiter(32, 1000)
 	a, b := newConnLimit(), newConnLimit()
 	for range 16 {

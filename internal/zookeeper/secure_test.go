@@ -101,8 +101,8 @@ func (c *told) Read(b []byte) (int, error) {
 
 func scheme(s, id string, perms int32) zk.ACL { return zk.ACL{Perms: perms, Scheme: s, ID: id} }
 
-// TestCertificates: a client with a certificate is who its subject says, and owns what it creates.
-func TestCertificates(t *testing.T) {
+// A client with a certificate is who its subject says, and owns what it creates.
+func TestCertificatesIdentifyClients(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca)
 	app, err := connect(t, ts.SecureAddr(), tlsDialer(t, ca.File, ca.Issue("app", tomorrow())))
@@ -134,8 +134,8 @@ func TestCertificates(t *testing.T) {
 	}
 }
 
-// TestBadTLSClients: clients that cannot connect with TLS are told why, and do not disturb others.
-func TestBadTLSClients(t *testing.T) {
+// Clients that cannot connect with TLS are told why, and do not disturb others.
+func TestBadTLSClientsAreToldWhy(t *testing.T) {
 	t.Parallel()
 	ca, foreign := kit.NewAuthority(t), kit.NewAuthority(t)
 	ts := secureServer(t, ca, func(c *Config) { c.Secure.FirstByte = 3 * time.Second })
@@ -177,8 +177,8 @@ func TestBadTLSClients(t *testing.T) {
 	}
 }
 
-// TestPortUnification: one port serves clients with TLS and without, and four-letter words.
-func TestPortUnification(t *testing.T) {
+// One port serves clients with TLS and without, and four-letter words.
+func TestPortUnificationServesTLSAndPlaintext(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca, func(c *Config) { c.Secure.Listen, c.Secure.Address, c.Secure.Unified = false, "", true })
 	if ts.SecureAddr() != nil {
@@ -196,7 +196,7 @@ func TestPortUnification(t *testing.T) {
 }
 
 // A server without clientPort serves clients with TLS, and has no other port.
-func TestOnlySecurePort(t *testing.T) {
+func TestOnlySecurePortIsOpened(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca, func(c *Config) { c.Secure.Only = true; c.Secure.SSL["ssl.clientAuth"] = "none" })
 	if _, err := connect(t, ts.Addr(), tlsDialer(t, ca.File, "")); err != nil {
@@ -207,8 +207,8 @@ func TestOnlySecurePort(t *testing.T) {
 	}
 }
 
-// TestRenewedStore: new connections use a store that was replaced.
-func TestRenewedStore(t *testing.T) {
+// New connections use a store that was replaced.
+func TestRenewedStoreIsUsed(t *testing.T) {
 	ca, next := kit.NewAuthority(t), kit.NewAuthority(t)
 	ts := secureServer(t, ca)
 	app := ca.Issue("app", tomorrow())
@@ -228,7 +228,7 @@ func TestRenewedStore(t *testing.T) {
 	})
 }
 
-func TestLogin(t *testing.T) {
+func TestLoginIdentifiesAClient(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca)
 	as := func(user, password string) *secure.Dialer {
@@ -263,8 +263,8 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// TestRequiredLogin: a server that wants logins serves nobody else.
-func TestRequiredLogin(t *testing.T) {
+// A server that wants logins serves nobody else.
+func TestRequiredLoginRefusesAnonymousClients(t *testing.T) {
 	ts := secureServer(t, kit.NewAuthority(t), func(c *Config) { c.Secure.RequiredSchemes = []string{"sasl"} })
 	if _, _, err := ts.client(time.Minute).Get("/"); err == nil {
 		t.Error("a client without a login may read")

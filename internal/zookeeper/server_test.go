@@ -16,8 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestInUse refuses a second server on the same port or directory, and says who is there.
-func TestInUse(t *testing.T) {
+// TestUsedPortOrDirectoryIsRefused refuses a second server on the same port or directory, and says who is there.
+func TestUsedPortOrDirectoryIsRefused(t *testing.T) {
 	c := testConfig()
 	c.DataDir = t.TempDir()
 	a, err := Start(t.Context(), c, nil)
@@ -53,9 +53,9 @@ func TestInUse(t *testing.T) {
 	}
 }
 
-// TestSnapshots writes so much that snapshots are taken and old files purged, while clients go on; a start reads the
+// TestSnapshotsAreTakenAndPurged writes so much that snapshots are taken and old files purged, while clients go on; a start reads the
 // last one.
-func TestSnapshots(t *testing.T) {
+func TestSnapshotsAreTakenAndPurged(t *testing.T) {
 	for _, gzip := range []bool{false, true} {
 		ts := newServer(t, func(c *Config) {
 			c.SnapCount, c.PurgeInterval, c.SnapshotGzip = 200, 10*time.Millisecond, gzip
@@ -118,8 +118,8 @@ func (ts *testServer) files(dir string) (names []string) {
 	return names
 }
 
-// TestContainers deletes containers when they are empty, and nodes whose time is over.
-func TestContainers(t *testing.T) {
+// TestContainersAndTTLNodesExpire deletes containers when they are empty, and nodes whose time is over.
+func TestContainersAndTTLNodesExpire(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.ContainerInterval = 20 * time.Millisecond })
 	p := ts.session(60000)
 	container := create("/c", "")
@@ -146,8 +146,8 @@ func TestContainers(t *testing.T) {
 	}
 }
 
-// TestMissingLog refuses a directory that a transaction is missing from.
-func TestMissingLog(t *testing.T) {
+// TestMissingLogPreventsTheStart refuses a directory that a transaction is missing from.
+func TestMissingLogPreventsTheStart(t *testing.T) {
 	ts := newServer(t)
 	for range 3 {
 		ts.session(60000).must(create(fmt.Sprintf("/n%d", time.Now().UnixNano()), ""))
@@ -165,9 +165,9 @@ func TestMissingLog(t *testing.T) {
 	}
 }
 
-// TestApachesFiles opens a directory that Apache ZooKeeper 3.8.4 wrote: a snapshot, and a log behind it, whose digests
+// TestApachesFilesAreLoaded opens a directory that Apache ZooKeeper 3.8.4 wrote: a snapshot, and a log behind it, whose digests
 // it compares.
-func TestApachesFiles(t *testing.T) {
+func TestApachesFilesAreLoaded(t *testing.T) {
 	c := testConfig()
 	c.DataDir = t.TempDir()
 	if err := os.CopyFS(c.DataDir, os.DirFS("testdata/apache-3.8.4")); err != nil {
@@ -191,8 +191,8 @@ func TestApachesFiles(t *testing.T) {
 	}
 }
 
-// TestLargeThings has paths and data larger than is common, which a restart must read from a snapshot and from the log.
-func TestLargeThings(t *testing.T) {
+// TestLargeNodesSurviveARestart has paths and data larger than is common, which a restart must read from a snapshot and from the log.
+func TestLargeNodesSurviveARestart(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.MaxBufferBytes, c.SnapCount = 8<<20, 4 })
 	p := ts.session(60000)
 	paths := []string{"/" + strings.Repeat("p", 3<<20), "/big", "/empty"}

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestPassword has a password that Apache ZooKeeper 3.8.4 gave.
-func TestPassword(t *testing.T) {
+// TestPasswordMatchesApaches has a password that Apache ZooKeeper 3.8.4 gave.
+func TestPasswordMatchesApaches(t *testing.T) {
 	if got := hex.EncodeToString(password(72059191144415236)); got != "e77b9fa10c0f53ca463b7cbf0425c7a4" {
 		t.Error(got)
 	}
@@ -20,7 +20,7 @@ func TestPassword(t *testing.T) {
 	}
 }
 
-func TestHandshake(t *testing.T) {
+func TestHandshakeValidatesTheSession(t *testing.T) {
 	ts := newServer(t)
 	a := ts.session(5000)
 	if a.timeoutMs != 5000 || len(a.password) != 16 {
@@ -82,8 +82,7 @@ func TestSessionMoves(t *testing.T) {
 	}
 }
 
-// TestExpiry lets sessions end that are not heard of, and live those that only ping.
-func TestExpiry(t *testing.T) {
+func TestOnlySilentSessionsExpire(t *testing.T) {
 	t.Parallel()
 	ts := newServer(t)
 	silent := ts.session(2000)
@@ -109,9 +108,9 @@ func TestExpiry(t *testing.T) {
 	pinging.must(exists("/pinging", false))
 }
 
-// TestSessionsLiveOn goes on with a session after restarts, clean and not, and lets another one end that nobody goes on
-// with.
-func TestSessionsLiveOn(t *testing.T) {
+// A session can be resumed after clean and unclean restarts. A session that no client resumes
+// expires.
+func TestSessionsSurviveRestarts(t *testing.T) {
 	t.Parallel()
 	ts := newServer(t)
 	a := ts.session(60000)
@@ -139,7 +138,7 @@ func TestSessionsLiveOn(t *testing.T) {
 	}
 }
 
-func TestExpiryQueue(t *testing.T) {
+func TestExpiryQueueExtendsSessionsAfterAPause(t *testing.T) {
 	e := newExpiry(100, 0)
 	e.touch(1, 0, 250)
 	e.touch(2, 0, 250)

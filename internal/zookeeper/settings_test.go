@@ -51,8 +51,8 @@ func TestSettingsPage(t *testing.T) {
 	}
 }
 
-// TestSettings gives the server one setting of each kind at a time.
-func TestSettings(t *testing.T) {
+// TestSettingsHaveTheirListedEffect gives the server one setting of each kind at a time.
+func TestSettingsHaveTheirListedEffect(t *testing.T) {
 	r := &reader{props: map[string]string{"dataDir": "/a", "clientPort": "1"}, used: map[string]bool{}}
 	if _, err := r.parse(nil); err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ func TestSettings(t *testing.T) {
 				continue
 			}
 			if name == "server.*" {
-				continue // one is accepted, see TestBadConfig
+				continue // one is accepted, see TestBadConfigIsRefused
 			}
 			key := strings.Replace(name, "*", "x", 1)
 			for _, value := range []string{"x", s.off} {

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// TestStopIsShort: a stop does not save the tree, which takes seconds for a large one. The log has it.
+// A stop does not save the tree, which takes seconds for a large one. The log has it.
 func TestStopIsShort(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(60000)

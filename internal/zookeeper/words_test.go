@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestWords compares the answers with those of Apache ZooKeeper 3.8.4, but for figures that differ from run to run.
-func TestWords(t *testing.T) {
+// TestFourLetterWordsMatchApaches compares the answers with those of Apache ZooKeeper 3.8.4, but for figures that differ from run to run.
+func TestFourLetterWordsMatchApaches(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(60000)
 	p.must(create("/a", "hello"))
@@ -62,9 +62,9 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// TestWhitelist answers srvr alone unless the configuration names more. A client may end its half of the connection
+// TestWhitelistLimitsFourLetterWords answers srvr alone unless the configuration names more. A client may end its half of the connection
 // before it reads, as netcat does.
-func TestWhitelist(t *testing.T) {
+func TestWhitelistLimitsFourLetterWords(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.Whitelist = []string{"ruok"} })
 	for word, want := range map[string]string{"ruok\n": "imok", "stat": "stat is not executed because it is not in the whitelist.\n", "srvr": "Zookeeper version: "} {
 		p := ts.dial()

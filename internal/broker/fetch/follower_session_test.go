@@ -62,8 +62,8 @@ func TestSessionThatAFollowerHasLeftEnds(t *testing.T) {
 	})
 }
 
-// A follower of Apache Kafka names a partition again only if a request was without it. None is, if its pause after an error is over
-// before it builds the next one.
+// An Apache Kafka follower resends a partition only if an earlier request has omitted it. That does
+// not happen if the follower's backoff after an error ends before it builds its next request.
 func TestFollowerNeedNotRepeatItsPositionAfterAnError(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		replicas := []int32{1, testFollower}

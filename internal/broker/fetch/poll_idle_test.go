@@ -9,8 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A follower that allows an idle wait gets fewer empty responses, and no news later than without it.
-func TestIdleWait(t *testing.T) {
+// A follower that allows an idle wait gets fewer empty responses, and still learns of every change
+// as early.
+func TestIdleWaitDelaysNoChange(t *testing.T) {
 	const (
 		otherFollower = 3
 		maxWait       = 500 * time.Millisecond

@@ -18,7 +18,7 @@ import (
 // localStart is the first local offset of a partition that has a remote part.
 const localStart = 100
 
-// testTier has the remote records on their way until the test says otherwise.
+// testTier keeps its downloads pending until the test completes them.
 type testTier struct {
 	replica.Tier // for the methods that a fetch does not use
 
@@ -123,7 +123,7 @@ func (f *fixture) produce(partition int32) {
 }
 
 // Each case asks for remote records of partitions 0 and 1, and for local ones of partition 2. Something happens every 100 ms.
-func TestWaitForRemoteRecords(t *testing.T) {
+func TestRemoteFetchEndsAtTheRightTime(t *testing.T) {
 	const (
 		ms           = time.Millisecond
 		many         = 1 << 19

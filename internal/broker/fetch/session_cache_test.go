@@ -13,7 +13,7 @@ import (
 
 // The number of sessions is limited. A new session evicts one that was idle for long, or one that is small and old.
 // Otherwise the client gets none.
-func TestFetchSessionEviction(t *testing.T) {
+func TestFullCacheEvictsIdleOrSmallSessions(t *testing.T) {
 	now := time.Unix(1000, 0)
 	service := New(Options{SessionSlots: 2, Now: func() time.Time { return now }})
 	c := service.sessions

@@ -33,7 +33,7 @@ func gzipped(size int) []byte {
 	return b.Bytes()
 }
 
-func TestOneClient(t *testing.T) {
+func TestClientSubscribesAndPushes(t *testing.T) {
 	r := subscribed(t, &Receiver{},
 		map[string]string{"metrics": "b,a", "interval.ms": "1000", "match": "client_id=app.*"},
 		map[string]string{"metrics": "a,c"},

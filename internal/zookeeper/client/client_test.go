@@ -108,7 +108,7 @@ func TestClientReconnects(t *testing.T) {
 }
 
 // A server that speaks something else, or nothing, is a lost connection, in bounded memory.
-func TestBadServer(t *testing.T) {
+func TestBadServerCausesConnectionLoss(t *testing.T) {
 	for name, answer := range map[string][]byte{
 		"length": {0xff, 0xff, 0xff, 0xff, 1, 2, 3},
 		"large":  {0x03, 0xff, 0xff, 0xff, 1, 2, 3},
@@ -144,7 +144,7 @@ func TestBadServer(t *testing.T) {
 	}
 }
 
-func TestCheckPath(t *testing.T) {
+func TestCheckPathUsesZooKeepersMessages(t *testing.T) {
 	for path, want := range map[string]string{
 		"/": "", "/a/b": "", "/a.b": "", "/..a": "", "/a..": "", "/...": "", "/ä/€": "",
 		"": "Path length must be > 0", "a": "Path must start with / character", "/a/": "Path must not end with / character",

@@ -53,7 +53,7 @@ func requests() []Request {
 	}
 }
 
-func TestRequests(t *testing.T) {
+func TestRequestsRoundTrip(t *testing.T) {
 	for _, r := range requests() {
 		b := r.Append(nil)
 		got, err := DecodeRequest(r.Op(), b)
@@ -76,8 +76,7 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-// TestHostileLengths holds that a length is believed only as far as bytes are there: nothing is allocated for it.
-func TestHostileLengths(t *testing.T) {
+func TestHostileLengthsAreRefused(t *testing.T) {
 	long := AppendInt32(nil, 1<<31-1)
 	negative := AppendInt32(nil, -2)
 	path := AppendString(nil, "/a")
@@ -114,8 +113,7 @@ func TestHostileLengths(t *testing.T) {
 	}
 }
 
-// TestMultiCreate is Op.Create: the mode decides what a create in a multi is.
-func TestMultiCreate(t *testing.T) {
+func TestModeDeterminesTheTypeOfACreateInAMulti(t *testing.T) {
 	for _, c := range []struct {
 		typ   Op
 		flags int32
@@ -155,7 +153,7 @@ func replies() map[Op][]Reply {
 	}
 }
 
-func TestReplies(t *testing.T) {
+func TestRepliesRoundTrip(t *testing.T) {
 	for op, all := range replies() {
 		for _, r := range all {
 			var b []byte
@@ -195,7 +193,7 @@ func txns() map[Op]Txn {
 	}
 }
 
-func TestTxns(t *testing.T) {
+func TestTxnsRoundTrip(t *testing.T) {
 	for op, txn := range txns() {
 		h := TxnHeader{Session: 1, Cxid: 2, Zxid: 3, TimeMs: 4, Type: op}
 		for _, digest := range []*TxnDigest{nil, {Version: 2, Tree: 1 << 63}} {
@@ -224,7 +222,7 @@ func TestTxns(t *testing.T) {
 	}
 }
 
-func TestConnect(t *testing.T) {
+func TestConnectMessagesRoundTrip(t *testing.T) {
 	for _, has := range []bool{false, true} {
 		req := ConnectRequest{LastZxidSeen: 1, TimeoutMs: 2, SessionID: 3, Password: []byte("0123456789abcdef"), ReadOnly: has, HasReadOnly: has}
 		b := req.Append(nil)
@@ -241,7 +239,7 @@ func TestConnect(t *testing.T) {
 	}
 }
 
-func TestSmallRecords(t *testing.T) {
+func TestSmallRecordsRoundTrip(t *testing.T) {
 	rh, ph, th := RequestHeader{-2, OpPing}, ReplyHeader{-1, 1 << 40, NoNode}, TxnHeader{1, 2, 3, 4, OpMulti}
 	ev := WatcherEvent{EventNodeDeleted, StateSyncConnected, "/a"}
 	ps := StatPersisted{Czxid: 1, Mzxid: 2, CtimeMs: 3, MtimeMs: 4, Version: 5, Cversion: 6, Aversion: 7, EphemeralOwner: -8, Pzxid: 9}
@@ -270,7 +268,7 @@ func TestSmallRecords(t *testing.T) {
 	}
 }
 
-func TestNames(t *testing.T) {
+func TestNamesMatchZooKeepers(t *testing.T) {
 	if s := OpSetWatches2.String() + " " + Op(23).String() + " " + EventNodeCreated.String(); s != "setWatches2 op23 NodeCreated" {
 		t.Error(s)
 	}
@@ -289,8 +287,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// TestDecodedDataAliases is what Decoder promises: no copy of data.
-func TestDecodedDataAliases(t *testing.T) {
+func TestDecodedDataAliasesTheInput(t *testing.T) {
 	b := (&SetDataRequest{Path: "/a", Data: []byte("xyz")}).Append(nil)
 	r, _ := DecodeRequest(OpSetData, b)
 	b[bytes.IndexByte(b, 'y')] = '!'

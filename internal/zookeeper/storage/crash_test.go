@@ -116,8 +116,8 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// TestDiskFails ends the storage at the first error: nothing is acknowledged afterwards, and whoever waits is told.
-func TestDiskFails(t *testing.T) {
+// TestDiskErrorStopsAcknowledgements ends the storage at the first error: nothing is acknowledged afterwards, and whoever waits is told.
+func TestDiskErrorStopsAcknowledgements(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpCreate, vfs.OpTruncate, vfs.OpSyncDir} {
 		t.Run(string(op), func(t *testing.T) {
 			f := newFixture(t)
@@ -148,7 +148,7 @@ func TestDiskFails(t *testing.T) {
 	}
 }
 
-func TestFullDisk(t *testing.T) {
+func TestFullDiskFailsTheStore(t *testing.T) {
 	f := newFixture(t)
 	f.opts.PreAllocBytes = 0
 	s, _ := f.open()
@@ -166,8 +166,9 @@ func TestFullDisk(t *testing.T) {
 	r.expect(t, texts(1, 2)...)
 }
 
-// TestSnapshotWaits does not let a snapshot be found before the transactions whose effects it may show are on disk.
-func TestSnapshotWaits(t *testing.T) {
+// A snapshot must not become visible before all transactions whose effects it may contain are on
+// disk.
+func TestSnapshotWaitsForTheLog(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
 	f.must(s.Close())

@@ -51,7 +51,7 @@ func FuzzOpen(f *testing.F) {
 		if err := disk.MkdirAll("/d/version-2"); err != nil {
 			t.Fatal(err)
 		}
-		// The checksum is put right, so that what is behind it is reached.
+		// Correct the checksum, so that the input reaches the code after the check.
 		sealed := append([]byte{}, snapshot...)
 		sums := adler32.New()
 		_, _ = sums.Write(sealed)

@@ -9,10 +9,10 @@ import (
 	"gregor/test/kit"
 )
 
-// TestKilledThenPower ends the process between the write and the sync of a transaction, or lets the sync fail. The next
+// TestLoadedTransactionsSurviveAPowerFailure ends the process between the write and the sync of a transaction, or lets the sync fail. The next
 // process finds the transaction and goes on behind it; then the power fails. Clients have seen the transaction, so it must be
 // there.
-func TestKilledThenPower(t *testing.T) {
+func TestLoadedTransactionsSurviveAPowerFailure(t *testing.T) {
 	for _, prealloc := range []int64{4096, 0} {
 		for name, end := range map[string]error{"killed": errPower, "sync failed": &vfs.LostSync{Err: errPower}} {
 			t.Run(fmt.Sprintf("%s, preAllocSize %d", name, prealloc), func(t *testing.T) {
@@ -49,8 +49,8 @@ func TestKilledThenPower(t *testing.T) {
 	}
 }
 
-// TestKilledEverywhereThenPower kills the process at every change of the disk, and the ones after it while they start. At last
-// one starts, and takes more or not; then the power fails.
+// The process is killed at each disk operation in turn, and its successors are killed while they
+// start. When a process finally runs, with or without further writes, the power fails.
 func TestKilledEverywhereThenPower(t *testing.T) {
 	f := newFixture(t)
 	fault, count := powerOff(f.disk, -1)

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-func TestReopen(t *testing.T) {
+func TestReopenLoadsWhatWasWritten(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
 	f.must(f.put(s, 1, 3))
@@ -35,8 +35,8 @@ func TestReopen(t *testing.T) {
 	}
 }
 
-// TestFormat spells out the bytes of a log, so that a change of the format cannot go unseen.
-func TestFormat(t *testing.T) {
+// TestLogFormatIsStable spells out the bytes of a log, so that a change of the format cannot go unseen.
+func TestLogFormatIsStable(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
 	f.must(f.put(s, 1, 1))
@@ -57,7 +57,7 @@ func TestFormat(t *testing.T) {
 	})
 }
 
-func TestTornTail(t *testing.T) {
+func TestTornTailIsDropped(t *testing.T) {
 	for name, tear := range map[string]func(b []byte) []byte{
 		"short":    func(b []byte) []byte { return b[:len(b)-1] },
 		"header":   func(b []byte) []byte { return b[:len(b)-40] },
@@ -86,8 +86,7 @@ func TestTornTail(t *testing.T) {
 	}
 }
 
-// TestDamage refuses a log whose broken place is not its end.
-func TestDamage(t *testing.T) {
+func TestDamageBeforeTheEndIsRefused(t *testing.T) {
 	first := fileHeaderBytes + len(appendEntry(nil, txn(1, "t1")))
 	for name, damage := range map[string]func(b []byte) []byte{
 		"body":   func(b []byte) []byte { b[first+40] ^= 1; return b },
@@ -114,7 +113,7 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-func TestMissingLog(t *testing.T) {
+func TestMissingLogIsRefused(t *testing.T) {
 	f := newFixture(t)
 	for z := int64(1); z < 10; z += 3 {
 		s, _ := f.open()
@@ -135,8 +134,8 @@ func TestMissingLog(t *testing.T) {
 	}
 }
 
-// TestEpochs takes the logs of a server that was in an ensemble: each new leader counts from 1 again.
-func TestEpochs(t *testing.T) {
+// TestZxidsOfANewEpochAreAccepted takes the logs of a server that was in an ensemble: each new leader counts from 1 again.
+func TestZxidsOfANewEpochAreAccepted(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
 	f.must(f.put(s, 1, 2))
@@ -153,8 +152,8 @@ func TestEpochs(t *testing.T) {
 	}
 }
 
-// TestBadSnapshot goes back to the snapshot before, and to the first transaction when there is none.
-func TestBadSnapshot(t *testing.T) {
+// TestBadSnapshotIsSkipped goes back to the snapshot before, and to the first transaction when there is none.
+func TestBadSnapshotIsSkipped(t *testing.T) {
 	for name, damage := range map[string]func(b []byte) []byte{
 		"empty":   func([]byte) []byte { return nil },
 		"cut":     func(b []byte) []byte { return b[:len(b)-30] },
@@ -194,7 +193,7 @@ func TestBadSnapshot(t *testing.T) {
 	}
 }
 
-func TestOldAndZippedSnapshots(t *testing.T) {
+func TestOldAndZippedSnapshotsAreLoaded(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Gzip = true
 	s, _ := f.open()
@@ -218,8 +217,7 @@ func TestOldAndZippedSnapshots(t *testing.T) {
 	}
 }
 
-// TestGroupCommit appends while a sync hangs: one more sync does for all that came meanwhile.
-func TestGroupCommit(t *testing.T) {
+func TestWaitingTransactionsShareOneSync(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
 	f.must(s.Close())
@@ -261,7 +259,7 @@ func TestGroupCommit(t *testing.T) {
 	r.expect(t, texts(1, 100)...)
 }
 
-func TestPurge(t *testing.T) {
+func TestPurgeKeepsWhatRecoveryNeeds(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
 	for z := int64(1); z <= 20; z += 4 {
@@ -280,7 +278,7 @@ func TestPurge(t *testing.T) {
 	r.expect(t)
 }
 
-func TestDirectories(t *testing.T) {
+func TestDirectoriesAreChecked(t *testing.T) {
 	f := newFixture(t)
 	f.opts.LogDir = "/l"
 	s, _ := f.open()
@@ -307,8 +305,8 @@ func TestDirectories(t *testing.T) {
 	f.must(s.Close())
 }
 
-// TestHugeLengths reads files whose lengths promise far more than there is.
-func TestHugeLengths(t *testing.T) {
+// TestHugeLengthsAllocateLittle reads files whose lengths promise far more than there is.
+func TestHugeLengthsAllocateLittle(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
 	f.must(f.put(s, 1, 1))

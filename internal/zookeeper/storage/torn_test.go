@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestTornBatch cuts the power while a batch is synced: each of its sectors is there or not.
-func TestTornBatch(t *testing.T) {
+// TestTornBatchIsDropped cuts the power while a batch is synced: each of its sectors is there or not.
+func TestTornBatchIsDropped(t *testing.T) {
 	gaps := 0
 	for seed := range kit.Seeds(200) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
@@ -60,8 +60,8 @@ func TestTornBatch(t *testing.T) {
 	}
 }
 
-// TestTornFirstBatch loses pages of a log whose first sync did not end, also the one with the file's header.
-func TestTornFirstBatch(t *testing.T) {
+// TestTornFirstBatchIsDropped loses pages of a log whose first sync did not end, also the one with the file's header.
+func TestTornFirstBatchIsDropped(t *testing.T) {
 	const page = 4096
 	for name, lost := range map[string][]int{"the first": {0}, "one in the middle": {2}, "several": {1, 3}, "all but the first": {1, 2, 3, 4, 5}} {
 		t.Run(name, func(t *testing.T) {
@@ -93,8 +93,8 @@ func TestTornFirstBatch(t *testing.T) {
 	}
 }
 
-// TestTornHead loses the sector in which a transaction begins some bytes before its end.
-func TestTornHead(t *testing.T) {
+// TestTornHeadIsDropped loses the sector in which a transaction begins some bytes before its end.
+func TestTornHeadIsDropped(t *testing.T) {
 	for lost := 1; lost < 60; lost++ {
 		f := newFixture(t)
 		s, _ := f.open()
@@ -117,9 +117,9 @@ func TestTornHead(t *testing.T) {
 	}
 }
 
-// TestMissingSector refuses what no power failure leaves: a sector that is missing in a log which another one follows, or
+// TestMissingSectorInSyncedDataIsDamage refuses what no power failure leaves: a sector that is missing in a log which another one follows, or
 // farther from the end than a batch is long.
-func TestMissingSector(t *testing.T) {
+func TestMissingSectorInSyncedDataIsDamage(t *testing.T) {
 	sector := func(b []byte) []byte { clear(b[sectorBytes : 2*sectorBytes]); return b }
 	t.Run("of an older log", func(t *testing.T) {
 		f := newFixture(t)

@@ -41,9 +41,9 @@ const apacheDid = `
 1 setData /a
 `
 
-// TestApachesLog decides the same requests and comes to the same transactions, byte for byte, with the same digests;
-// and what was decoded of them encodes to them again.
-func TestApachesLog(t *testing.T) {
+// The same requests yield the same transactions and digests as in Apache ZooKeeper, byte for byte.
+// Decoding and encoding Apache's transactions also reproduces them.
+func TestApachesLogIsReproduced(t *testing.T) {
 	file, err := os.ReadFile("testdata/apache-3.8.4.log.1")
 	if err != nil {
 		t.Fatal(err)
@@ -97,8 +97,7 @@ func TestApachesLog(t *testing.T) {
 	same(t, replayed, decided)
 }
 
-// TestDigestOfLargeData is the same sum, whichever way it is made.
-func TestDigestOfLargeData(t *testing.T) {
+func TestDigestOfLargeDataEqualsThePlainChecksum(t *testing.T) {
 	for _, size := range []int{0, 1, 4096, 4097, 1 << 20} {
 		tree := New(Options{})
 		n := &node{data: bytes.Repeat([]byte("data"), size)[:size], czxid: 1, mzxid: 2, pzxid: 3, ctimeMs: 4, mtimeMs: 5, version: 6, cversion: 7, aversion: 8, owner: 9}

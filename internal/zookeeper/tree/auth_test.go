@@ -21,14 +21,13 @@ func TestAuthenticateKeepsTheOldIDs(t *testing.T) {
 	}
 }
 
-// TestDigest is the example of ZooKeeper's documentation of ACLs.
-func TestDigest(t *testing.T) {
+func TestDigestMatchesZooKeepersExample(t *testing.T) {
 	if got := Digest("super:super"); got != "super:gG7s8t3oDEtIqF6DM9LlI/R+9Ss=" {
 		t.Error(got)
 	}
 }
 
-func TestIPExpressions(t *testing.T) {
+func TestIPExpressionsMatchAddresses(t *testing.T) {
 	for _, c := range []struct {
 		expr, addr string
 		valid, in  bool
@@ -60,8 +59,8 @@ func TestIPExpressions(t *testing.T) {
 	}
 }
 
-// TestLogins: who has logged in or shown a certificate may do what the ACLs of that name allow.
-func TestLogins(t *testing.T) {
+// Who has logged in or shown a certificate may do what the ACLs of that name allow.
+func TestLoginsGrantTheirACLs(t *testing.T) {
 	o := Options{SASL: true, X509: true, SuperUsers: []string{"root"}, SuperSubject: "CN=admin", AnySASLUser: "all"}
 	acl := func(scheme, id string) []proto.ACL {
 		return []proto.ACL{{Perms: proto.PermRead, ID: proto.ID{Scheme: scheme, ID: id}}}

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestChildren compares a large directory with a map, through growth and decline.
-func TestChildren(t *testing.T) {
+// TestChildrenBehaveLikeAMap compares a large directory with a map, through growth and decline.
+func TestChildrenBehaveLikeAMap(t *testing.T) {
 	for _, sequential := range []bool{false, true} {
 		t.Logf("seed %d", kit.Seed())
 		r := rand.New(rand.NewPCG(kit.Seed(), 2))

@@ -10,7 +10,7 @@ import (
 	"gregor/test/kit"
 )
 
-func TestNodeSize(t *testing.T) {
+func TestNodeSizeIs128Bytes(t *testing.T) {
 	if size := unsafe.Sizeof(node{}); size != 128 {
 		t.Errorf("a node takes %d bytes, want 128: the next size that Go allocates is 144", size)
 	}
@@ -23,8 +23,8 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestMemoryOfNodes bounds what many nodes of 100 bytes take.
-func TestMemoryOfNodes(t *testing.T) {
+// TestMemoryOfNodesIsBounded bounds what many nodes of 100 bytes take.
+func TestMemoryOfNodesIsBounded(t *testing.T) {
 	n := kit.Size(12_500, 100_000)
 	for _, c := range []struct {
 		name string
@@ -64,8 +64,8 @@ func TestMemoryOfNodes(t *testing.T) {
 	}
 }
 
-// TestMemoryOfWatches bounds what hundreds of thousands of watches take.
-func TestMemoryOfWatches(t *testing.T) {
+// TestMemoryOfWatchesIsBounded bounds what hundreds of thousands of watches take.
+func TestMemoryOfWatchesIsBounded(t *testing.T) {
 	for _, c := range []struct {
 		name            string
 		watchers, paths int

@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawPath draws from few names, so that operations meet.
+// drawPath returns a random path from a small set, so that operations conflict.
 func drawPath(t *rapid.T) string {
 	var b strings.Builder
 	for range rapid.IntRange(1, 3).Draw(t, "depth") {
@@ -152,7 +152,7 @@ func same(t interface {
 	}
 }
 
-// checkCounts finds again by walking what the tree keeps as figures.
+// checkCounts walks the tree to verify its counters.
 func checkCounts(t interface{ Fatalf(string, ...any) }, tree *Tree) {
 	var c Counts
 	var digest uint64
@@ -182,8 +182,8 @@ func checkCounts(t interface{ Fatalf(string, ...any) }, tree *Tree) {
 	}
 }
 
-// churn makes requests that create and delete the same few nodes over and over, so that a snapshot in the making meets
-// nodes in their second and third life.
+// churn creates and deletes the same few nodes repeatedly, so that a running snapshot encounters
+// recreated nodes.
 type churn struct {
 	*rand.Rand
 	*world
@@ -223,8 +223,8 @@ func (c churn) step() {
 	}
 }
 
-// TestFuzzySnapshot takes a snapshot in steps while transactions go on, and replays over it what came after its begin.
-func TestFuzzySnapshot(t *testing.T) {
+// TestFuzzySnapshotAndReplayRestoreTheTree takes a snapshot in steps while transactions go on, and replays over it what came after its begin.
+func TestFuzzySnapshotAndReplayRestoreTheTree(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(300, 3000)) {
 		c := churn{rand.New(rand.NewPCG(seed, 0)), newWorld()}
 		for range c.IntN(60) {

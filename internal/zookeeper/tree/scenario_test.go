@@ -377,7 +377,7 @@ func parseACL(v string) []proto.ACL {
 	return acl
 }
 
-// dump is everything that the tree holds at and under a path, for the eye and to compare two trees.
+// dump formats the subtree at a path, for reading and for comparing two trees.
 func dump(t *Tree, under string) string {
 	var b strings.Builder
 	for s := t.Snapshot(); s.Next(1, func(n NodeImage) {
