@@ -100,7 +100,7 @@ func (b *Broker) missingTopics(r *server.Request, req *kmsg.MetadataRequest) []s
 	return names
 }
 
-// metadataOfAll answers for all topics that the client may describe.
+// metadataOfAll builds the Metadata response for all topics that the client may describe.
 func (b *Broker) metadataOfAll(r *server.Request) *wire.MetadataResponse {
 	image := b.image()
 	view := b.views.View(image, r.Conn.Listener(), r.Version)

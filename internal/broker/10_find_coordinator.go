@@ -64,7 +64,7 @@ func (b *Broker) coordinators(r *server.Request, req *kmsg.FindCoordinatorReques
 	resp.ErrorCode, resp.NodeID, resp.Host, resp.Port = c.ErrorCode, c.NodeID, c.Host, c.Port
 	resp.ErrorMessage = c.ErrorMessage
 	if c.ErrorCode == 0 {
-		resp.ErrorMessage = kmsg.StringPtr("NONE") // as in Kafka
+		resp.ErrorMessage = kmsg.StringPtr("NONE") // Kafka sends this text on success
 	}
 	return resp
 }

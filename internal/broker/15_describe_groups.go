@@ -20,7 +20,7 @@ func (b *Broker) describeGroups(_ context.Context, r *server.Request) {
 	b.groups.DescribeGroups(groupCaller(r), req, outsideLoopIfLarge(b, r, func(resp *kmsg.DescribeGroupsResponse) {
 		for i := range resp.Groups {
 			if text := resp.Groups[i].ErrorMessage; text != nil {
-				resp.Groups[i].ErrorMessage = new(controller.ClipText(*text)) // the message contains the group's id
+				resp.Groups[i].ErrorMessage = new(controller.ClipText(*text)) // it quotes the group id, which may be very long
 			}
 			resp.Groups[i].AuthorizedOperations = response.NotRequested
 			if req.IncludeAuthorizedOperations && resp.Groups[i].ErrorCode == 0 {

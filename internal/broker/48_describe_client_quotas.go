@@ -25,7 +25,7 @@ func (b *Broker) describeClientQuotas(_ context.Context, r *server.Request) {
 		r.Reply(resp)
 		return
 	}
-	resp.Entries, resp.ErrorMessage = []kmsg.DescribeClientQuotasResponseEntry{}, new("") // as in Kafka
+	resp.Entries, resp.ErrorMessage = []kmsg.DescribeClientQuotasResponseEntry{}, new("") // Kafka sends these empty, not null
 	for q := range candidateQuotas(b.image(), req) {
 		if !quotaMatches(req, q) {
 			continue

@@ -16,14 +16,14 @@ import (
 func (n *node) describeUserScramCredentials(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeUserSCRAMCredentialsRequest)
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
-	resp.ErrorMessage = new("") // as in Kafka
+	resp.ErrorMessage = new("") // Kafka sends an empty message, not null
 
 	image := n.image()
 	requested := map[string]int{}
 	for _, u := range req.Users {
 		requested[u.Name]++
 	}
-	if len(requested) == 0 { // all users
+	if len(requested) == 0 { // an empty list selects all users
 		for c := range image.ScramCredentials() {
 			requested[c.Name] = 1
 		}

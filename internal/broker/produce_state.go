@@ -81,13 +81,13 @@ func (p *produceState) Decode(body []byte, frame *wire.Frame) (err error) {
 	return err
 }
 
-// connState is what the broker keeps for a connection.
+// connState is the broker's state for one connection.
 type connState struct {
 	gaps      sequenceGaps
 	produced  quota.Account
 	writable  permission
-	postponed *postponedAppends // nil: no batch waits
-	commits   commitSeries      // for the audit log
+	postponed *postponedAppends // batches waiting to be appended together, or nil
+	commits   commitSeries      // decides which offset commits are audited
 }
 
 func (p *produceState) conn() *connState { return p.request.Conn.State.(*connState) }

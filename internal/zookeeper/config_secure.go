@@ -14,13 +14,13 @@ import (
 	"gregor/internal/zookeeper/secure"
 )
 
-// Secure has the settings of TLS and logins.
+// Secure contains the settings of TLS and logins.
 type Secure struct {
 	Listen  bool   // open a port for TLS (secureClientPort)
 	Port    int    // the TLS port; 0: any free port
 	Address string // the address to which the TLS port binds; "": all addresses
 	Only    bool   // open only the TLS port, and no clientPort
-	Unified bool   // clientPort takes clients with TLS too (client.portUnification)
+	Unified bool   // clientPort also accepts TLS (client.portUnification)
 
 	Java map[string]string // JVM properties, as collected by config.AddJava
 
@@ -69,7 +69,7 @@ func (r *reader) secure(s *Secure) {
 		AnySASLUser:   r.text("letAnySaslUserDoX"),
 		KeepFailed:    r.flag("allowSaslFailedClients", "true"),
 	}
-	s.Listen = s.Port != 0 // like in ZooKeeper, 0 means no port
+	s.Listen = s.Port != 0 // as in ZooKeeper, 0 means no port
 	s.CertificateACL = s.Listen || s.Unified
 	for _, key := range sslKeys {
 		if text := r.text(key); text != "" {

@@ -105,7 +105,7 @@ func javaHost(a netip.Addr) string {
 	return strings.Join(parts, ":")
 }
 
-// String returns ZooKeeper's name of the connection.
+// String returns the client's address in ZooKeeper's format, /host:port.
 func (c *conn) String() string {
 	host := javaHost(c.remote.Addr())
 	if c.remote.Addr().Is6() {

@@ -78,7 +78,7 @@ func (l *loop) reopenSession(c *conn, req proto.ConnectRequest) bool {
 	return true
 }
 
-// firstSession returns the first session id of this start (SessionTrackerImpl.initializeNextSessionId, server 1).
+// firstSession returns the first session id of this start (ZooKeeper's SessionTrackerImpl.initializeNextSessionId, server 1).
 func firstSession(now time.Time) int64 {
 	return int64(uint64(now.UnixMilli())<<24>>8) | 1<<56
 }

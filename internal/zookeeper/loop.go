@@ -25,7 +25,7 @@ type eventKind uint8
 const (
 	evOpened   eventKind = iota // new connection
 	evConnect                   // first frame of a connection
-	evRequest                   // a later frame
+	evRequest                   // any frame after the handshake
 	evWord                      // four-letter word
 	evMetrics                   // a call of Server.Metrics
 	evDrained                   // the client has read its answers
@@ -60,7 +60,7 @@ type loop struct {
 	chunk              []byte
 	sinceSnapshot      int
 	bytesSinceSnapshot int64
-	nodesToDelete      []string // nodes to delete, see expireNodes
+	nodesToDelete      []string // empty containers and expired nodes that expireNodes has yet to delete
 }
 
 func hexOf(n int64) string { return fmt.Sprintf("0x%x", uint64(n)) }
@@ -180,7 +180,7 @@ func (l *loop) resume(c *conn) {
 	}
 }
 
-// request handles a request.
+// request decodes and executes one request of an established session, and queues its reply.
 func (l *loop) request(c *conn, r request) {
 	d := proto.NewDecoder(r.frame)
 	h := d.RequestHeader()

@@ -21,7 +21,7 @@ type secureConn struct {
 	stream   net.Conn  // carries the ZooKeeper protocol: secured, or plain TCP with its first byte put back
 }
 
-// secured prepares a new connection for TLS if the port has it.
+// secured wraps a new connection in a secureConn if the port accepts TLS.
 func (p *port) secured(nc net.Conn) net.Conn {
 	if p.tls == nil {
 		return nc

@@ -52,7 +52,7 @@ type Server struct {
 	goroutines   sync.WaitGroup // all goroutines except the one that stops the server
 
 	mu      sync.Mutex
-	err     error              // why the server stops; nil after Close
+	err     error              // the error that stopped the server; nil after a clean Close
 	ending  bool               // quit is closed
 	clients map[netip.Addr]int // number of connections by address
 	open    map[*conn]struct{} // all connections

@@ -128,7 +128,7 @@ func (r *reader) checkUnusedKeys() {
 	}
 }
 
-// servers refuses a configuration of several servers. Like in ZooKeeper, a single server.N line means standalone.
+// servers refuses a configuration of several servers. As in ZooKeeper, a single server.N line means standalone.
 func (r *reader) servers() {
 	var list []string
 	for k := range r.props {

@@ -18,7 +18,7 @@ type counters struct {
 	digestMismatches               atomic.Int64
 }
 
-// latency has the times from a request to its answer, in whole milliseconds like ZooKeeper.
+// latency contains the times from a request to its answer, in whole milliseconds like ZooKeeper.
 type latency struct{ min, max, sum, count int64 }
 
 func newLatency() latency { return latency{min: math.MaxInt64} }

@@ -20,7 +20,7 @@ import (
 // reported version string, where tools look for it.
 const version = "3.8.4"
 
-// words are the four-letter words (class FourLetterCommands). The output is the same as Apache ZooKeeper's, because
+// words maps each four-letter monitoring command to its handler (ZooKeeper's class FourLetterCommands). The output is the same as Apache ZooKeeper's, because
 // scripts read it.
 var words = map[string]func(*loop, *conn, *strings.Builder){
 	"conf": (*loop).wordConf, "cons": (*loop).wordCons, "crst": (*loop).wordCrst, "dirs": (*loop).wordDirs, "dump": (*loop).wordDump,

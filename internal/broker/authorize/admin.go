@@ -52,7 +52,7 @@ func IsRestore(t *kmsg.CreateTopicsRequestTopic) bool {
 	return isFromTrash(t) || slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == metadata.RestoreKey })
 }
 
-// onLiveTopics needs Delete on the cluster or on each topic. A client that may not describe a topic does not learn the name for its id.
+// onLiveTopics requires Delete on the cluster or on each topic. A client that may not describe a topic does not learn the name for its id.
 func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Response)) {
 	if c.SeesCluster(toDelete) {
 		return nil

@@ -14,7 +14,7 @@ import (
 // parts from the request, and amend, unless it is nil, adds their errors to the response.
 type Rule func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response))
 
-// Node is what the rules need of the node that serves a request.
+// Node gives the rules access to the node that serves a request.
 type Node interface {
 	Image() *metadata.Image
 	// TopicName returns name, or if byID is set, the name of the topic with the given id. It

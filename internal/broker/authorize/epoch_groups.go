@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OnSubscription needs Describe on each topic that a heartbeat names.
+// OnSubscription requires Describe on each topic that a heartbeat names.
 func OnSubscription(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	if c.MayDescribeAll(SubscribedTopics(req)) {
 		return nil, nil
@@ -40,7 +40,7 @@ func (c Caller) MayDescribeAll(names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return !c.May(toDescribe, topics, name) })
 }
 
-// OnSharedTopics needs Read on each topic whose offsets are changed in a share group.
+// OnSharedTopics requires Read on each topic whose offsets are changed in a share group.
 func OnSharedTopics(c *Caller, request kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	text := new(Denial(kerr.TopicAuthorizationFailed))
 	if req, ok := request.(*kmsg.DeleteShareGroupOffsetsRequest); ok {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OnGroups needs an operation on each group that the request names.
+// OnGroups requires op on each group that the request names.
 func OnGroups(op kmsg.ACLOperation) Rule {
 	return func(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 		may := func(group *string) bool { return c.May(op, groups, *group) }

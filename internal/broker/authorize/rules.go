@@ -30,7 +30,7 @@ func Everybody(*Caller, kmsg.Request) (kmsg.Response, func(kmsg.Response)) { ret
 // themselves. The parameters only document, in the API table, which permission the handler checks.
 func CheckedByHandler(kmsg.ACLOperation, kmsg.ACLResourceType) Rule { return Everybody }
 
-// OnCluster needs an operation on the cluster.
+// OnCluster requires op on the cluster.
 func OnCluster(op kmsg.ACLOperation) Rule {
 	return func(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 		if c.mustRetry(req) {
@@ -54,7 +54,7 @@ func (c Caller) mustRetry(req kmsg.Request) bool {
 	return false
 }
 
-// OnGroup needs an operation on the group that the request names.
+// OnGroup requires op on the group that the request names.
 func OnGroup(op kmsg.ACLOperation) Rule {
 	return func(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 		if c.May(op, groups, GroupOf(req)) {
@@ -103,7 +103,7 @@ func GroupOf(req kmsg.Request) string {
 	panic("no group in " + kmsg.NameForKey(req.Key()))
 }
 
-// OnTransactional needs Write on the transactional id that the request names.
+// OnTransactional requires Write on the transactional id that the request names.
 func OnTransactional(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	id := ""
 	switch req := req.(type) {
@@ -136,7 +136,7 @@ func All(rules ...Rule) Rule {
 	}
 }
 
-// OnProducer needs Write on the transactional id. Without one it needs IdempotentWrite on the cluster, or Write on any topic (KIP-679).
+// OnProducer requires Write on the transactional id. Without one it needs IdempotentWrite on the cluster, or Write on any topic (KIP-679).
 func OnProducer(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	id := req.(*kmsg.InitProducerIDRequest).TransactionalID
 	switch {
@@ -151,7 +151,7 @@ func OnProducer(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)
 	return nil, nil
 }
 
-// OnMarkers needs Alter or ClusterAction on the cluster.
+// OnMarkers requires Alter or ClusterAction on the cluster.
 func OnMarkers(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	if c.SeesCluster(toAlter) {
 		return nil, nil

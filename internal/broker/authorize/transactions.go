@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OnAddedPartitions needs Write on the transactional id and on each topic. If one is denied, no partition is added. Newer versions are for
+// OnAddedPartitions requires Write on the transactional id and on each topic. If any of them is denied, no partition is added. Newer versions are for
 // brokers and need ClusterAction.
 func OnAddedPartitions(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.AddPartitionsToTxnRequest)
@@ -54,7 +54,7 @@ func addPartitionsError(req *kmsg.AddPartitionsToTxnRequest, of func(topic strin
 	return resp
 }
 
-// OnTransactions needs Describe on each transactional id. The answer leaves out the topics that the client may not describe.
+// OnTransactions requires Describe on each transactional id. The answer leaves out the topics that the client may not describe.
 func OnTransactions(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.DescribeTransactionsRequest)
 	kept, denied := response.Split(req.TransactionalIDs, func(id *string) bool { return c.May(toDescribe, transactionals, *id) })

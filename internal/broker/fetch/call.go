@@ -16,11 +16,11 @@ import (
 // Versions of Fetch that change how a request is handled.
 const (
 	versionStorageError  = 6  // clients know KAFKA_STORAGE_ERROR
-	versionSessions      = 7  // KIP-227
-	versionFromFollowers = 11 // KIP-392
-	versionTopicIDs      = 13 // KIP-516
-	versionReplicaState  = 15 // KIP-903
-	versionLeaders       = 16 // KIP-951
+	versionSessions      = 7  // fetch sessions (KIP-227)
+	versionFromFollowers = 11 // consumers may fetch from followers (KIP-392)
+	versionTopicIDs      = 13 // topics are identified by id (KIP-516)
+	versionReplicaState  = 15 // followers send their broker epoch (KIP-903)
+	versionLeaders       = 16 // responses include the new leader's address (KIP-951)
 )
 
 // Call is a Fetch request with the state of its processing. It does not use the request's buffer. The caller of Serve provides it, so
@@ -35,7 +35,7 @@ type Call struct {
 	maxWait   time.Duration
 	idleWait  time.Duration // how long a follower may wait while nothing changes: see [fetcher.SetIdleWait]
 	committed bool
-	follower  *replica.ReplicaRead // the follower that fetches; nil: a client fetches
+	follower  *replica.ReplicaRead // the fetching follower; nil for a consumer
 	client    *replica.ClientRead  // the consumer's rack and listener; nil unless it can fetch from followers
 
 	session        *session // nil: the request has no session, or creates one

@@ -150,7 +150,7 @@ func (c *Call) readAgain() readResult {
 	}
 	for i := range c.parts {
 		if follower := c.parts[i].options.Replica; follower != nil {
-			follower.Again = true // the leader must not count the position twice
+			follower.Again = true // the first read has already reported the follower's position
 		}
 	}
 	return c.read()

@@ -52,7 +52,7 @@ type view struct {
 	brokerEpoch int64 // the follower's broker epoch; 0 for a consumer
 }
 
-// sessionPartition is a partition of a session: what the client asked for, and what the last response said.
+// sessionPartition is a partition of a session: the requested position, and the offsets in the last response.
 type sessionPartition struct {
 	session *session
 	key     ident.PartitionKey

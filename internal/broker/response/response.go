@@ -11,7 +11,7 @@ import (
 const (
 	GroupCoordinator = 0
 	TxnCoordinator   = 1
-	ShareCoordinator = 2 // from version 6
+	ShareCoordinator = 2 // from FindCoordinator version 6
 )
 
 // LastProducerVersion is the last version of AddPartitionsToTxn that producers send themselves, for one transaction.

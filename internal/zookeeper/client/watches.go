@@ -18,7 +18,7 @@ const (
 )
 
 // Removed returns the name of the event that reports the removal of a watch of this kind
-// (Watcher.Event.EventType).
+// (ZooKeeper's Watcher.Event.EventType).
 func (k WatchKind) Removed() string {
 	switch k {
 	case ChildWatch:

@@ -2,7 +2,7 @@ package proto
 
 import "strconv"
 
-// Code is an error code of ZooKeeper (KeeperException.Code). It implements error, but OK is not an error: compare
+// Code is an error code of ZooKeeper (ZooKeeper's KeeperException.Code). It implements error, but OK is not an error: compare
 // with OK, or use Err.
 type Code int32
 

@@ -1,6 +1,6 @@
 package proto
 
-// Permissions of an ACL (ZooDefs.Perms).
+// Permissions of an ACL (ZooKeeper's ZooDefs.Perms).
 const (
 	PermRead   int32 = 1 << 0
 	PermWrite  int32 = 1 << 1
@@ -19,7 +19,7 @@ type ACL struct {
 	ID    ID
 }
 
-// OpenACL allows everything to everybody (ZooDefs.Ids.OPEN_ACL_UNSAFE). The caller owns the result.
+// OpenACL allows everything to everybody (ZooKeeper's ZooDefs.Ids.OPEN_ACL_UNSAFE). The caller owns the result.
 func OpenACL() []ACL { return []ACL{{Perms: PermAll, ID: ID{"world", "anyone"}}} }
 
 // AppendACLs appends a vector of ACLs. nil is encoded as an empty one.
@@ -47,7 +47,7 @@ func (d *Decoder) ACLs() []ACL {
 	return acls
 }
 
-// Stat has the metadata of a node for clients. Times are milliseconds since 1970. Cversion counts creations and
+// Stat contains the metadata of a node for clients. Times are milliseconds since 1970. Cversion counts creations and
 // deletions of children. EphemeralOwner is 0 except for ephemeral nodes.
 type Stat struct {
 	Czxid, Mzxid                int64
@@ -78,7 +78,7 @@ func (d *Decoder) Stat() Stat {
 	}
 }
 
-// StatPersisted has the metadata of a node in a snapshot. Cversion only counts creations of children. EphemeralOwner
+// StatPersisted contains the metadata of a node in a snapshot. Cversion only counts creations of children. EphemeralOwner
 // also marks container and TTL nodes.
 type StatPersisted struct {
 	Czxid, Mzxid                int64

@@ -48,7 +48,7 @@ func (d *Decoder) take(n int, what string) []byte {
 	return b
 }
 
-// Bool decodes a boolean. Like in Java, any byte except 0 is true.
+// Bool decodes a boolean. As in Java, any byte except 0 is true.
 func (d *Decoder) Bool() bool {
 	b := d.take(1, "boolean")
 	return b != nil && b[0] != 0
@@ -108,7 +108,7 @@ func (d *Decoder) Path() string {
 	return d.String()
 }
 
-// count decodes the length of a vector whose elements have at least minSize bytes. Like in Java, null and all
+// count decodes the length of a vector whose elements have at least minSize bytes. As in Java, null and all
 // negative lengths mean an empty vector.
 func (d *Decoder) count(minSize int) int {
 	n := d.Int32()

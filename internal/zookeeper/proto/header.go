@@ -40,7 +40,7 @@ func (d *Decoder) ReplyHeader() ReplyHeader {
 	return ReplyHeader{Xid: d.Int32(), Zxid: d.Int64(), Err: Code(d.Int32())}
 }
 
-// EventType is the type of a watch event (Watcher.Event.EventType).
+// EventType is the type of a watch event (ZooKeeper's Watcher.Event.EventType).
 type EventType int32
 
 const (
@@ -64,7 +64,7 @@ var eventNames = map[EventType]string{
 // String returns ZooKeeper's name of the event.
 func (t EventType) String() string { return eventNames[t] }
 
-// StateSyncConnected is the only state that a server sends in an event (Watcher.Event.KeeperState).
+// StateSyncConnected is the only state that a server sends in an event (ZooKeeper's Watcher.Event.KeeperState).
 const StateSyncConnected int32 = 3
 
 // WatcherEvent is the body of a message with xid XidNotification and zxid -1.

@@ -18,7 +18,7 @@ func (d *Decoder) multiHeader() multiHeader {
 var endOfMulti = multiHeader{op: -1, done: true, err: -1}
 
 // reads reports whether an operation may be in a multiRead. A multi with operations of both kinds is malformed
-// (MultiOperationRecord).
+// (ZooKeeper's MultiOperationRecord).
 func (o Op) reads() bool { return o == OpGetData || o == OpGetChildren }
 
 func (d *Decoder) multi(op Op) *MultiRequest {
@@ -69,7 +69,7 @@ func (r *MultiRequest) Append(b []byte) []byte {
 	return endOfMulti.append(b)
 }
 
-// MultiReply has the replies to the parts of a multi or multiRead, in order.
+// MultiReply contains the replies to the parts of a multi or multiRead, in order.
 type MultiReply struct{ Parts []MultiPart }
 
 // MultiPart is the result of one part: an error or a reply. In a failed multi all parts have errors: OK before the

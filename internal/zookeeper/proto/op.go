@@ -2,7 +2,7 @@ package proto
 
 import "strconv"
 
-// Op is the type of a request or transaction (ZooDefs.OpCode).
+// Op is the type of a request or transaction (ZooKeeper's ZooDefs.OpCode).
 type Op int32
 
 const (
@@ -73,7 +73,7 @@ func (o Op) Writes() bool {
 	return false
 }
 
-// Xids of a client's special requests and of messages that the server sends by itself (ClientCnxn).
+// Xids of a client's special requests and of messages that the server sends by itself (ZooKeeper's ClientCnxn).
 const (
 	XidNotification int32 = -1
 	XidPing         int32 = -2

@@ -10,7 +10,7 @@ type Request interface {
 	Append(b []byte) []byte
 }
 
-// Flags of a create request (CreateMode).
+// Flags of a create request (ZooKeeper's CreateMode).
 const (
 	ModePersistent              int32 = 0
 	ModeEphemeral               int32 = 1
@@ -21,13 +21,13 @@ const (
 	ModePersistentSequentialTTL int32 = 6
 )
 
-// Modes of addWatch (ZooDefs.AddWatchModes).
+// Modes of addWatch (ZooKeeper's ZooDefs.AddWatchModes).
 const (
 	WatchPersistent          int32 = 0
 	WatchPersistentRecursive int32 = 1
 )
 
-// Types of watches in checkWatches and removeWatches (Watcher.WatcherType).
+// Types of watches in checkWatches and removeWatches (ZooKeeper's Watcher.WatcherType).
 const (
 	WatcherChildren int32 = 1
 	WatcherData     int32 = 2

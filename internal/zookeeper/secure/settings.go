@@ -82,7 +82,7 @@ func (s SSL) kafkaValue(key string) string {
 	case "ssl.truststore.type":
 		return s.storeType("ssl.trustStore")
 	case "ssl.keystore.password", "ssl.key.password": // ZooKeeper has one password for the store and its key
-		password, _ := s.password("ssl.keyStore") // an unreadable file shows as a failure to open the store
+		password, _ := s.password("ssl.keyStore") // without the password, opening the store fails later
 		return password
 	case "ssl.truststore.password":
 		password, _ := s.password("ssl.trustStore")

@@ -144,7 +144,7 @@ func (e *entryReader) findValidEntry(from int64) (at, zxid int64, ok bool, err e
 		if allZero(chunk) {
 			pos += int64(len(chunk))
 			if pos < e.size {
-				pos -= entryHeaderBytes // a header may start with zeros, because its checksum does
+				pos -= entryHeaderBytes // step back: the last zeros may be the start of an entry's checksum
 			}
 			continue
 		}

@@ -20,7 +20,7 @@ const batchBytes = 1 << 20
 // FilePadding.
 const padBytes = 4096
 
-// batch has the entries that are written to one file and synced together.
+// batch contains the entries that are written to one file and synced together.
 type batch struct {
 	roll bool  // the batch starts a new log file
 	from int64 // the zxid of the first transaction; 0 while the batch is empty
@@ -35,7 +35,7 @@ type writer struct {
 	dir      string
 	prealloc int64
 	durable  func(zxid int64) // called by the goroutine after each sync, in order
-	failed   func(error)      // called once by the goroutine
+	failed   func(error)      // called once, when a write or sync fails
 
 	mu        sync.Mutex
 	wake      sync.Cond
@@ -47,7 +47,7 @@ type writer struct {
 	closing   bool
 	done      chan struct{}
 
-	// Only the goroutine uses the following fields.
+	// Only the goroutine that executes run uses the following fields.
 	file      vfs.File
 	pos, size int64
 	scratch   []byte

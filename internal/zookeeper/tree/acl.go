@@ -14,7 +14,7 @@ const openACLID = -1
 type aclEntry struct {
 	id   int64
 	key  string
-	list []proto.ACL // never changed
+	list []proto.ACL // immutable, because events and replies refer to it
 	refs int
 }
 

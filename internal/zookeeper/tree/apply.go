@@ -250,7 +250,7 @@ func (r *Result) part() proto.MultiPart {
 	case proto.OpError:
 		return proto.MultiPart{Op: op, Err: r.Err}
 	case proto.OpCreateContainer, proto.OpCreateTTL:
-		op = proto.OpCreate2 // for all replies with a stat (OpResult.CreateResult)
+		op = proto.OpCreate2 // for all replies with a stat (ZooKeeper's OpResult.CreateResult)
 	}
 	reply, _ := r.Reply(op)
 	return proto.MultiPart{Op: op, Reply: reply}

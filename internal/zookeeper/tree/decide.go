@@ -161,7 +161,7 @@ func (v *view) delete(req *proto.DeleteRequest) (proto.Txn, proto.Code) {
 	return &proto.DeleteTxn{Path: req.Path}, proto.OK
 }
 
-// special reports whether a path always exists (DataTree.isSpecialPath).
+// special reports whether a path always exists (ZooKeeper's DataTree.isSpecialPath).
 func special(path string) bool {
 	switch path {
 	case "/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config":

@@ -6,7 +6,7 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// mode describes the flags of a create (CreateMode).
+// mode describes the flags of a create (ZooKeeper's CreateMode).
 type mode struct{ ephemeral, sequential, container, ttl bool }
 
 var modes = map[int32]mode{

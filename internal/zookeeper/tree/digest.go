@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// digestVersion is the version of the following algorithm (DigestCalculator.DIGEST_VERSION).
+// digestVersion is the version of the following algorithm (ZooKeeper's DigestCalculator.DIGEST_VERSION).
 const digestVersion = 2
 
 // procSubtree is not included in the digest, because ZooKeeper used to change quota nodes without a transaction.

@@ -15,7 +15,7 @@ type node struct {
 	ctimeMs, mtimeMs    int64
 	owner               int64 // the owning session, or a marker for another kind of node; see ownerKind
 	version             int32
-	cversion            int32 // number of created children
+	cversion            int32 // the number of children ever created
 	aversion            int32
 	digest              uint32 // this node's contribution to the tree's digest
 }

@@ -2,7 +2,7 @@ package tree
 
 import "math"
 
-// kind is the kind of a node according to its ephemeralOwner (EphemeralType).
+// kind is the kind of a node according to its ephemeralOwner (ZooKeeper's EphemeralType).
 type kind uint8
 
 const (

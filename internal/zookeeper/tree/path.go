@@ -2,7 +2,7 @@ package tree
 
 import "strings"
 
-// ValidPath reports whether a path is valid (PathUtils.validatePath): absolute, without empty names, "." and "..",
+// ValidPath reports whether a path is valid (ZooKeeper's PathUtils.validatePath): absolute, without empty names, "." and "..",
 // without a slash at the end, and without null, control and some other characters. The root is valid.
 func ValidPath(path string) bool {
 	if path == "" || path[0] != '/' {

@@ -111,7 +111,7 @@ func (t *Tree) readable(path string, perm int32, c Reader) (*node, proto.Code) {
 	return n, proto.OK
 }
 
-// exists sets a watch whether or not the node exists.
+// exists answers an exists request. It sets a requested watch whether or not the node exists.
 func (t *Tree) exists(ws *Watches, req *proto.ExistsRequest, c Reader) (proto.Reply, proto.Code) {
 	if strings.IndexByte(req.Path, 0) >= 0 {
 		return nil, proto.BadArguments
@@ -127,7 +127,7 @@ func (t *Tree) exists(ws *Watches, req *proto.ExistsRequest, c Reader) (proto.Re
 	return &proto.StatReply{Stat: n.stat()}, proto.OK
 }
 
-// getACL hides password hashes from clients that may read a node but not change its ACL.
+// getACL returns the ACL of a node. It hides password hashes from clients that may read a node but not change its ACL.
 func (t *Tree) getACL(req *proto.GetACLRequest, c Reader) (proto.Reply, proto.Code) {
 	n, code := t.readable(req.Path, proto.PermRead|proto.PermAdmin, c)
 	if code != proto.OK {
@@ -159,7 +159,7 @@ func (t *Tree) multiRead(ws *Watches, req *proto.MultiRequest, c Reader) (proto.
 		if size > maxMultiReadBytes {
 			return nil, proto.MarshallingError
 		}
-		switch op := op.(type) { // a part never sets a watch, even if it asks for one (Op.GetData, Op.GetChildren)
+		switch op := op.(type) { // a part never sets a watch, even if it asks for one (ZooKeeper's Op.GetData, Op.GetChildren)
 		case *proto.GetDataRequest:
 			op.Watch = false
 		case *proto.GetChildrenRequest:

@@ -83,7 +83,7 @@ func empty(opts Options) *Tree {
 // Zxid returns the zxid of the last applied transaction, including failed ones.
 func (t *Tree) Zxid() int64 { return t.zxid }
 
-// Digest returns ZooKeeper's digest of the tree (DigestCalculator, version 2). It must be written with the last
+// Digest returns ZooKeeper's digest of the tree (ZooKeeper's DigestCalculator, version 2). It must be written with the last
 // applied transaction.
 func (t *Tree) Digest() *proto.TxnDigest {
 	return &proto.TxnDigest{Version: digestVersion, Tree: t.digest}

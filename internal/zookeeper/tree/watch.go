@@ -11,7 +11,7 @@ import (
 // running, and are below 1<<60.
 type Watcher uint64
 
-// Watches has all watches. They are soft state and not in the log. If a connection breaks or the server restarts,
+// Watches contains all watches. They are soft state and not in the log. If a connection breaks or the server restarts,
 // they are lost. The client then sets them again with setWatches and gets the missed events.
 //
 // Unlike in ZooKeeper 3.8, a persistent and a one-shot watch of the same connection on the same path do not replace
