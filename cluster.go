@@ -20,9 +20,11 @@ type Cluster struct {
 	id      string
 	nodes   []*Node
 	network fault.Network
-	certs   *certificates // of the listeners for clients; nil without TLS
+	certs   *certificates // for the client listeners; nil without TLS
 	log     *sharedLog
-	temp    string // removed by Close; "" if the directory belongs to the caller
+	// temp is the temporary directory that Close removes, or "" if the caller has given a
+	// directory.
+	temp string
 
 	closing  atomic.Bool
 	closed   sync.Once
@@ -108,7 +110,7 @@ func (c *Cluster) start(ctx context.Context) (first error) {
 	c.each(func(n *Node) {
 		if err := n.start(ctx); err != nil {
 			failed.Do(func() { first = err })
-			cancel() // the others may wait for this node
+			cancel() // The other nodes may be waiting for this node.
 		}
 	})
 	return first
@@ -135,10 +137,10 @@ func (c *Cluster) Addrs() []string {
 // ClusterID returns the id of the cluster.
 func (c *Cluster) ClusterID() string { return c.id }
 
-// Nodes returns all nodes, also those that are down, in the order of their ids.
+// Nodes returns all nodes in the order of their ids, including nodes that are down.
 func (c *Cluster) Nodes() []*Node { return slices.Clone(c.nodes) }
 
-// Node returns the node of an id, or nil if there is none. The ids begin at 1.
+// Node returns the node with the given id, or nil if there is none. The ids begin at 1.
 func (c *Cluster) Node(id int32) *Node {
 	if id < 1 || int(id) > len(c.nodes) {
 		return nil
@@ -154,7 +156,7 @@ func (c *Cluster) Close() error {
 		errs := make([]error, len(c.nodes))
 		c.each(func(n *Node) {
 			if c.temp != "" {
-				n.Kill() // nobody needs the data, so nothing has to be handed over or synced
+				n.Kill() // The data is about to be removed, so a clean stop would only waste time.
 			}
 			errs[n.id-1] = n.Stop()
 		})
@@ -166,7 +168,7 @@ func (c *Cluster) Close() error {
 
 var errClosed = errors.New("the cluster is closed")
 
-// named puts the name of the package before an error.
+// named prefixes an error with the name of the package. It returns nil if err is nil.
 func named(err error) error {
 	if err == nil {
 		return nil

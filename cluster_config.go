@@ -16,35 +16,39 @@ type ClusterConfig struct {
 	// Nodes is the number of nodes. The default is 3. More than half of them must be up to elect leaders and create topics.
 	Nodes int
 
-	// Dir gets a directory for each node. A later cluster of as many nodes can start on it. If Dir is empty, the data is in
-	// a temporary directory that Close removes.
+	// Dir is the parent of the nodes' data directories. A later cluster with the same number of
+	// nodes can reuse it. If Dir is empty, the data is in a temporary directory that Close removes.
 	Dir string
 
-	// TLS says that clients connect with TLS. The cluster makes its own certificates: see [Cluster.TLSConfig].
+	// TLS makes the nodes require TLS from clients. The cluster creates its own certificates: see
+	// [Cluster.TLSConfig].
 	TLS bool
 
-	// Users has the password of each user. If there are any, clients must log in, with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
+	// Users maps user names to passwords. If it is not empty, clients must log in with PLAIN,
+	// SCRAM-SHA-256 or SCRAM-SHA-512.
 	Users map[string]string
 
-	// Properties are settings of all nodes, as in Kafka's server.properties. Those of ids, roles, listeners and directories
-	// belong to the cluster, and are refused.
+	// Properties are the settings of all nodes, as in Kafka's server.properties. The cluster
+	// chooses the ids, roles, listeners and directories itself, and refuses settings for them.
 	Properties map[string]string
 
 	// NodeProperties are settings of single nodes by id, such as broker.rack. They override Properties.
 	NodeProperties map[int32]map[string]string
 
-	// Log receives the logs of all nodes, one line at a time, with the node in front. nil: no log.
+	// Log receives the logs of all nodes, one line at a time, each prefixed with the node id. If
+	// Log is nil, nothing is logged.
 	Log io.Writer
 
 	// LogLevel is the lowest level that is logged: TRACE, DEBUG, INFO, WARN or ERROR. The default is INFO.
 	LogLevel string
 
-	// SchemaRegistry turns on the schema registry of each node: see [Cluster.RegistryURLs]. With TLS it has https, and with Users
-	// its clients must log in.
+	// SchemaRegistry turns on the schema registry of each node: see [Cluster.RegistryURLs]. The
+	// registry uses HTTPS if TLS is set, and requires a login if Users is set.
 	SchemaRegistry bool
 }
 
-// The listeners of a node. Clients have their own, so that faults for them do not hit the replication.
+// The names of a node's listeners. Clients have a separate listener, so that faults injected into
+// their requests do not affect replication.
 const (
 	clientListener     = "CLIENTS"
 	brokerListener     = "BROKERS"
@@ -83,12 +87,13 @@ func (c ClusterConfig) check() error {
 	return c.checkDir()
 }
 
-// checkDir refuses the directory of a cluster of another size: with other voters, a majority might lack the metadata.
+// checkDir refuses a directory that was used by a cluster of another size. With a different set of
+// voters, a majority might lack the metadata.
 func (c ClusterConfig) checkDir() error {
 	if strings.Contains(c.Dir, ",") {
 		return fmt.Errorf("ClusterConfig.Dir %q has a comma, which separates the directories in log.dirs; use another name", c.Dir)
 	}
-	entries, _ := os.ReadDir(c.Dir) // the nodes create the directory, or say what is wrong with it
+	entries, _ := os.ReadDir(c.Dir) // The nodes create the directory, or report why they cannot.
 	had := 0
 	for _, e := range entries {
 		if text, ok := strings.CutPrefix(e.Name(), "node-"); ok {
@@ -122,7 +127,7 @@ func (c ClusterConfig) properties(n *Node, certs *certificates) map[string]strin
 	p["default.replication.factor"] = strconv.Itoa(replicas)
 	for _, topic := range []string{"offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
 		p[topic+".replication.factor"] = strconv.Itoa(replicas)
-		p[topic+".num.partitions"] = strconv.Itoa(c.Nodes) // Kafka's 50 would slow down each test
+		p[topic+".num.partitions"] = strconv.Itoa(c.Nodes) // Kafka's default of 50 would slow down tests.
 	}
 	for _, key := range []string{"min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"} {
 		p[key] = strconv.Itoa(max(1, replicas-1))
@@ -163,7 +168,8 @@ func (c ClusterConfig) secureClients(p map[string]string, certs *certificates) (
 	return "SASL_" + protocol
 }
 
-// secureNodes has the nodes show each other a certificate, so that their listeners are no way around logins and ACLs.
+// secureNodes configures mutual TLS on the listeners between nodes, so that clients cannot use
+// these listeners to bypass logins and ACLs. It returns their security protocol.
 func secureNodes(p map[string]string, certs *certificates) (protocol string) {
 	for _, prefix := range []string{prefixOf(brokerListener), prefixOf(controllerListener)} {
 		certs.addTo(p, prefix)

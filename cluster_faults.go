@@ -11,30 +11,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Fault selects requests of clients, and says what happens to them or to their responses. It needs Drop, Delay or both.
-// It never hits the requests between nodes.
+// Fault selects client requests, and describes what happens to them or to their responses. At least
+// one of Drop and Delay must be set. Requests between nodes are never affected.
 type Fault struct {
-	// API is a name of Kafka's protocol, such as Produce, Fetch, OffsetCommit or EndTxn. Empty: all but ApiVersions,
-	// SaslHandshake and SaslAuthenticate, so that clients can still connect.
+	// API is the name of a Kafka API, such as Produce, Fetch, OffsetCommit or EndTxn. An empty name
+	// selects all APIs except ApiVersions, SaslHandshake and SaslAuthenticate, so that clients can
+	// still connect.
 	API string
 
-	// Node is the id of the node that gets the request. 0: any.
+	// Node is the id of the node that receives the request. Zero selects all nodes.
 	Node int32
 
-	// ClientID is the client.id of the sender. Empty: any.
+	// ClientID is the client.id of the sender. An empty id selects all clients.
 	ClientID string
 
-	// Count is how often the fault happens, on all nodes together. 0: until it is removed.
+	// Count limits how often the fault happens, on all nodes together. If Count is zero, the fault
+	// lasts until it is removed.
 	Count int
 
-	// Response says that the fault hits the response, after the broker has done the work. Otherwise it hits the request,
-	// before the broker sees it.
+	// Response applies the fault to the response, after the broker has done the work. By default
+	// the fault applies to the request, before the broker sees it.
 	Response bool
 
-	// Delay holds the request or response back. Those behind it on the same connection wait too.
+	// Delay holds the request or response back. Later messages on the same connection wait too.
 	Delay time.Duration
 
-	// Drop loses the request or response, after Delay, and closes the connection: TCP cannot skip a message.
+	// Drop discards the request or response after Delay. It also closes the connection, because TCP
+	// cannot skip a message.
 	Drop bool
 }
 
@@ -44,7 +47,8 @@ type Injection struct {
 	rule    *fault.Rule
 }
 
-// Inject puts a fault into effect, also on open connections. If several fit a request or a response, the oldest happens.
+// Inject puts a fault into effect, including on connections that are already open. If several
+// faults match a request or a response, the oldest fault applies.
 func (c *Cluster) Inject(f Fault) (*Injection, error) {
 	key, known := apiKey(f.API)
 	switch {
@@ -74,11 +78,12 @@ func apiKey(name string) (key int16, known bool) {
 // Hits returns how often the fault has happened. A delay counts when it begins.
 func (i *Injection) Hits() int { return i.rule.Hits() }
 
-// Remove ends the fault, and its delays that have begun. It may be called twice.
+// Remove ends the fault, and releases the messages that it is delaying. It may be called twice.
 func (i *Injection) Remove() { i.network.Remove(i.rule) }
 
-// Isolate cuts the node off from the other nodes. Clients still reach it, and it takes itself for the leader of its
-// partitions. The others fence it after broker.session.timeout.ms.
+// Isolate cuts the node off from the other nodes. Clients still reach the node, and it still
+// considers itself the leader of its partitions. The controller fences it after
+// broker.session.timeout.ms.
 func (n *Node) Isolate() { n.machine.SetReach(fault.ClientsOnly) }
 
 // Disconnect is like [Node.Isolate], and also cuts the node off from clients. They can connect, but their requests and

@@ -11,7 +11,7 @@ import (
 // sharedLog is the writer that all nodes of a cluster log to.
 type sharedLog struct {
 	mu    sync.Mutex
-	out   io.Writer // nil: no log
+	out   io.Writer // nil if nothing is logged
 	level string
 }
 
@@ -32,7 +32,8 @@ type nodeLog struct {
 func (l nodeLog) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.process.Killed() { // it would complain about its disk and its network
+	// A killed node would log errors about the disk and the network that it has lost.
+	if !l.process.Killed() {
 		if _, err := fmt.Fprintf(l.out, "node %d: %s", l.id, line); err != nil {
 			return 0, err
 		}

@@ -25,17 +25,17 @@ type Node struct {
 	last *run // nil before the first start
 }
 
-// run is a node from one start to its end.
+// run is the lifetime of a node from one start until it stops.
 type run struct {
 	process *fault.Process
-	wanted  context.Context // ends when the node is to stop, or is killed
+	wanted  context.Context // canceled when the node is asked to stop, or is killed
 	stop    context.CancelFunc
 
 	serving chan struct{} // closed after node is set
 	node    *node.Node
-	ended   chan struct{} // closed after the errors are set
-	refusal error         // why it did not start
-	failure error         // why it stopped by itself, or not cleanly
+	ended   chan struct{} // closed after refusal and failure are set
+	refusal error         // why the node did not start
+	failure error         // why the node stopped by itself, or could not stop cleanly
 }
 
 // ID returns the id of the node.
@@ -47,8 +47,9 @@ func (n *Node) Addr() string { return n.addr }
 // Dir returns the data directory of the node.
 func (n *Node) Dir() string { return n.dir }
 
-// Start starts a node that is down, and returns when it serves clients. For that it must reach a majority of the nodes:
-// [Cluster.Start] starts several together. The context limits only the start.
+// Start starts a node that is down, and returns when it serves clients. The node must be able to
+// reach a majority of the nodes; use [Cluster.Start] to start several together. The context limits
+// only the start.
 func (n *Node) Start(ctx context.Context) error { return named(n.start(ctx)) }
 
 func (n *Node) start(ctx context.Context) error {
@@ -58,7 +59,9 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	impatient := ctx.Done()
 	if own {
-		impatient = nil // the run ends with ctx, and says what it waited for
+		// A run that this call has begun ends with ctx, and its error describes what the node was
+		// waiting for. Wait for that error instead of returning ctx.Err().
+		impatient = nil
 	}
 	select {
 	case <-r.serving:
@@ -70,7 +73,8 @@ func (n *Node) start(ctx context.Context) error {
 	}
 }
 
-// begin returns the run that is under way, or its own new one.
+// begin returns the current run of the node, and begins a new run if the node is down. own reports
+// whether this call began the run.
 func (n *Node) begin(ctx context.Context) (r *run, own bool, err error) {
 	for {
 		n.mu.Lock()
@@ -112,7 +116,8 @@ func (n *Node) live(starting context.Context, r *run) {
 	case <-r.node.Failed():
 		r.stop()
 	}
-	// The errors of a killed node are those of the disk and the network that were taken from it.
+	// Ignore the errors of a killed node, because Kill causes them by cutting off the disk and the
+	// network.
 	err := r.node.Err()
 	if !r.process.Killed() {
 		r.failure = err
@@ -141,7 +146,7 @@ func (n *Node) open(ctx context.Context, r *run) (*node.Node, error) {
 		}
 		return p.Intercept(l)
 	}}
-	o.NoOlderCluster = true // the ports were free a moment ago
+	o.NoOlderCluster = true // The ports were free a moment ago.
 	started, err := node.Start(ctx, o)
 	if err != nil && r.wanted.Err() != nil {
 		err = errors.New("stopped while it started")

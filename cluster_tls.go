@@ -30,7 +30,8 @@ func (c *Cluster) CACert() []byte {
 // nodeName is the name in the certificate that all nodes of a cluster share.
 const nodeName = "kafka-node"
 
-// certificates are those of one cluster, in PEM. They are only in memory.
+// certificates contains the certificates and the key of one cluster in PEM format. They are never
+// written to disk.
 type certificates struct{ authority, node, nodeKey string }
 
 func newCertificates() (*certificates, error) {

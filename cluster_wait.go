@@ -41,15 +41,15 @@ func (c *Cluster) Controller(ctx context.Context) (*Node, error) {
 	return c.Node(id), named(err)
 }
 
-// Settle waits until the cluster has dealt with all that happened to its nodes. Those that are down or cut off are fenced.
-// The others have an active controller and the same metadata, and all their replicas are in sync. If the context ends
-// first, the error says what is missing.
+// Settle waits until the cluster is stable: nodes that are down or cut off are fenced, and the
+// other nodes have an active controller, the same metadata, and all their replicas in sync. If the
+// context ends first, the error names the unmet condition.
 func (c *Cluster) Settle(ctx context.Context) error { return named(c.await(ctx, view.settled)) }
 
-// view has the nodes that are up and connected, by id.
+// view contains the nodes that are up and connected, by id.
 type view map[int32]*node.Node
 
-// await looks at the cluster until check misses nothing.
+// await polls the cluster until check returns nil, ctx ends, or the cluster is closed.
 func (c *Cluster) await(ctx context.Context, check func(view) error) error {
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -80,13 +80,15 @@ func (v view) controller() (int32, error) {
 			active = append(active, id)
 		}
 	}
-	if len(active) != 1 { // two, until one that was cut off hears of the other
+	// A controller that was cut off considers itself active until it learns of its successor, so
+	// there may be two.
+	if len(active) != 1 {
 		return 0, errors.New("there is no active controller")
 	}
 	return active[0], nil
 }
 
-// agreed returns any node, if all have the same metadata.
+// agreed returns an arbitrary node of the view. It fails unless all nodes have the same metadata.
 func (v view) agreed() (one *node.Node, err error) {
 	for _, n := range v {
 		if one != nil && one.Image().Offset() != n.Image().Offset() {

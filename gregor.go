@@ -42,7 +42,8 @@ type Config struct {
 	// Properties are settings as in Kafka's server.properties. They override the other fields.
 	Properties map[string]string
 
-	// Log receives the log of the broker, one line for each message. nil: no log.
+	// Log receives the log of the broker, one line for each message. If Log is nil, nothing is
+	// logged.
 	Log io.Writer
 
 	// LogLevel is the lowest level that is logged: TRACE, DEBUG, INFO, WARN or ERROR. The default is INFO.
@@ -55,7 +56,9 @@ type Config struct {
 // Broker is a running broker.
 type Broker struct {
 	node *node.Node
-	temp string // removed by Close; "" if the directory belongs to the caller
+	// temp is the temporary directory that Close removes, or "" if the caller has given a
+	// directory.
+	temp string
 }
 
 // Start starts a broker and returns when it can serve clients. The context limits only the start. If a setting is

@@ -7,11 +7,12 @@ const registryKey = "schema.registry.listener"
 // RegistryURL returns the address of the schema registry, such as http://127.0.0.1:41234, or "" if it is off.
 func (b *Broker) RegistryURL() string { return b.node.RegistryURL() }
 
-// RegistryURL returns the address of the node's schema registry, or "" without [ClusterConfig.SchemaRegistry]. The node keeps it while
-// it is down.
+// RegistryURL returns the address of the node's schema registry, or "" without
+// [ClusterConfig.SchemaRegistry]. The address does not change when the node restarts.
 func (n *Node) RegistryURL() string { return n.registryURL }
 
-// RegistryURLs returns [Node.RegistryURL] of all nodes, or nil. Each of them takes reads and writes.
+// RegistryURLs returns [Node.RegistryURL] of all nodes, or nil if the registry is off. Each address
+// accepts reads and writes.
 func (c *Cluster) RegistryURLs() []string {
 	var urls []string
 	for _, n := range c.nodes {
@@ -22,7 +23,8 @@ func (c *Cluster) RegistryURLs() []string {
 	return urls
 }
 
-// newRegistryURL reserves a port for the registry of a node, if there is to be one.
+// newRegistryURL reserves a port for the schema registry of a node. It returns "" if the registry
+// is off.
 func (c ClusterConfig) newRegistryURL(n *Node) (string, error) {
 	if !c.SchemaRegistry {
 		return "", nil
@@ -34,8 +36,11 @@ func (c ClusterConfig) newRegistryURL(n *Node) (string, error) {
 	return "http://" + addr, err
 }
 
-// addRegistry adds the registry to the settings that a node has for its clients. With TLS the nodes will require certificates of each
-// other, which alone would close the registry. So it is opened if the caller has asked for nothing but encryption.
+// addRegistry adds the settings of the schema registry to p.
+//
+// With TLS the nodes require certificates from each other, so the registry would consider the
+// cluster secured and require a login. If the caller has asked only for encryption, addRegistry
+// therefore makes the login optional.
 func (c ClusterConfig) addRegistry(p map[string]string, url string) {
 	p[registryKey] = url
 	if !c.TLS || len(c.Users) > 0 {

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/node/audittopic"
 )
 
-// newAudit creates the audit log, if the settings ask for one. It opens nothing.
+// newAudit creates the audit log if the settings enable it. It does not open the log's destinations
+// yet.
 func (n *Node) newAudit(v *config.Values) error {
 	s, err := audit.ReadSettings(v, n.log)
 	if err != nil {

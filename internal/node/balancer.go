@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// newBalancer prepares automatic balancing. It does nothing until the metadata says that it is on.
+// newBalancer creates the automatic balancer, which stays idle until the metadata shows that
+// balancing is enabled.
 func (n *Node) newBalancer() {
 	n.broker.balancer = auto.New(auto.Options{
 		NodeID:     n.NodeID(),
@@ -29,7 +30,9 @@ func (n *Node) activeController() policy.Controller {
 	return policy.Controller{ID: status.Leader, Epoch: status.Epoch}
 }
 
-// connectBalancer returns the way to all brokers. This one stands for any: it answers a change only when its own metadata has it.
+// connectBalancer returns a client for all brokers, and a function that closes the client. Requests
+// that any broker could serve go to the local broker, which responds to a change only after its own
+// metadata contains the change.
 func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	links := n.brokerDialer().Links("balance", n.logs.Part("broker"))
 	client := func(id int32) kmsg.Requestor {
@@ -41,7 +44,8 @@ func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	return client, links.Close
 }
 
-// sayWhoBalances is for an operator who has turned automatic balancing on in the file of a controller, and looks for it in that log.
+// sayWhoBalances logs which node runs automatic balancing. An operator who has enabled balancing on
+// a dedicated controller would otherwise search that controller's log for the decisions.
 func (n *Node) sayWhoBalances() {
 	v := n.live.Load()
 	if !v.Roles().Broker && v.Bool(auto.EnableKey) {
@@ -49,7 +53,7 @@ func (n *Node) sayWhoBalances() {
 	}
 }
 
-// storeIdentity returns nil for a broker without a store.
+// storeIdentity identifies the broker's remote store. It returns nil if tiered storage is off.
 func (n *Node) storeIdentity() *setup.Identity {
 	if n.tiering == nil {
 		return nil
@@ -57,6 +61,8 @@ func (n *Node) storeIdentity() *setup.Identity {
 	return n.tiering.identity
 }
 
+// tellSettings answers a tagged question about this broker's settings and its remote store, so that
+// the sender can detect differences between brokers.
 func (n *Node) tellSettings(question, answer *kmsg.Tags) {
 	store := n.storeIdentity()
 	if parts := n.tiering.running(); parts != nil {

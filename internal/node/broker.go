@@ -38,7 +38,7 @@ type brokerParts struct {
 	ready         chan struct{} // closed when server may serve clients
 }
 
-// brokerDialer returns the way to other brokers.
+// brokerDialer returns a dialer for the inter-broker listeners of the other brokers.
 func (n *Node) brokerDialer() interbroker.Dialer {
 	return interbroker.Dialer{NodeID: n.NodeID(), Listener: n.listeners.Configured.InterBroker, Image: n.Image, Dial: n.listeners.DialBrokers}
 }
@@ -106,8 +106,9 @@ func (n *Node) monitoredParts() monitoring.Parts {
 	return parts
 }
 
-// metadataDisk returns the space in the directory of the metadata log. separate is false if the node has no such directory, or if
-// it is one of a broker's log directories, which report themselves.
+// metadataDisk returns the disk space of the metadata directory. separate is false if the node has
+// no metadata directory, or if that directory is also a log directory, whose space is already
+// reported.
 func (n *Node) metadataDisk() (disk collect.Disk, separate bool) {
 	settings := n.live.Load()
 	if settings.OnZooKeeper() {
@@ -126,7 +127,7 @@ func (n *Node) metadataDisk() (disk collect.Disk, separate bool) {
 	return disk, err == nil
 }
 
-// createOwnTopic passes a request of the broker itself to the active controller.
+// createOwnTopic sends a request to the active controller on behalf of this node, not of a client.
 func (n *Node) createOwnTopic(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
 	from := broker.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
 	n.plane.Forwarder().Do(ctx, from, req, done)

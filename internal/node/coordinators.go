@@ -42,7 +42,9 @@ type shares struct {
 	coordinator *sharestate.Service
 	manager     *share.Manager
 	links       *interbroker.Links
-	// settingsLinks ask whether the brokers have the settings of a group. On links, the answer would wait behind writes of the state.
+	// settingsLinks are used to ask other brokers whether they have applied the settings of a
+	// group. They are separate from links, so that the response does not queue behind writes of the
+	// share state.
 	settingsLinks *interbroker.Links
 }
 
@@ -66,7 +68,7 @@ func (n *Node) openShares() {
 
 func (s *shares) elected(partition, epoch int32, p *replica.Partition) {
 	s.coordinator.Elected(partition, epoch, broker.CoordinatorLog(p), func(offset int64) {
-		p.DeleteRecords(offset, time.Second, func(int64, error) {}) // the next round tries again
+		p.DeleteRecords(offset, time.Second, func(int64, error) {}) // The next pruning retries after an error.
 	})
 }
 

@@ -17,16 +17,20 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// storage is the directories of a node.
+// storage contains the directories of a node, and their locks.
 type storage struct {
-	locked        *logdirs.Locked // nil if this node is not a broker
-	dirs          *logdirs.Dirs   // read after opened is closed; nil if they could not be opened, or if this node is not a broker
-	metadata      io.Closer       // the lock of the metadata directory; nil unless metadata.log.dir is separate from log.dirs
+	locked *logdirs.Locked // nil if this node is not a broker
+	// dirs is set before opened is closed. It is nil if the log directories could not be opened, or
+	// if this node is not a broker.
+	dirs *logdirs.Dirs
+	// metadata is the lock of the metadata directory. It is nil if that directory is one of the
+	// broker's log directories, or if the metadata is in ZooKeeper.
+	metadata      io.Closer
 	opened        chan struct{}
-	reportFailure atomic.Pointer[func()] // see watchDirs
-	syncs         timing.Histogram       // of the files in the log directories
+	reportFailure atomic.Pointer[func()] // reports failed directories; nil until watchDirs
+	syncs         timing.Histogram       // durations of the fsyncs in the log directories
 	setAside      diskSearch
-	leftOut       []string // see leaveOutHungDirs
+	leftOut       []string // paths of the directories that hung during the start
 }
 
 func (s *storage) close() error {
@@ -46,7 +50,8 @@ func (s *storage) close() error {
 // lockDirs locks the directories. It creates only the metadata directory, and writes only lock files. If another process holds a
 // lock, the error names that process.
 func (n *Node) lockDirs(v *config.Values) error {
-	if !v.Roles().Broker { // a controller without the broker role has no partitions
+	// A dedicated controller has no partitions, so it does not use log.dirs.
+	if !v.Roles().Broker {
 		return n.lockMetadataDir(v)
 	}
 	defaults, err := settings.Topic(v, nil)
@@ -83,7 +88,7 @@ func (n *Node) lockDirs(v *config.Values) error {
 			return v.Int64("log.scrub.io.max.bytes.per.second"), v.Millis("log.scrub.interval.ms")
 		},
 		HangTimeout: n.hangTimeout(),
-		WatchdogFS:  n.disk, // its syncs are not those of partitions
+		WatchdogFS:  n.disk, // bypasses the fsync histogram, which is only for partitions
 		HangChanged: n.hangChanged,
 		Tiered:      n.tiering != nil,
 		Offline:     n.dirOffline,
@@ -108,7 +113,8 @@ func (n *Node) lockMetadataDir(v *config.Values) error {
 		return membership.ExplainDir(err, "metadata.log.dir")
 	}
 	n.storage.metadata = lock
-	if directories, bytes, _ := logfile.SetAsideSize(n.disk, v.MetadataDir(), nil); directories > 0 { // the journal reports an error
+	// The error can be ignored, because opening the journal reports an unreadable directory.
+	if directories, bytes, _ := logfile.SetAsideSize(n.disk, v.MetadataDir(), nil); directories > 0 {
 		n.log.Warn("set-aside data found; it is kept but not served", "dir", v.MetadataDir(), "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
 	}
 	return nil

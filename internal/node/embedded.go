@@ -17,17 +17,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file has what a program needs that runs the nodes of a cluster inside itself.
+// This file contains the methods that only a program with an embedded cluster needs.
 
 // Image returns the metadata as this node knows it.
 func (n *Node) Image() *metadata.Image { return n.plane.Controller().Image() }
 
-// IsActiveController reports whether this node takes itself for the active controller.
+// IsActiveController reports whether this node considers itself the active controller.
 func (n *Node) IsActiveController() bool { return n.plane.Controller().Active() }
 
 // SetPasswords stores the credentials of users for both SCRAM mechanisms.
 func (n *Node) SetPasswords(ctx context.Context, passwords map[string]string) error {
-	// A request may name a user only once.
+	// Send one request for each mechanism, because a request may name a user only once.
 	for mechanism, newHash := range map[int8]func() hash.Hash{1: sha256.New, 2: sha512.New} {
 		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 		for user, password := range passwords {

@@ -8,12 +8,13 @@ import (
 	"gregor/internal/config"
 )
 
-// Hooks put a layer between a node and its ports and files, to inject faults. Each may be nil. The node calls them
-// when it opens a listener or its directories, so a node without hooks pays nothing for them.
+// Hooks wrap the ports and files of a node, to inject faults. Each hook may be nil. The node calls
+// them only when it opens a listener or its directories, so a node without hooks has no overhead.
 type Hooks struct {
 	// Listen opens a TCP port. The listener must have a method SetDeadline.
 	Listen func(ctx context.Context, addr string) (net.Listener, error)
-	// Intercept wraps the listener of a name above TLS, where the requests can be read. It must pass SetDeadline on.
+	// Intercept wraps the named listener above the TLS layer, where requests are not encrypted. The
+	// wrapper must forward SetDeadline.
 	Intercept func(name string, l net.Listener) net.Listener
 	// Disk wraps or replaces the file system of the directories. The node calls it more than once, and all results must
 	// show the same files.

@@ -14,7 +14,7 @@ func (n *Node) hangTimeout() time.Duration { return n.live.Load().Millis("log.di
 // maxDiskPatience is the longest time for which one disk delays a change of the metadata.
 const maxDiskPatience = 3 * time.Second
 
-// diskPatience is how long work for all disks waits for one of them.
+// diskPatience returns how long an operation that involves all disks waits for a single disk.
 func (n *Node) diskPatience() time.Duration {
 	return min(cmp.Or(n.hangTimeout()/5, maxDiskPatience), maxDiskPatience)
 }
@@ -22,14 +22,16 @@ func (n *Node) diskPatience() time.Duration {
 // hangChanged is called when the disk of a log directory has begun or ceased to hang.
 func (n *Node) hangChanged(hung bool) {
 	if n.storage.reportFailure.Load() == nil {
-		return // the broker does not serve yet, and its first heartbeat tells the controller
+		return // The broker is still starting. Its first heartbeat will report the disk.
 	}
 	n.member.HeartbeatNow()
 	if !hung {
 		return
 	}
 	n.broker.replicas.DiskHangs()
-	// No request reaches the disk any more. So after this pause each connection that waits for the disk has been silent for as long.
+	// Close the connections that are blocked on the disk. New requests no longer reach the disk, so
+	// after this pause every blocked connection has been silent for at least the length of the
+	// pause.
 	silence := n.diskPatience() / 2
 	time.Sleep(silence)
 	if closed := n.broker.server.Server().CloseStuck(silence); closed > 0 {
@@ -37,14 +39,16 @@ func (n *Node) hangChanged(hung bool) {
 	}
 }
 
-// handoverTime is the new deadline of a stop whose time a hung disk has used up.
+// handoverTime is the time that the remaining steps of a stop get after a hung disk has blocked a
+// step.
 const handoverTime = 5 * time.Second
 
-// stopper runs the steps of a stop, and leaves those behind that wait for a hung disk. For their files that is no worse than a crash.
+// stopper runs the steps of a stop, and abandons a step that is blocked while a disk hangs. For the
+// files of that step, this is no worse than a crash.
 type stopper struct {
 	node     *Node
 	ctx      context.Context
-	metadata *vfs.Watchdog // nil unless the metadata log has a directory of its own
+	metadata *vfs.Watchdog // watches the metadata directory; nil unless it is separate
 	ended    chan struct{}
 	watching sync.WaitGroup
 	cancels  []context.CancelFunc
@@ -72,7 +76,8 @@ func (s *stopper) diskHangs() bool {
 	return s.metadata.Hung() || dirs != nil && len(dirs.Hung()) > 0
 }
 
-// try runs a step, and returns its error unless it is left behind.
+// try runs a step and returns its error. If the step is slow and a disk hangs, try leaves the step
+// running, renews the deadline for the later steps, and returns nil.
 func (s *stopper) try(step func(context.Context) error) error {
 	ctx := s.ctx
 	result := make(chan error, 1)
@@ -92,14 +97,14 @@ func (s *stopper) try(step func(context.Context) error) error {
 	}
 }
 
-// do is try for steps without a result, one after the other.
+// do is like try, but runs several steps in order, which take no context and cannot fail.
 func (s *stopper) do(steps ...func()) {
 	for _, step := range steps {
 		s.within(func(context.Context) { step() })
 	}
 }
 
-// within is try for a step without a result.
+// within is like try, but the step cannot fail.
 func (s *stopper) within(step func(context.Context)) {
 	_ = s.try(func(ctx context.Context) error {
 		step(ctx)

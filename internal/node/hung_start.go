@@ -10,8 +10,10 @@ import (
 	"gregor/internal/config"
 )
 
-// leaveOutHungDirs keeps a hung disk from holding up the start of a broker that has others. Its directory then counts as failed until the
-// next start, so it gets twice the time that it has in a running broker. The start waits on if it cannot do without that disk.
+// leaveOutHungDirs probes the log directories, and excludes each directory whose disk hangs, so
+// that the broker can start with its other disks. An excluded directory counts as failed until the
+// next start, so it gets twice log.dir.hang.timeout.ms to respond. If all disks hang, or the disk
+// of the metadata log does, leaveOutHungDirs keeps waiting.
 func (n *Node) leaveOutHungDirs(ctx context.Context, v *config.Values) error {
 	dirs, timeout := v.LogDirs(), v.Millis("log.dir.hang.timeout.ms")
 	if len(dirs) < 2 || timeout == 0 || !v.OnZooKeeper() && v.Roles().Controller && !v.Roles().Broker {

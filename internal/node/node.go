@@ -22,18 +22,23 @@ import (
 
 // Options are the arguments of Start.
 type Options struct {
-	Config *config.Values // from ParseBroker
-	Logs   *logging.Logs  // nil: no log
-	Dial   peer.Dialer    // connects to other nodes; nil: TCP
+	Config *config.Values // the result of config.ParseBroker
+	Logs   *logging.Logs  // nil discards the log
+	Dial   peer.Dialer    // connects to other nodes; nil means plain TCP
 	Hooks  Hooks
-	// Now is the wall clock of the metadata, the coordinators and Hello; nil: [time.Now]. It may step at any moment. It is only for
-	// timestamps: sessions and timers use Go's monotonic clock. The logs of partitions always use the clock of the machine.
+	// Now is the wall clock for the metadata, the coordinators and Hello requests. The default is
+	// [time.Now]. The clock may jump at any moment, because it is used only for timestamps:
+	// sessions and timers use Go's monotonic clock. The logs of partitions always use the clock of
+	// the machine.
 	Now func() time.Time
-	// NoOlderCluster says that no cluster has had this node's addresses before, so its first start need not listen for one.
+	// NoOlderCluster promises that no earlier cluster has used this node's addresses. The first
+	// start then skips the wait for requests from the nodes of such a cluster.
 	NoOlderCluster bool
-	// ProcessProblems has what is wrong with the process around the node, which reports it as its own; nil: nothing.
+	// ProcessProblems contains the problems of the enclosing process, which the node reports along
+	// with its own. It may be nil.
 	ProcessProblems *health.Board
-	// Store stands in for the store that the settings of tiered storage name; nil: that one. The node closes it.
+	// Store, if not nil, replaces the object store that the settings of tiered storage name. The
+	// node closes it.
 	Store objstore.Store
 }
 
@@ -41,7 +46,7 @@ type Options struct {
 type Node struct {
 	hooks Hooks
 	disk  vfs.FS
-	dial  peer.Dialer // to other nodes, without TLS and login
+	dial  peer.Dialer // connects to other nodes, without TLS and SASL
 	now   func() time.Time
 	logs  *logging.Logs
 	log   *slog.Logger
@@ -51,15 +56,15 @@ type Node struct {
 	live          *config.Live
 	dynamicConfig *settings.Dynamic
 
-	audit      *audit.Log // nil: off
+	audit      *audit.Log // nil if the audit log is off
 	listeners  *listeners.Set
 	monitoring *monitoring.Listener
-	registry   *service.Service // nil: off
+	registry   *service.Service // nil if the schema registry is off
 	member     *membership.Member
 	storage    storage
 	plane      controlplane.Plane
 	broker     brokerParts // empty if this node is not a broker
-	tiering    *tiering    // nil: off
+	tiering    *tiering    // nil if tiered storage is off
 
 	failure  failure
 	closed   sync.Once
@@ -87,7 +92,8 @@ func (n *Node) NodeID() int32 { return n.member.ID().NodeID }
 // ClusterID returns the id of the cluster.
 func (n *Node) ClusterID() string { return n.member.ID().ClusterID }
 
-// Addr returns the advertised address (host:port) of a listener; of the first one if name is empty.
+// Addr returns the advertised address (host:port) of the named listener, or of the first listener
+// if name is empty.
 func (n *Node) Addr(name string) string { return n.listeners.Addr(name) }
 
 // WebURL returns the address of web.listener, or "".

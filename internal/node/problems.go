@@ -5,35 +5,37 @@ import (
 	"gregor/internal/base/health"
 )
 
-// The board asks a part from the step of the start at which the part can answer. So a node that waits at its start already shows
-// what is wrong. The parts last as long as the node, and so as the board.
+// The health board collects the problems of a node by polling its parts. Each part is registered as
+// soon as it can be polled, so a node that is stuck in its start already shows what is wrong. Parts
+// are never unregistered, because they live as long as the board.
 
-// watchParts has the board ask the parts that exist from the beginning.
+// watchParts registers the listeners and the audit log with the health board.
 func (n *Node) watchParts() {
 	n.problems.Watch(n.listeners.ReportProblems)
 	n.problems.Watch(n.audit.ReportProblems)
 }
 
-// watchSettings has the board ask for dynamic settings that cannot be applied.
+// watchSettings makes the health board report dynamic settings that cannot be applied.
 func (n *Node) watchSettings() {
 	n.problems.Watch(n.dynamicConfig.ReportProblems)
 }
 
-// watchBroker has the board ask the parts that serve clients.
+// watchBroker registers the broker's server and the group settings with the health board.
 func (n *Node) watchBroker() {
 	n.problems.Watch(n.broker.server.Server().ReportProblems)
 	n.problems.Watch(n.broker.groupSettings.ReportProblems)
 }
 
-// watchBalance has the board ask for reassignments that stall, and for brokers with too little to do or with other settings.
-// The broker follows the metadata.
+// watchBalance makes the health board report stalled reassignments, underused brokers, and brokers
+// whose settings differ. The broker must already be subscribed to the metadata.
 func (n *Node) watchBalance() {
 	var watcher watch.Watcher
 	n.problems.Watch(n.broker.replicas.ReportMoves)
 	n.problems.Watch(func(report health.Report) { watcher.Report(n.Image(), n.NodeID(), report) })
 }
 
-// watchStorage has the board ask the directories, the replicas and the coordinators. These parts have been started.
+// watchStorage registers the controller, the directories, the replicas and the coordinators with
+// the health board. These parts must have been started.
 func (n *Node) watchStorage() {
 	n.problems.Watch(func(report health.Report) { n.storage.setAside.report(n.findSetAside, report) })
 	n.problems.Watch(n.plane.Controller().ReportProblems)

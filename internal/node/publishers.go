@@ -13,20 +13,25 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// settingsPublishers returns the publishers that apply changed settings. They come first, so all parts see the settings of an image.
+// settingsPublishers returns the publishers that apply dynamic settings. They run first, so the
+// settings of an image are in force when the other parts receive that image.
 func (n *Node) settingsPublishers() []metadata.Publisher {
 	n.dynamicConfig = settings.NewDynamic(n.NodeID(), n.live, n.logs.Part("config"))
 	n.watchSettings()
 	return []metadata.Publisher{n.dynamicConfig, settings.WithoutEffect{Logger: n.logs.Part("config")}}
 }
 
-// openReplicas subscribes the parts to the metadata. The order matters: a partition is opened with the configuration
-// of the same metadata image, and the coordinators are told about partitions that exist. The group coordinator knows all topics
-// of an image before it leads a partition in it, or it would take their offsets for those of deleted topics.
+// openReplicas subscribes the parts of the broker to the metadata, which opens the replicas.
 //
-// Retention and compaction begin here, so the broker must have caught up with its own registration. An older image, such as the
-// node's own copy of the metadata log, may lack a setting that keeps records.
+// Retention and compaction begin here, so the broker must have caught up with its own registration.
+// An older image, such as the one in the node's own copy of the metadata log, may lack a setting
+// that keeps records.
 func (n *Node) openReplicas(ctx context.Context) error {
+	// The order matters. The replica manager notifies the coordinators of the partitions that they
+	// lead, so the group settings and the transaction coordinator must receive an image before the
+	// replica manager does. A group coordinator that loaded its partition with the previous image
+	// would mistake the offsets of a new topic for offsets of a deleted topic. Pending markers are
+	// sent after the replicas have assumed their new roles.
 	publishers := inOrder{
 		n.broker.groupSettings,
 		n.broker.transactions,
@@ -47,7 +52,8 @@ func (n *Node) openReplicas(ctx context.Context) error {
 	return nil
 }
 
-// inOrder are publishers that share their first delta, which takes time to make in a large cluster.
+// inOrder combines publishers into one, so that they share the initial delta, which is expensive to
+// build in a large cluster.
 type inOrder []metadata.Publisher
 
 func (list inOrder) Publish(delta *metadata.Delta, image *metadata.Image) {
@@ -56,7 +62,7 @@ func (list inOrder) Publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 }
 
-// telemetryPublisher passes on the subscriptions to the metrics of clients.
+// telemetryPublisher passes the client metrics subscriptions (KIP-714) to the telemetry receiver.
 type telemetryPublisher struct {
 	receiver *telemetry.Receiver
 	log      *slog.Logger
@@ -84,7 +90,8 @@ func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image
 // groupPublisher tells the group coordinator the number of partitions of __consumer_offsets, and which topics were
 // deleted.
 type groupPublisher struct {
-	groups interface { // a *group.Service
+	// groups is a *group.Service, except in tests.
+	groups interface {
 		SetPartitions(n int32)
 		OnTopicsDeleted(names []string, trashed map[string]metadata.UUID)
 	}
@@ -101,7 +108,8 @@ func (p *groupPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 			}
 			p.groups.SetPartitions(int32(n))
 		}
-		// A topic with the same name may exist again. It is a different topic, without committed offsets.
+		// Report the deletion even if the image has a new topic of the same name. That topic must
+		// not inherit the committed offsets.
 		if td.Deleted() && td.Old.Name != ident.OffsetsTopic {
 			deleted = append(deleted, td.Old.Name)
 			if image.Trashed(td.Old.ID) != nil {

@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// newSchemas creates the store of the schema registry, and the sequencer. Every broker has both, because any may lead the topic of the
-// schemas or validate records. They do nothing until they are asked.
+// newSchemas creates the store of the schema registry, and the sequencer that orders writes to the
+// schemas topic. Every broker needs both, because any broker may lead that topic or validate
+// records. Both are idle until their first use.
 func (n *Node) newSchemas() {
 	b := &n.broker
 	v := n.live.Load()
@@ -60,7 +61,9 @@ func (n *Node) cleanupPolicy(topic string) ([]string, error) {
 	return v.List("cleanup.policy"), nil
 }
 
-// appendSchemasAPI serves the sequencer on a worker, because it blocks. A server without workers is closing its connections.
+// appendSchemasAPI returns the handler of AppendSchemas requests. The sequencer blocks, so it runs
+// on a worker goroutine of the server. The server refuses to start a worker only while it is
+// closing.
 func (n *Node) appendSchemasAPI() broker.PrivateAPI {
 	return broker.PrivateAPI{
 		New: func() kmsg.Request { return new(sequencer.Request) },

@@ -20,7 +20,8 @@ func (n *Node) schemasTopic(name string) kmsg.CreateTopicsRequestTopic {
 	return store.NewTopic(name, n.live.Load().SchemasReplicationFactor())
 }
 
-// reportValidation reports what the controller would have refused, if it had been so when validation was turned on.
+// reportValidation reports a problem if a topic has schema validation although the cluster can no
+// longer provide it. The controller checks this only at the moment when validation is turned on.
 func (n *Node) reportValidation(report health.Report) {
 	image := n.Image()
 	topic := image.ValidatedTopic()

@@ -47,7 +47,8 @@ func (n *Node) newReplicas() {
 				n.broker.transactions.Resigned(partition, epoch)
 			}
 		},
-		// The transaction coordinator loads again in each epoch, as in Kafka: its markers carry the epoch, and an old one may be fenced.
+		// SpansEpochs omits the transaction coordinator, which reloads in each leader epoch, as in
+		// Kafka. Its markers carry the epoch, and a marker with an old epoch may be fenced.
 		SpansEpochs: func(topic string) bool { return topic == ident.OffsetsTopic || topic == ident.ShareStateTopic },
 		Alter:       n.alterPartition,
 		AssignDirs:  n.assignReplicasToDirs,
@@ -88,7 +89,7 @@ func (n *Node) reportLogs(ctx context.Context, req *logreport.Request, done func
 	forward.Send(ctx, n.plane.Forwarder(), req, done)
 }
 
-// tellTrash gives the active controller news about topics in the trash.
+// tellTrash sends the active controller a report about deleted topics that are in the trash.
 func (n *Node) tellTrash(news logreport.TrashNews, done func(error)) {
 	req := &logreport.Request{BrokerID: n.NodeID(), BrokerEpoch: n.broker.registration.Epoch(), Trash: news}
 	n.reportLogs(context.Background(), req, func(resp *logreport.Response, err error) {

@@ -10,14 +10,16 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// setAside is the stray or set-aside data of one log or metadata directory.
+// setAside describes the data in one log or metadata directory that is kept but not served, such as
+// stray logs.
 type setAside struct {
 	path        string
 	directories int
 	bytes       int64
 }
 
-// workingDirs returns the directories of a running node, without those on failed disks, which may hang.
+// workingDirs returns the log and metadata directories of a running node. It omits failed and hung
+// log directories, because an access to them may block.
 func (n *Node) workingDirs() []string {
 	paths := slices.Clone(n.live.Load().Directories())
 	if n.storage.dirs == nil {
@@ -29,11 +31,11 @@ func (n *Node) workingDirs() []string {
 	return paths
 }
 
-// findSetAside searches the disks.
+// findSetAside scans the working directories for set-aside data.
 func (n *Node) findSetAside() (found []setAside) {
 	inTrash := func(id [16]byte) bool { return n.Image().Trashed(id) != nil }
 	for _, path := range n.workingDirs() {
-		directories, bytes, _ := logfile.SetAsideSize(n.disk, path, inTrash) // a write will report an error
+		directories, bytes, _ := logfile.SetAsideSize(n.disk, path, inTrash) // The next write reports a failed disk.
 		if directories > 0 {
 			found = append(found, setAside{path, directories, bytes})
 		}
@@ -41,15 +43,17 @@ func (n *Node) findSetAside() (found []setAside) {
 	return found
 }
 
-// searchPatience is how long after its start a search of the disks is waited for.
+// searchPatience is how long callers wait for a scan of the disks, measured from the start of the
+// scan.
 const searchPatience = time.Second
 
-// diskSearch finds set-aside data. Only the disk can tell it, because another process may remove it. It searches when somebody asks for
-// problems, one search at a time. If a disk is slow or hangs, the answer is the result of the search before.
+// diskSearch scans the disks for set-aside data whenever the node's problems are requested, because
+// another process may remove that data at any time. At most one scan runs at a time. If a disk is
+// slow or hangs, callers get the result of the previous scan.
 type diskSearch struct {
 	mu      sync.Mutex
 	found   []setAside
-	running chan struct{} // closed at the end of the search; nil if none runs
+	running chan struct{} // closed when the current scan ends; nil if no scan is running
 	began   time.Time
 	closed  bool
 }
@@ -70,7 +74,8 @@ func (s *diskSearch) report(search func() []setAside, report health.Report) {
 	}
 }
 
-// total sums up the last search. A scrape asks for the problems first, so its gauges need no search of their own.
+// total returns the sums of the last scan. A metrics scrape collects the problems first, which
+// refreshes the scan.
 func (s *diskSearch) total() (directories int, bytes int64) {
 	for _, a := range s.last() {
 		directories += a.directories
@@ -85,7 +90,8 @@ func (s *diskSearch) last() []setAside {
 	return s.found
 }
 
-// start starts a search unless one runs, and returns the one that runs then.
+// start starts a scan unless one is running. It returns a channel that is closed when the scan
+// ends, and the scan's start time. After close it starts nothing, and the channel may be nil.
 func (s *diskSearch) start(search func() []setAside) (done <-chan struct{}, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +111,7 @@ func (s *diskSearch) start(search func() []setAside) (done <-chan struct{}, bega
 	return s.running, s.began
 }
 
-// close waits for the search that runs, and allows no other.
+// close waits for the running scan, and prevents further scans.
 func (s *diskSearch) close() {
 	s.mu.Lock()
 	s.closed = true

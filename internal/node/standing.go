@@ -8,14 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Ready returns what /ready would answer, or with restart /ready?restart. It needs no web.listener.
+// Ready returns the result of the HTTP check /ready, or of /ready?restart if restart is set. It
+// works without web.listener.
 func (n *Node) Ready(restart bool) error { return n.monitoring.Ready(restart) }
 
-// standing returns the parts with which the broker finds out whether it is in service.
+// standing returns the callbacks with which the broker detects that its metadata is stalled, or
+// that it is fenced.
 func (n *Node) standing() *membership.Standing {
 	return &membership.Standing{
 		Stall: n.plane.Stall,
-		// On ZooKeeper the metadata does not come from the leader.
+		// A broker on ZooKeeper reads the metadata from ZooKeeper, so it needs no leader.
 		HasLeader: func() bool { return n.live.Load().OnZooKeeper() || n.plane.Journal().Status().Leader >= 0 },
 		AskBroker: n.askBroker,
 		SetFenced: func(fenced bool) { n.broker.server.SetFenced(fenced) },

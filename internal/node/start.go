@@ -66,8 +66,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// configure reads the identity of this node from the configuration and the directories, and creates the parts that come before the
-// metadata. It opens nothing.
+// configure reads the identity of this node from the configuration and the directories, and creates
+// the parts that need no metadata. It opens no port and writes no file.
 func (n *Node) configure(o Options) error {
 	v, err := settings.SingleNode(o.Config)
 	if err != nil {
@@ -106,8 +106,9 @@ func (n *Node) configure(o Options) error {
 	return n.configureRegistry()
 }
 
-// listen opens the listeners. A broker whose directories are those of Apache Kafka on ZooKeeper first waits for
-// `gregor migrate zookeeper`. The caller must call started when the start has succeeded or failed.
+// listen opens the listeners. If Apache Kafka on ZooKeeper was the last to use the directories,
+// listen first waits for `gregor migrate zookeeper`. The caller must call started when the start
+// has succeeded or failed.
 func (n *Node) listen(ctx context.Context) (started func(), err error) {
 	v := n.live.Load()
 	if !standby.Needed(n.disk, v) {
@@ -129,7 +130,8 @@ func (n *Node) listen(ctx context.Context) (started func(), err error) {
 	return s.Close, nil
 }
 
-// standBy waits for the migration. That may take days, so the metrics are served meanwhile: Apache Kafka does not use their port.
+// standBy waits for the migration from Apache Kafka. That may take days, so the node serves its
+// metrics meanwhile. The metrics port is free even while Apache Kafka runs.
 func (n *Node) standBy(ctx context.Context, o standby.Options) (*standby.Standby, error) {
 	if err := n.monitoring.Open(ctx); err != nil {
 		return nil, err
@@ -139,15 +141,22 @@ func (n *Node) standBy(ctx context.Context, o standby.Options) (*standby.Standby
 	return standby.Wait(ctx, o)
 }
 
-// start starts the parts, from the directories to the listeners. Join and AwaitMetadata are the two places where the node may wait or
-// refuse, as [membership.Decide] says. Nothing but the audit log is written before the first, and no partition is touched before the second.
+// start starts the parts of the node. Join and AwaitMetadata are the two steps in which
+// [membership.Decide] may make the node wait or refuse to start.
 func (n *Node) start(ctx context.Context) error {
-	if n.NodeID() >= 0 { // otherwise ZooKeeper gives the id, and no listener serves before that
+	// Open the audit log before any listener accepts a login. If ZooKeeper has yet to generate the
+	// node id, no listener serves until then, and the second call below opens the log.
+	if n.NodeID() >= 0 {
 		if err := n.audit.Open(n.NodeID()); err != nil {
 			return err
 		}
 	}
+	// Answer Hello requests before sending any. Nodes that start together wait for each other's
+	// responses in Join, and would otherwise deadlock.
 	n.member.Greet()
+	// Join comes before the directories are locked or formatted. An unmounted disk looks like an
+	// empty directory. If the node formatted it and were then refused, the next start would take
+	// the new meta.properties as proof that the operator wants a new cluster.
 	if err := n.plane.Join(ctx); err != nil {
 		return err
 	}
@@ -160,13 +169,19 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.audit.Open(n.NodeID()); err != nil {
 		return err
 	}
+	// Open the metadata log only under the lock, so that two processes never write it, and before
+	// the wait for metadata, because the election of a leader may need this node's vote.
 	if err := n.plane.Open(ctx); err != nil {
 		return err
 	}
+	// No partition has been touched so far. If the controllers were restored from a backup, their
+	// metadata lacks the newer topics and settings, and a broker that applied it would set logs
+	// aside or delete records. AwaitMetadata does not let the broker continue with such metadata.
 	if err := n.member.AwaitMetadata(ctx, n.plane.Controller().Committed); err != nil {
 		return err
 	}
-	if err := n.plane.Controller().AwaitPublished(ctx); err != nil { // the settings of that metadata are in force
+	// Wait until the dynamic settings of that metadata are in force, before the logs are opened.
+	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
 		return err
 	}
 	if err := n.plane.Controller().AddControllerPublisher(ctx, n.member.RememberTopics()); err != nil {
@@ -182,16 +197,19 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.monitoring.Start(ctx, n.monitoredParts()); err != nil {
 		return err
 	}
+	// AutoJoin comes after every step that can fail, so that a failed start adds no dead voter.
 	n.member.AutoJoin()
 	return nil
 }
 
-// startBroker starts the parts that serve clients. The broker registers before it follows the metadata, as in Kafka:
-// after a kill the metadata may still name it as leader, and it would become leader only to step down at once.
+// startBroker starts the parts that serve clients, and returns when the broker is unfenced.
 func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.checkTiering(); err != nil {
 		return err
 	}
+	// Opening the logs removes the markers of a clean shutdown, which membership needs to detect an
+	// older copy of a directory. So it must follow AwaitMetadata. It must precede the registration,
+	// which tells the controller whether the logs survived the last stop intact.
 	if err := n.openLogs(n.member.Plan()); err != nil {
 		return err
 	}
@@ -199,6 +217,8 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.plane.LogsOpened(ctx, n.storage.dirs); err != nil {
 		return err
 	}
+	// Nothing between here and newBalancer can fail. closeBroker relies on that: either all of
+	// these parts exist, or none does.
 	n.newRegistration()
 	n.openGroups()
 	n.openTransactions()
@@ -211,6 +231,10 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.plane.AdmitBroker(ctx); err != nil {
 		return err
 	}
+	// Register and catch up before the replicas see any metadata, as in Kafka. After a kill, the
+	// metadata may still name this broker as leader. The broker would begin those leaderships only
+	// to step down at once. An image that contains the new registration also contains all changes
+	// that were committed before it, including any longer retention.
 	if err := n.broker.registration.Register(ctx); err != nil {
 		return err
 	}
@@ -223,15 +247,21 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return err
 	}
 	n.log.Debug("opened the replicas")
+	// The broker reports its logs before it asks to be unfenced. An unfenced broker can be elected,
+	// so the controller must already know which of its replicas have lost records.
 	report := func(ctx context.Context) error {
 		return n.broker.replicas.AwaitKnown(ctx, n.member.SeenNextProducerID())
 	}
 	if err := n.broker.registration.Start(ctx, report); err != nil {
 		return err
 	}
-	if err := n.plane.Controller().AwaitPublished(ctx); err != nil { // the first client of an only node finds it unfenced
+	// Wait until the parts have applied the unfencing, so that the first client of a single node
+	// does not find the broker fenced.
+	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
 		return err
 	}
+	// The audit topic, tiered storage and the registry are clients of the brokers. They start last,
+	// and the start does not wait for their topics, which may need brokers that are still down.
 	n.openAuditTopic()
 	if err := n.startTiering(); err != nil {
 		return err

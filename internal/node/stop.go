@@ -26,13 +26,20 @@ func (n *Node) Close(ctx context.Context) error {
 func (n *Node) close(ctx context.Context) error {
 	s := n.newStopper(ctx)
 	defer s.close()
-	defer s.do(n.audit.Close) // last: the console and the controller record events until they are closed
+	// The audit log closes last, because the console and the controller record events until they
+	// are closed.
+	defer s.do(n.audit.Close)
+	// Fail the readiness check, and finish the HTTP requests, before any part that they use is
+	// closed.
 	n.monitoring.Drain()
 	s.do(n.registry.Close)
 	s.within(n.audit.Stopping)
 	defer s.do(n.monitoring.Close)
 	n.member.StopAsking()
 	n.listeners.StopFollowing()
+	// The broker stops before the controller, because its controlled shutdown may need this node as
+	// the active controller or as a voter. Tiered storage closes after the broker, whose fetches
+	// read from it.
 	errs := []error{n.closeBroker(s), s.try(func(context.Context) error { return n.tiering.close() }), s.try(n.plane.StopServing)}
 	s.do(n.member.Close)
 	n.listeners.CloseController()
@@ -44,14 +51,22 @@ func (n *Node) close(ctx context.Context) error {
 		return n.plane.CloseJournal()
 	}))
 	n.dynamicConfig.Close()
+	// The node state is written after the metadata log is closed, so that it names the last batch,
+	// and before the directories are unlocked, so that it cannot overwrite the state of the next
+	// process.
 	s.do(n.member.LeaveDirs, n.storage.setAside.close)
+	// The log directories close after all their writers, because closing them writes the markers of
+	// a clean shutdown. The next start trusts these markers, and skips the recovery.
 	errs = append(errs, n.storage.keepMetadataLocked(journalClosed), n.storage.close())
+	// On ZooKeeper the end of the session lets another process register with this broker's id, so
+	// the logs must be closed by now.
 	n.plane.Leave()
 	return errors.Join(errs...)
 }
 
-// keepMetadataLocked returns an error if the stop has left the metadata log open. Its directory then stays locked until the log is
-// closed, so that a node which the same program starts next does not share the files.
+// keepMetadataLocked returns an error if a hung disk has kept the metadata log from closing. In
+// that case the metadata directory stays locked until the log is closed. Otherwise the same program
+// could start a new node on files that the old node still writes.
 func (s *storage) keepMetadataLocked(journalClosed <-chan struct{}) error {
 	select {
 	case <-journalClosed:
@@ -65,24 +80,26 @@ func (s *storage) keepMetadataLocked(journalClosed <-chan struct{}) error {
 		s.metadata = nil
 		go func() {
 			<-journalClosed
-			_ = lock.Close() // nobody is left to be told
+			_ = lock.Close() // Close has returned, so there is no caller to report an error to.
 		}()
 	}
 	return errors.New("the metadata log is not closed, because a disk does not answer; the next start recovers the log")
 }
 
-// closeBroker stops the parts that serve clients, as far as they were started.
+// closeBroker stops the parts that serve clients. It also works after a failed start.
 func (n *Node) closeBroker(s *stopper) error {
 	b := &n.broker
-	if b.server == nil { // the parts are created together
+	// startBroker creates all parts together, so without the server there is nothing else to close.
+	if b.server == nil {
 		s.within(n.plane.BrokerStopping)
 		n.listeners.CloseBroker()
 		return nil
 	}
 	s.do(b.balancer.Close)
 	s.do(n.tiering.stopWriting)
-	// Other brokers take over while this node still serves clients. A single node has no other, so it answers its
-	// clients first.
+	// In a cluster, the controlled shutdown comes first, so that other brokers take over while this
+	// broker still serves clients. A single node has no successor, and its controlled shutdown
+	// would only fail the pending requests. So it answers them first.
 	alone := n.member.Alone()
 	if !alone && b.registration.Close(s.ctx) {
 		s.within(b.replicas.AwaitLastReports)
@@ -95,6 +112,7 @@ func (n *Node) closeBroker(s *stopper) error {
 	if alone {
 		b.registration.Close(s.ctx)
 	}
+	// The server is closed, so no new request can reach the replicas or the coordinators.
 	s.do(b.shares.close, b.replicas.Close, b.groups.Close, b.transactions.Close)
 	return err
 }

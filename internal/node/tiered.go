@@ -27,17 +27,20 @@ import (
 	"gregor/internal/tiered/tasks"
 )
 
-// ErrTieringOff is the error of a start without tiered storage, of a broker that has replicas with it.
+// ErrTieringOff is returned by Start if tiered storage is off, although the broker has replicas of
+// tiered topics.
 var ErrTieringOff = errors.New("you have to delete all topics with the property remote.storage.enable=true before disabling tiered storage cluster-wide")
 
-// tiering is the tiered storage of a broker. The replicas and the metadata know it from the beginning, but its parts start last,
-// because they are clients of the brokers.
+// tiering is the tiered storage of a broker. It exists from the beginning of the start, so that the
+// replicas and the publishers can refer to it. Its parts start last, because they are clients of
+// the brokers.
 type tiering struct {
 	setup.Storage
 	identity *setup.Identity
 	bucket   *layout.Bucket
-	parts    atomic.Pointer[tieredParts] // nil until they are started
-	// image is the last one that was published to it. The node's own image is still the one before while the parts are woken.
+	parts    atomic.Pointer[tieredParts] // nil until startTiering
+	// image is the last image that Publish has received. The parts must read this image, because
+	// Node.Image still returns the previous image while Publish wakes them.
 	image atomic.Pointer[metadata.Image]
 }
 
@@ -56,7 +59,8 @@ type tieredParts struct {
 	background sync.WaitGroup
 }
 
-// configureTiering reads the settings of the store, if the broker has one. It does not ask the store anything.
+// configureTiering reads the settings of the remote store, if tiered storage is on. It sends no
+// request to the store. If instead is not nil, it replaces the configured store.
 func (n *Node) configureTiering(v *config.Values, instead objstore.Store) error {
 	if !v.HasTiering() || !v.Roles().Broker {
 		return nil
@@ -87,8 +91,9 @@ func (n *Node) tieredTopics() []string {
 	return names
 }
 
-// checkTiering refuses a start without the store that the replicas need. It comes before their logs are opened, which would
-// otherwise begin at their first local segments.
+// checkTiering refuses the start if the broker has replicas of tiered topics, but no remote store.
+// It must run before the logs are opened, because without the store each log would start at its
+// first local segment.
 func (n *Node) checkTiering() error {
 	if n.tiering != nil {
 		return nil
@@ -120,7 +125,7 @@ func (n *Node) startTiering() error {
 	p.backup = backup.NewWriter(n.backupOptions(p))
 	p.resumer = resume.New(n.resumeOptions(p))
 	t.parts.Store(p)
-	// What has changed while the parts were made was passed to nobody.
+	// Publish ignored the changes that arrived while t.parts was nil, so make the parts look again.
 	p.feed.MetadataChanged()
 	p.tasks.Wake()
 	p.background.Go(func() { p.guard.Run(ctx) })
@@ -180,7 +185,7 @@ func (t *tiering) isRegistered(p owner.Process) bool {
 	return b != nil && b.Incarnation == p.Incarnation
 }
 
-// owningCluster returns who this cluster is for the store.
+// owningCluster returns the identity under which this cluster owns its prefix in the remote store.
 func (n *Node) owningCluster() owner.Cluster {
 	cluster := owner.Cluster{ID: n.ClusterID()}
 	if topic := n.tiering.image.Load().Topic(ident.RemoteLogTopic); topic != nil {
@@ -235,8 +240,9 @@ func (n *Node) onlineDirs() []string {
 	return paths
 }
 
-// stopWriting ends copies and deletions. It comes before the broker gives up its leaderships and its connections, so that a stop is
-// not reported as their failure.
+// stopWriting stops the uploads and deletions of remote segments. It must run before the broker
+// gives up its leaderships and connections, so that a normal stop is not reported as a failure of
+// these tasks.
 func (t *tiering) stopWriting() {
 	p := t.running()
 	if p == nil {
@@ -248,7 +254,7 @@ func (t *tiering) stopWriting() {
 	p.guard.Leave()
 }
 
-// close ends the rest. Nobody reads any more.
+// close closes the reader, the feed and the store. The broker must no longer serve fetches.
 func (t *tiering) close() error {
 	if t == nil {
 		return nil
@@ -260,7 +266,7 @@ func (t *tiering) close() error {
 	return t.Store.Close()
 }
 
-// running returns the parts; nil without tiered storage, and before its start.
+// running returns the running parts, or nil if tiered storage is off or has not started yet.
 func (t *tiering) running() *tieredParts {
 	if t == nil {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/tiered/backup/source"
 )
 
-// This file has the parts of a broker for the backup in the remote tier, and for a restore from it.
+// This file connects a broker to the backup in the remote store, and to a restore from that backup.
 
 func (n *Node) backupOptions(p *tieredParts) backup.Options {
 	parts := source.Broker{
@@ -34,20 +34,23 @@ func (n *Node) backupOptions(p *tieredParts) backup.Options {
 	}
 }
 
-// startBackup starts the backup, and the leaders' part of a restore.
+// startBackup starts the backup writer, and the resumer, which moves the logs of restored topics
+// past their remote records.
 func (p *tieredParts) startBackup(ctx context.Context) {
 	p.background.Go(func() { p.backup.Run(ctx) })
 	p.background.Go(func() { p.resumer.Run(ctx) })
 }
 
-// saveSoon asks for a backup, so that neither a recovery nor a restore brings deleted records back.
+// saveSoon triggers a backup after records were deleted, so that neither a recovery nor a restore
+// brings them back.
 func (t *tiering) saveSoon() {
 	if p := t.running(); p != nil {
 		p.backup.Wake()
 	}
 }
 
-// publishForBackup passes on the changes of topics.
+// publishForBackup wakes the backup writer and the resumer if a change of topics or settings
+// concerns them.
 func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Image) {
 	wakeResumer := func(topic string) {
 		_, wasRestoring := delta.Base().Restoring(topic)
@@ -73,8 +76,9 @@ func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Im
 	}
 }
 
-// givesUpSegments reports whether the deletion of a topic deletes its remote segments. That of a topic whose restore has not ended
-// only takes the restore back: they are the backup, and it can be restored again.
+// givesUpSegments reports whether deleting a topic also deletes its remote segments. Deleting a
+// topic that is still being restored only cancels the restore: the segments are the backup, and
+// must remain for another attempt.
 func givesUpSegments(before *metadata.Image, topic *metadata.Topic) bool {
 	_, isRestoring := before.Restoring(topic.Name)
 	return !isRestoring

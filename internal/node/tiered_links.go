@@ -19,7 +19,8 @@ import (
 	"gregor/internal/tiered/tasks"
 )
 
-// The replicas and tiered storage do not know each other. These methods pass their calls on, in both directions.
+// The replicas and tiered storage do not import each other. The adapters in this file forward their
+// calls in both directions.
 
 var errTieringNotStarted = errors.New("tiered storage has not started yet")
 
@@ -93,9 +94,12 @@ func (t *tiering) CheckCopies(ctx context.Context, topicID [16]byte, partition i
 	return p.reader.CheckCopies(ctx, id, from, end)
 }
 
-// lateDeletions knows the brokers that write notices by deletion.protection, which came with the same release.
+// lateDeletions reports whether a deletion of the partition's remote segments may have gone
+// unannounced: because tiered storage may have been turned off, or because a replica runs a release
+// that writes no deletion notices. Such a release is recognized by its lack of deletion.protection,
+// which was added at the same time.
 func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateDeletions) {
-	topic := image.TopicByID(id.TopicID) // it may have come back from the trash under another name
+	topic := image.TopicByID(id.TopicID) // A topic may return from the trash under another name.
 	if topic == nil {
 		return late
 	}
@@ -109,7 +113,7 @@ func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateD
 	return late
 }
 
-// wake has the tasks look at the replicas again.
+// wake makes the tasks and the resumer check the replicas again.
 func (t *tiering) wake() {
 	if p := t.running(); p != nil {
 		p.tasks.Wake()
@@ -141,8 +145,9 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.publishForBackup(delta, image)
 }
 
-// deletedTopics returns the topics whose remote segments a change of the metadata gives up. It takes the record of a deletion.
-// The tasks themselves find the deletions that a snapshot remembers, which may be from before this cluster owned the prefix.
+// deletedTopics returns the topics whose remote segments must be deleted because of a delta. Only
+// an explicit deletion record counts. The deletions in a snapshot may predate this cluster's
+// ownership of the store's prefix, so the tasks examine them separately.
 func deletedTopics(before *metadata.Image, delta *metadata.Delta) []metadata.UUID {
 	if delta.FromSnapshot() {
 		return nil
@@ -156,7 +161,7 @@ func deletedTopics(before *metadata.Image, delta *metadata.Delta) []metadata.UUI
 	return deleted
 }
 
-// taskReplica is a replica as the tasks see it.
+// taskReplica adapts a partition to [tasks.Replica].
 type taskReplica struct{ *replica.Partition }
 
 func taskReplicas(partitions []*replica.Partition) []tasks.Replica {
@@ -170,7 +175,8 @@ func taskReplicas(partitions []*replica.Partition) []tasks.Replica {
 // Topic implements [tasks.Replica].
 func (r taskReplica) Topic() string { return cmp.Or(r.Config().Log.RemoteName, r.Partition.Topic()) }
 
-// hasRemoteTopic reports whether a topic has a name, also if only in the remote tier.
+// hasRemoteTopic reports whether any topic uses the given name, either in the cluster or in the
+// remote store.
 func hasRemoteTopic(image *metadata.Image, name string) bool {
 	if image.Topic(name) != nil {
 		return true

@@ -2,7 +2,7 @@ package node
 
 import "gregor/internal/node/monitoring/collect"
 
-// tieredStats returns the figures of tiered storage; nil without it, and before its start.
+// tieredStats returns the statistics of tiered storage, or nil if it is off or has not started yet.
 func (n *Node) tieredStats() *collect.TieredStats {
 	p := n.tiering.running()
 	if p == nil {

@@ -13,7 +13,9 @@ import (
 // originsTimeout is how long a disk that has just begun to hang may delay the start.
 const originsTimeout = 10 * time.Second
 
-// ownProcess returns who this process is for the store, with what tells it from a copy.
+// ownProcess returns the identity of this process for the ownership of the remote store. The
+// identity includes the origins of the files and directories, which distinguish this broker from a
+// broker that runs on a copy of them.
 func (n *Node) ownProcess() owner.Process {
 	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation()}
 	host := ""
@@ -27,13 +29,15 @@ func (n *Node) ownProcess() owner.Process {
 		var itself vfs.Origin
 		found := make(chan []vfs.Origin, 1)
 		go func() {
-			itself, _ = vfs.OriginOf(n.disk, dir) // without it, all directories of this machine count as one place
+			// After an error the origin is zero, and all directories of this machine count as one
+			// place.
+			itself, _ = vfs.OriginOf(n.disk, dir)
 			found <- logfile.Origins(n.disk, dir)
 		}()
 		select {
 		case origins := <-found:
 			files = append(files, origins...)
-			path, _ := filepath.Abs(dir) // it fails only without a working directory
+			path, _ := filepath.Abs(dir) // Abs fails only without a working directory.
 			dirs[path] = itself
 		case <-time.After(originsTimeout):
 		}

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// This file connects the replicas whose logs may be incomplete with the remote store.
+// This file lets replicas whose logs may be incomplete compare them with the remote store.
 
 func (n *Node) resumeOptions(p *tieredParts) resume.Options {
 	return resume.Options{
@@ -32,6 +32,8 @@ func (n *Node) questionsForStore() []resume.Question {
 	return questions
 }
 
+// questionOf returns what a replica needs to learn from the remote store. has is false if it needs
+// nothing.
 func questionOf(p *replica.Partition, image *metadata.Image) (q resume.Question, has bool) {
 	wait := p.Waits()
 	c := p.Config()
@@ -48,7 +50,7 @@ func questionOf(p *replica.Partition, image *metadata.Image) (q resume.Question,
 			q.SwitchedOff = !c.Log.Tiering.Enabled
 		}
 		return q, true
-	case !c.Log.Tiering.Enabled || l.EndOffset() == 0: // a log that replaces a lost one stays in doubt until it leads or has records
+	case !c.Log.Tiering.Enabled || l.EndOffset() == 0: // An empty log is checked once it leads or has records.
 		return q, false
 	case l.StartInDoubt() || l.OverruledStart() > 0:
 		q.About = resume.Start

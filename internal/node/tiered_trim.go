@@ -10,7 +10,9 @@ import (
 
 func (n *Node) trimOptions(p *tieredParts) feed.TrimOptions {
 	return feed.TrimOptions{
-		// An older release that has missed trimmed deletions would go on believing in their segments. Only this one becomes a writer.
+		// Trim only if all brokers are registered as writers of the store, which older releases
+		// never are. An older release that missed a trimmed deletion record would assume that the
+		// segment still exists.
 		Allow: func(ctx context.Context) (catalog.Token, bool) {
 			claim, err := p.guard.Current(ctx)
 			return claim.Token, err == nil && claim.HasAllBrokersOf(n.Image())

@@ -1,4 +1,6 @@
-// Package audittopic writes the audit log of a broker to a topic, and creates the topic when it is missing.
+// Package audittopic writes the audit log of a broker to a topic, and creates the topic when it is
+// missing.
 //
-//	topic.go  the destination
+// A write succeeds when all in-sync replicas have the events. The caller retries after an error, so
+// an event may be stored twice. A [Topic] is not safe for concurrent use.
 package audittopic

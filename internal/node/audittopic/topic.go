@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	// partitions is the number of a new topic. A broker uses one of them, and the others while that one fails.
+	// partitions is the partition count of a new audit topic. A broker writes to one partition, and
+	// moves to the next after an error.
 	partitions = 3
 	retention  = 30 * 24 * time.Hour
 	// writeTimeout limits one Write, including the creation of the topic.
@@ -38,25 +39,26 @@ type Links interface {
 type Options struct {
 	Name              string
 	NodeID            int32
-	ReplicationFactor int16 // of a new topic
+	ReplicationFactor int16 // used if the topic has to be created
 	Image             func() *metadata.Image
 	Replicas          *replica.Manager
 	Links             Links // closed with the Topic
-	// Create passes a request of the broker itself to the active controller.
+	// Create sends a request to the active controller on behalf of the broker.
 	Create request.Controller
 }
 
-// Topic is an [audit.Destination]. Each line is the value of a record. A batch whose answer is lost is written again, so an event may be
-// in the topic twice.
+// Topic is an [audit.Destination] that stores each line as the value of a record. A batch whose
+// response is lost is written again, so an event may be in the topic twice.
 type Topic struct {
 	o    Options
-	next int // modulo the number of partitions: the one in use
+	next int // the partition to write to, modulo the partition count
 }
 
 // New returns a Topic. It sends nothing yet.
 func New(o Options) *Topic { return &Topic{o: o, next: int(o.NodeID)} }
 
-// Write implements [audit.Destination]. It waits for all in-sync replicas, and leaves it to them when the records reach a disk.
+// Write implements [audit.Destination]. It waits until all in-sync replicas have the records, but
+// does not force an fsync.
 func (t *Topic) Write(ctx context.Context, lines [][]byte, _ bool) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -100,13 +102,15 @@ func isTooLarge(err error) bool {
 	return slices.ContainsFunc([]error{kerr.MessageTooLarge, kerr.RecordListTooLarge, log.ErrTooLarge, log.ErrTooLargeForSegment}, func(e error) bool { return errors.Is(err, e) })
 }
 
-// keyOf returns a key that no other event has. So a topic that somebody has made a compacted one neither refuses events nor removes any.
+// keyOf returns a unique record key for an event. If an operator turns on compaction, the topic
+// therefore neither refuses events nor removes any.
 func keyOf(line []byte) []byte {
 	sum := sha256.Sum256(line)
 	return hex.AppendEncode(nil, sum[:16])
 }
 
-// create does not leave it to the defaults of the cluster how long events are kept.
+// create creates the topic with explicit retention settings, so that the cluster's defaults cannot
+// shorten the life of events.
 func (t *Topic) create(ctx context.Context) error {
 	topic := request.NewTopic(t.o.Name, partitions, t.o.ReplicationFactor, map[string]string{
 		"cleanup.policy":    "delete",

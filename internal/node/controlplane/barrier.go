@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteBarrier takes a block of producer ids, and leaves it unused. Every controller lets a broker do so, and answers only when it has
-// committed the record. The next producer id never decreases, so an image that has passed the block has all earlier records.
+// WriteBarrier allocates a block of producer ids, and leaves it unused. All controllers, including
+// Apache Kafka's, support that request, and respond only after they have committed its record. The
+// next producer id never decreases, so an image whose next id is past the block contains all
+// earlier records.
 func (q *quorum) WriteBarrier(ctx context.Context, brokerEpoch int64) (membership.Barrier, error) {
 	req := request.NewAllocateProducerIDs(q.o.Member.ID().NodeID, brokerEpoch)
 	resp, err := forward.Ask[*kmsg.AllocateProducerIDsResponse](ctx, q.forwarder, req)
@@ -29,7 +31,8 @@ func (q *quorum) WriteBarrier(ctx context.Context, brokerEpoch int64) (membershi
 	}, nil
 }
 
-// WriteBarrier leaves the controller out, which must go on answering heartbeats while ZooKeeper is silent.
+// WriteBarrier asks ZooKeeper directly for the committed end of the log. It bypasses the
+// controller, which must keep answering heartbeats while ZooKeeper is unresponsive.
 func (z *zooKeeper) WriteBarrier(ctx context.Context, _ int64) (membership.Barrier, error) {
 	end, err := z.client.CommittedEnd(ctx)
 	if err != nil {

@@ -1,17 +1,11 @@
-// Package controlplane gives a node the metadata log, the controller on top of it, and the way to the active controller. The log
-// is in a quorum of controllers or in ZooKeeper. Both are behind [Plane], so the order of a node's start and stop is the same for
-// them.
+// Package controlplane provides a node with the metadata log, the controller on top of that log,
+// and a forwarder for requests to the active controller.
 //
-//	plane.go                 the interface, and what both kinds share
-//	quorum.go                the metadata log in a Raft quorum, and the controller's server
-//	zookeeper.go             the metadata log in ZooKeeper, where every broker may be the controller
-//	watched.go               each engine of the log, with the Member between it and its handler
-//	stall.go                 why the metadata of this node stands still
-//	barrier.go               a write that shows where the metadata log ends
-//	voters.go                whether the quorum can spare a voter
-//	zookeeper_dial.go        how a broker connects to ZooKeeper
-//	zookeeper_configs.go     users and settings of brokers that are written into ZooKeeper before a start
-//	zookeeper_controller.go  what the controller does differently on ZooKeeper
-//	zookeeper_fencing.go     a broker that has lost ZooKeeper asks to be fenced
-//	zookeeper_unreached.go   an active controller that no broker reaches gives way
+// The log is stored in a Raft quorum of controllers, or in ZooKeeper. [Plane] hides the difference,
+// so a node starts and stops in the same order with both. In a quorum, the controllers have
+// listeners of their own. On ZooKeeper any broker may become the active controller, and serves the
+// other brokers on one of its broker listeners.
+//
+// With both kinds, package membership sees each committed batch before the controller does, so that
+// it can detect a log that contradicts the node's directories.
 package controlplane

@@ -25,70 +25,81 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Plane is the metadata log of a node, and the way to the active controller. A node calls the methods of the start and of the stop
-// in the order of this list. It calls all methods of the stop, also if the start has failed.
+// Plane gives a node access to the metadata log and to the active controller. A node calls the
+// methods from Join to BrokerReady in this order when it starts, and from BrokerStopping to Leave
+// when it stops. It calls all of the latter even if the start has failed.
 type Plane interface {
 	// Join finds out which cluster the node belongs to, and may wait for other nodes. It completes [membership.Member.ID].
 	Join(ctx context.Context) error
 	// Open opens the metadata log, the controller and the forwarder. When it returns, a voter takes part in elections. It does not
 	// wait for a leader, except in a quorum of this node alone.
 	Open(ctx context.Context) error
-	// LogsOpened says that the broker has accepted the metadata, and has opened its log directories.
+	// LogsOpened is called after the broker has accepted the metadata and opened its log
+	// directories.
 	LogsOpened(ctx context.Context, dirs *logdirs.Dirs) error
-	// NewBroker creates the server of a broker, with what it must serve for the controller.
+	// NewBroker creates the server of a broker, and adds the APIs that the control plane needs on
+	// it.
 	NewBroker(o broker.Options) *broker.Broker
-	// AdmitBroker does what must be done before the broker registers with the active controller.
+	// AdmitBroker is called just before the broker registers with the active controller.
 	AdmitBroker(ctx context.Context) error
-	// BrokerReady says that the broker may serve clients. Its listeners accept connections from then on at the latest.
+	// BrokerReady is called when the broker may serve clients. When it returns, the broker's
+	// listeners accept connections.
 	BrokerReady(ctx context.Context)
 
-	// BrokerStopping says that the broker's listeners are about to close.
+	// BrokerStopping is called just before the broker's listeners close.
 	BrokerStopping(ctx context.Context)
 	// StopServing closes the forwarder, and stops answering as the controller.
 	StopServing(ctx context.Context) error
 	// CloseJournal closes the controller and the metadata log.
 	CloseJournal() error
-	// Leave shows the other nodes that this one is gone. They may then take over its directories, so those must be closed.
+	// Leave announces that this node is gone. Another process may then take over the node's
+	// directories, so the caller must have closed them.
 	Leave()
 
-	// Controller returns this node's controller, which has the metadata also while it is not active. It is nil before Open.
+	// Controller returns this node's controller, which follows the metadata even while it is not
+	// active. It is nil before Open.
 	Controller() *controller.Controller
-	// Forwarder returns the way to the active controller. It is nil before Open.
+	// Forwarder returns the client that sends requests to the active controller. It is nil before
+	// Open.
 	Forwarder() *forward.Forwarder
-	// Authorizer returns nil if everybody may do everything.
+	// Authorizer returns the ACL authorizer, or nil if none is configured.
 	Authorizer() *acl.Authorizer
 	// Journal returns the metadata log. It is nil before Open.
 	Journal() journal.Journal
-	// Disconnected reports whether the broker receives no metadata although it may reach the controller. It must then be fenced.
+	// Disconnected reports whether the broker has lost its source of metadata, although it may
+	// still reach the controller. Such a broker must be fenced.
 	Disconnected() bool
-	// WriteBarrier is a [membership.WriteBarrier]. It needs a registered broker.
+	// WriteBarrier implements [membership.WriteBarrier]. The broker must be registered.
 	WriteBarrier(ctx context.Context, brokerEpoch int64) (membership.Barrier, error)
-	// Stall says why this node cannot store or apply changes of the metadata, or returns nil. It needs an open Plane, and does not block.
+	// Stall returns why this node cannot store or apply changes of the metadata, or nil. It does
+	// not block. The Plane must be open.
 	Stall() *membership.Stall
-	// Probes returns what monitoring can ask. It needs an open Plane.
+	// Probes returns the probes for monitoring. The Plane must be open.
 	Probes() Probes
 }
 
-// Probes are what monitoring can ask a Plane. Each is nil if the kind of Plane does not have it.
+// Probes expose the state of a Plane to monitoring. A field is nil if it does not apply to this
+// node.
 type Probes struct {
 	ControllerServer *server.Server       // serves the controller listeners
 	ZooKeeperContact func() time.Duration // see [zk.Client.Contact]
-	SilentVoter      func() error         // names a controller that is behind, or does not vote
+	SilentVoter      func() error         // returns an error if a controller is behind or does not vote
 }
 
-// Options are the arguments of New. Only Dial may be nil.
+// Options are the arguments of New. Only Dial and Audit may be nil.
 type Options struct {
 	Live      *config.Live
 	Disk      vfs.FS
 	Member    *membership.Member
 	Listeners *listeners.Set
-	Dial      peer.Dialer      // connects without TLS and login; nil: TCP
+	Dial      peer.Dialer      // connects without TLS and SASL; nil means plain TCP
 	Now       func() time.Time // the wall clock
 	Fail      func(error)      // called if the controller cannot continue
 	Logs      *logging.Logs
-	Audit     *audit.Log // nil: off
+	Audit     *audit.Log // nil if the audit log is off
 	Problems  *health.Board
-	// Publishers get each image before all publishers that are added after Open.
+	// Publishers returns the publishers that must receive each image before any publisher that is
+	// added after Open.
 	Publishers func() []metadata.Publisher
 }
 
@@ -100,7 +111,7 @@ func New(o Options) Plane {
 	return &quorum{parts: parts{o: o}}
 }
 
-// parts is what both kinds of Plane have.
+// parts contains the fields and methods that both implementations of Plane share.
 type parts struct {
 	o          Options
 	journal    journal.Journal
@@ -110,7 +121,8 @@ type parts struct {
 	prober     atomic.Pointer[brokerProber]
 }
 
-// brokerProber is the server that answers for this node's controller. It finds out whether the registered brokers still run.
+// brokerProber checks whether the registered brokers are still running. It is implemented by the
+// server that handles the requests for this node's controller.
 type brokerProber interface {
 	ProbeBrokers(image *metadata.Image)
 }
@@ -120,8 +132,8 @@ func (p *parts) Forwarder() *forward.Forwarder      { return p.forwarder }
 func (p *parts) Authorizer() *acl.Authorizer        { return p.authorizer }
 func (p *parts) Journal() journal.Journal           { return p.journal }
 
-// openController opens the controller and the authorizer on a journal. The controller closes the journal. bootstrap returns the
-// first records of an empty one.
+// openController opens the controller and the authorizer on a journal, and takes ownership of the
+// journal. bootstrap returns the first records for an empty journal.
 func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap func() ([]metadata.Versioned, error)) (err error) {
 	p.journal = j
 	p.controller, err = controller.Open(ctx, controller.Options{
@@ -138,8 +150,8 @@ func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap
 				(*prober).ProbeBrokers(image)
 			}
 		},
-		// A new active controller detects the end of this process at once, but only when a connection breaks. So the
-		// first heartbeat to it is sent immediately.
+		// The active controller detects the death of this process by a broken connection. So send a
+		// heartbeat to a new controller immediately, which opens that connection.
 		OnLeader: p.o.Member.HeartbeatNow,
 	})
 	if err != nil {
@@ -154,7 +166,8 @@ func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap
 	return p.controller.AddControllerPublisher(ctx, p.authorizer)
 }
 
-// openForwarder opens the way to the active controller. o says where it is.
+// openForwarder completes o and creates the forwarder. The caller sets the options that locate the
+// active controller.
 func (p *parts) openForwarder(o forward.Options) {
 	o.NodeID = p.o.Member.ID().NodeID
 	o.Leader = p.activeController
@@ -165,7 +178,8 @@ func (p *parts) openForwarder(o forward.Options) {
 	p.forwarder = forward.New(o)
 }
 
-// probeBrokersWith has a server look for the registered brokers now and whenever this controller becomes active.
+// probeBrokersWith makes prober check the registered brokers whenever this controller becomes
+// active, and now if it is active already.
 func (p *parts) probeBrokersWith(prober brokerProber) {
 	p.prober.Store(&prober)
 	if p.controller.Active() {

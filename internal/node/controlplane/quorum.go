@@ -18,7 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// quorum is a metadata log on the node's own disk, which a Raft quorum of controllers replicates.
+// quorum is the Plane whose metadata log is stored on the node's own disk, and replicated by a Raft
+// quorum of controllers.
 type quorum struct {
 	parts
 	disk   *metalog.RetryingDisk
@@ -74,7 +75,7 @@ func (q *quorum) openMember(ctx context.Context) error {
 	return nil
 }
 
-// openObserver opens the copy of the log that a broker without the role controller has.
+// openObserver opens the non-voting copy of the metadata log, on a node that is only a broker.
 func (q *quorum) openObserver(ctx context.Context) error {
 	observer, err := raft.OpenObserver(q.raftOptions())
 	if err != nil {
@@ -122,19 +123,20 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 	return o
 }
 
-// self is what the journal needs to know of this node.
+// self describes this node to the Raft journal.
 func (q *quorum) self() raft.Self {
 	self := raft.Self{Identity: q.o.Member.Hello, Witnesses: q.o.Member.Witnesses, ResetAdvice: q.o.Member.BeginAnew()}
 	for _, l := range q.o.Listeners.AdvertisedController() {
 		self.Endpoints = append(self.Endpoints, journal.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
 	}
-	if ls, err := q.o.Live.Load().Listeners(); err == nil { // it was checked at the start
+	if ls, err := q.o.Live.Load().Listeners(); err == nil { // The listeners were validated at the start.
 		self.Advertised = ls.ControllerIsGiven
 	}
 	return self
 }
 
-// bootstrap returns the first records of an empty metadata log: those that the storage tool left in the directory, or the usual ones.
+// bootstrap returns the first records of an empty metadata log: the records that kafka-storage
+// format has left in the directory, or else the defaults.
 func (q *quorum) bootstrap() ([]metadata.Versioned, error) {
 	dir := q.o.Live.Load().MetadataDir()
 	values, err := metalog.FirstRecords(q.o.Disk, dir)
@@ -148,7 +150,8 @@ func (q *quorum) bootstrap() ([]metadata.Versioned, error) {
 	return records, nil
 }
 
-// serveControllers replaces the greeter with the controller's own server on the controller listeners.
+// serveControllers replaces the startup server with the controller's own server on the controller
+// listeners.
 func (q *quorum) serveControllers(member *raft.Member) {
 	if len(q.o.Listeners.Controller()) == 0 {
 		return
@@ -193,7 +196,8 @@ func (q *quorum) NewBroker(o broker.Options) *broker.Broker {
 	return q.broker
 }
 
-// AdmitBroker has nothing to do: the registration itself finds another process with the same id.
+// AdmitBroker has nothing to do: in a quorum, the registration itself detects another process with
+// the same id.
 func (q *quorum) AdmitBroker(context.Context) error { return nil }
 
 func (q *quorum) BrokerReady(context.Context) {
@@ -219,7 +223,7 @@ func (q *quorum) CloseJournal() error { return q.closeController() }
 // Leave has nothing to do: the other nodes have seen the connections end.
 func (q *quorum) Leave() {}
 
-// Disconnected is false, because heartbeats and metadata take the same way.
+// Disconnected returns false, because heartbeats and metadata both depend on the active controller.
 func (q *quorum) Disconnected() bool { return false }
 
 func (q *quorum) Probes() (p Probes) {
@@ -232,8 +236,9 @@ func (q *quorum) Probes() (p Probes) {
 	return p
 }
 
-// patienceWithLeader returns how long a node that does not vote waits for a silent controller. A broker must find the next one within its
-// session, so a short session shortens the default.
+// patienceWithLeader returns how long a non-voting node waits for a response from a controller. A
+// broker must find the next controller before its session expires, so a short
+// broker.session.timeout.ms shortens the default.
 func patienceWithLeader(v *config.Values) time.Duration {
 	const key = "controller.quorum.fetch.timeout.ms"
 	if v.Source(key) != config.SourceDefault {

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// publishPatience is how long the broker may take for one change of the metadata. Its replicas wait much less for a hung data disk.
+// publishPatience is how long the broker may take to apply one change of the metadata before it
+// counts as stalled. It is much longer than the replicas' wait for a hung data disk.
 const publishPatience = 15 * time.Second
 
 // Stall implements Plane.
@@ -31,7 +32,7 @@ func (q *quorum) Stall() *membership.Stall {
 	return q.parts.Stall()
 }
 
-// watchStall shows a stall as a problem.
+// watchStall makes the health board report a problem while stall returns a non-nil result.
 func (p *parts) watchStall(stall func() *membership.Stall) {
 	p.o.Problems.Watch(func(report health.Report) {
 		if s := stall(); s != nil {
@@ -40,7 +41,7 @@ func (p *parts) watchStall(stall func() *membership.Stall) {
 	})
 }
 
-// activeController returns the node to which requests go, or -1.
+// activeController returns the id of the active controller, or -1 if it is unknown.
 func (p *parts) activeController() int32 {
 	status := p.journal.Status()
 	if status.Stall != nil {

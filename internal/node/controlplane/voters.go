@@ -15,14 +15,16 @@ import (
 )
 
 const (
-	voterPatience = 3 * time.Second // for the active controller to hear from each voter
+	voterPatience = 3 * time.Second // how long each voter gets to show that it has caught up
 	voterPoll     = 50 * time.Millisecond
 )
 
 type voterState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 
-// silentVoter names a controller on whose vote the quorum cannot count: this one, or one that the active controller does not see
-// caught up after the call. What it has seen before proves nothing, because a voter can stop and lose its disk within a second.
+// silentVoter returns an error if the quorum cannot rely on the vote of some controller. That is
+// the case if the local controller does not vote, or if the active controller does not see a voter
+// caught up after this call began. Earlier observations prove nothing, because a voter can stop and
+// lose its disk within a second.
 func (q *quorum) silentVoter() error {
 	if q.o.Live.Load().Roles().Controller && !q.journal.Status().Votes {
 		return errors.New("this controller does not vote; it must catch up with the metadata log, or be added with gregor metadata-quorum add-controller")
@@ -33,7 +35,9 @@ func (q *quorum) silentVoter() error {
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return errors.New("this node may not ask for the state of the controllers; give its principal Describe on the cluster")
 	}
-	calledMs := int64(0) // by the clock of the active controller, which is always caught up
+	// calledMs is the time of this call by the clock of the active controller. That controller is
+	// always caught up, so its timestamp is the latest.
+	calledMs := int64(0)
 	for _, v := range state.CurrentVoters {
 		calledMs = max(calledMs, v.LastCaughtUpTimestamp)
 	}

@@ -8,8 +8,9 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// The Member compares the batches of the log with what the directories have seen, so it must get them before the controller does.
-// Each engine has a type of its own for that, because the controller also uses methods that only some of them have.
+// The wrappers in this file pass each batch to membership before the controller gets it, so that
+// membership can compare the log with the node state. Each engine needs its own wrapper type,
+// because the controller also uses optional methods that only some engines have.
 
 type watchedMember struct {
 	*raft.Member

@@ -18,23 +18,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// zooKeeper is a metadata log in ZooKeeper. Each broker may become the active controller, and then serves the others on its
-// listener between brokers.
+// zooKeeper is the Plane whose metadata log is stored in ZooKeeper. Any broker may become the
+// active controller, and then serves the other brokers on its inter-broker or control plane
+// listener.
 type zooKeeper struct {
 	parts
 	client    *zk.Client
-	directory string // see lockedDirectory
+	directory string // the id of a log directory that this process has locked
 	engine    *zk.Engine
 	mirror    *zk.Mirror
 	broker    *broker.Broker
 
-	// These are for giveWayWhenUnreached.
+	// The following fields are used by giveWayWhenUnreached.
 	heard        atomic.Bool // another broker has sent a heartbeat or a registration
 	watching     sync.WaitGroup
 	stopWatching context.CancelFunc
 }
 
-// Join starts the session. It waits for ZooKeeper, which may be started after the brokers.
+// Join opens the ZooKeeper session. It waits for ZooKeeper, which may be started after the brokers.
 func (z *zooKeeper) Join(ctx context.Context) error {
 	o, dialer, err := zooKeeperOptions(z.o.Live.Load(), z.o.Dial, z.o.Logs.Part("zookeeper"))
 	if err != nil {
@@ -53,8 +54,9 @@ func (z *zooKeeper) Join(ctx context.Context) error {
 	return z.warnAboutACLs(ctx, o)
 }
 
-// warnAboutACLs warns if a broker without zookeeper.set.acl has permissions that ZooKeeper lets everybody get around, or is part of a
-// protected cluster.
+// warnAboutACLs warns if zookeeper.set.acl is false, and either the znodes are protected anyway, or
+// they are open although the broker has an authorizer. Open znodes let any ZooKeeper client bypass
+// Kafka's ACLs.
 func (z *zooKeeper) warnAboutACLs(ctx context.Context, o zk.Options) error {
 	hasAuthorizer := z.o.Live.Load().HasAuthorizer()
 	if o.OwnZnodes || !o.Identified && !hasAuthorizer {
@@ -95,8 +97,9 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	z.watchStall(z.Stall)
 	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
 	z.mirror = zk.NewMirror(engine, store)
-	// The members of this log do not talk to each other. So the log knows the address of the active controller, and must be told
-	// when the process of that controller has ended.
+	// The engines of the brokers talk only to ZooKeeper, not to each other. So the engine provides
+	// the address of the active controller, and the forwarder notifies the engine when that
+	// controller's process has ended.
 	z.openForwarder(forward.Options{Endpoint: engine.Endpoint, ProcessEnded: engine.PeerEnded, Local: z.zkController()})
 	if err := z.addPublishers(ctx, z.o.Publishers()...); err != nil {
 		return err
@@ -108,7 +111,8 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	return z.controller.AddControllerPublisher(ctx, z.mirror)
 }
 
-// LogsOpened lets the broker take part in elections, and keep a copy of the metadata.
+// LogsOpened makes the broker a candidate in controller elections, and starts to maintain its local
+// copy of the metadata.
 func (z *zooKeeper) LogsOpened(ctx context.Context, dirs *logdirs.Dirs) error {
 	z.directory = lockedDirectory(dirs)
 	z.engine.Activate(z.directory)
@@ -159,16 +163,18 @@ func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
 	return z.o.Member.RegisterInZooKeeper(ctx, z.client, z.directory)
 }
 
-// BrokerReady takes a block of producer ids, so that producers can still start while ZooKeeper is unreachable. It protects the
-// znodes, and lets the users that were made before the start take effect.
+// BrokerReady allocates a block of producer ids, so that producers can still start while ZooKeeper
+// is unreachable. It also sets the ACLs of the znodes, and waits until users that were written to
+// ZooKeeper before the start can log in.
 func (z *zooKeeper) BrokerReady(ctx context.Context) {
 	z.broker.PrepareProducerIDs(context.WithoutCancel(ctx))
 	z.mirror.ProtectZnodes(ctx)
 	z.mirror.AwaitConfigChanges(ctx)
-	_ = z.controller.AwaitPublished(ctx) // like the waits before, it ends early only if the start is given up
+	_ = z.controller.AwaitPublished(ctx) // It fails only if the start is canceled.
 }
 
-// BrokerStopping has the next controller elected while this one can still be reached.
+// BrokerStopping resigns as the active controller, so that the successor is elected while this node
+// is still reachable.
 func (z *zooKeeper) BrokerStopping(ctx context.Context) {
 	if z.controller != nil && z.hasSuccessor() {
 		z.resign(ctx)
@@ -202,7 +208,7 @@ func (z *zooKeeper) CloseJournal() error {
 	return z.closeController()
 }
 
-// Leave ends the session.
+// Leave ends the ZooKeeper session.
 func (z *zooKeeper) Leave() {
 	if z.client != nil {
 		z.client.Close()

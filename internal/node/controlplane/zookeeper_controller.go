@@ -11,13 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// zkController is this node's controller when the metadata is in ZooKeeper. zookeeper_fencing.go says when it ignores WantFence.
+// zkController wraps this node's controller when the metadata is in ZooKeeper. It orders requests
+// with the changes that tools write to ZooKeeper, and ignores WantFence around an outage of
+// ZooKeeper, as zookeeper_fencing.go explains.
 type zkController struct {
 	*controller.Controller
 	// contact is how long this node has been connected to ZooKeeper. It is negative while the node is disconnected.
 	contact func() time.Duration
 	session time.Duration
-	// heardFrom is told the sender of each heartbeat and registration.
+	// heardFrom is called with the sender of each heartbeat and registration.
 	heardFrom func(broker int32)
 	mirror    *zk.Mirror
 }

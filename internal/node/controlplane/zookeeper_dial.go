@@ -10,7 +10,8 @@ import (
 	zksecure "gregor/internal/zookeeper/secure"
 )
 
-// ZooKeeperOptions returns how a broker with these settings connects to ZooKeeper. dial is nil for TCP.
+// ZooKeeperOptions returns the options with which a broker connects to ZooKeeper. A nil dial means
+// plain TCP.
 func ZooKeeperOptions(v *config.Values, dial peer.Dialer) (zk.Options, error) {
 	o, _, err := zooKeeperOptions(v, dial, slog.New(slog.DiscardHandler))
 	return o, err
@@ -39,7 +40,7 @@ func zooKeeperOptions(v *config.Values, dial peer.Dialer, log *slog.Logger) (zk.
 	}, dialer, nil
 }
 
-// zooKeeperDialer reads how this node connects to ZooKeeper: TLS and a login.
+// zooKeeperDialer returns a dialer with the node's TLS and SASL settings for ZooKeeper.
 func zooKeeperDialer(v *config.Values, log *slog.Logger) (*zksecure.Dialer, error) {
 	dialer, err := zksecure.NewLoggingDialer(v.Static(), log)
 	if err == nil && v.Bool("zookeeper.set.acl") && !dialer.Authenticates() {

@@ -12,32 +12,42 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// A firewall may keep all brokers from an active controller that still has its session in ZooKeeper. That controller would fence the
-// healthy brokers, and its own broker would be the last in every ISR. So it gives way before their sessions end.
+// A firewall may cut all brokers off from an active controller that still has its ZooKeeper
+// session. That controller would fence the healthy brokers, and leave its own broker as the last
+// member of every ISR. To prevent this, the controller resigns before the brokers' sessions expire.
 //
-// A change of the controller is always safe, but it begins all sessions anew, and so delays the fencing of dead brokers. Silence alone
-// is therefore no reason, nor is a registration in ZooKeeper, which outlasts its broker. The controller asks the silent brokers, and
-// each reads from ZooKeeper before it answers. A broker that is dead, paused, cut off or still loading its logs cannot do that.
+// A change of the controller is always safe, but it restarts all sessions, and so delays the
+// fencing of dead brokers. Missing heartbeats are therefore not enough to resign, nor is a broker's
+// znode, which outlives the broker. The controller sends Hello to the silent brokers, and each
+// broker reads from ZooKeeper before it responds. A broker that is dead, paused, cut off or still
+// loading its logs cannot do that.
 
 const (
-	// minWitnesses brokers must answer. One alone does not show on which side the fault is.
+	// minWitnesses is how many brokers must respond before the controller resigns. With a single
+	// broker, the network fault could be on either side.
 	minWitnesses = 2
-	// silentTicks make toleratedSilence. Ticks are counted instead of time, so that a pause of this process is no silence of the others.
+	// silentTicks is the number of ticks in toleratedSilence. Counting ticks instead of time keeps
+	// a pause of this process from looking like silence of the other brokers.
 	silentTicks = 8
-	// settledTicks is much longer than an unreached controller needs to give way.
+	// settledTicks is how long another controller must stay active to count as reachable. An
+	// unreachable controller resigns much sooner.
 	settledTicks = 4 * silentTicks
 )
 
-// silence decides when the active controller asks the other brokers.
+// silence decides when an active controller that receives no heartbeats probes the other brokers.
 type silence struct {
 	self   int32
 	leader int32
-	ticks  int // since the leader has changed, or this node has heard or asked the others
-	// gaveWay keeps the place from going round in circles. It lasts until a broker reaches this controller, or another controller stays.
+	ticks  int // ticks since the last leader change, heartbeat or probe
+	// gaveWay is set when this controller resigns, and keeps it from resigning again, so that
+	// unreachable controllers do not rotate forever. It is cleared when a broker reaches this
+	// controller, or when another controller stays active for settledTicks.
 	gaveWay bool
 }
 
-// tick reports whether it is time to ask. leader is -1 if there is none. heard says that another broker has called since the last tick.
+// tick advances the time, and reports whether to probe the other brokers now. leader is the active
+// controller, or -1. heard is true if another broker has sent a heartbeat or a registration since
+// the last tick.
 func (s *silence) tick(leader int32, heard bool) bool {
 	s.ticks++
 	switch {
@@ -62,13 +72,16 @@ func (z *zooKeeper) heardFrom(broker int32) {
 	}
 }
 
-// toleratedSilence must be longer than the time between two heartbeats. It must not be much longer, because it counts from the newest
-// heartbeat, while the oldest session began up to one interval earlier.
+// toleratedSilence returns how long the controller may receive no heartbeat before it probes the
+// brokers. The result must exceed the heartbeat interval. It must also leave a margin to the
+// session timeout, because it counts from the newest heartbeat, while the oldest session was
+// renewed up to one interval earlier.
 func toleratedSilence(session, heartbeat time.Duration) time.Duration {
 	return max(session/2, heartbeat+heartbeat/4, 100*time.Millisecond)
 }
 
-// giveWayWhenUnreached runs until ctx ends.
+// giveWayWhenUnreached resigns as the active controller whenever the other brokers are healthy but
+// cannot reach it. It runs until ctx ends.
 func (z *zooKeeper) giveWayWhenUnreached(ctx context.Context) {
 	v := z.o.Live.Load()
 	patience := toleratedSilence(v.Millis("broker.session.timeout.ms"), v.Millis("broker.heartbeat.interval.ms"))
@@ -94,7 +107,8 @@ func (z *zooKeeper) giveWayWhenUnreached(ctx context.Context) {
 	}
 }
 
-// hasWitnesses reports whether enough brokers answer in time that they could take over.
+// hasWitnesses reports whether at least minWitnesses brokers confirm within limit that they could
+// become the controller.
 func (z *zooKeeper) hasWitnesses(ctx context.Context, limit time.Duration) bool {
 	self := z.o.Member.ID()
 	brokers := slices.Collect(z.controller.Committed().Brokers())
@@ -126,8 +140,9 @@ func (z *zooKeeper) hasWitnesses(ctx context.Context, limit time.Duration) bool 
 	return witnesses.Load() >= minWitnesses
 }
 
-// answerHello also tells the active controller whether this broker could take over. That may block for a second, which holds up nothing
-// else: the question has a connection of its own.
+// answerHello answers a Hello request. If the sender is the active controller, the response also
+// states whether this broker could take over. That check may block for a second, which delays no
+// other request, because each Hello has its own connection.
 func (z *zooKeeper) answerHello(from peer.Identity) peer.Identity {
 	who := z.o.Member.Answer(from)
 	if from.NodeID >= 0 && from.NodeID != who.NodeID && from.NodeID == z.controller.Leader() {

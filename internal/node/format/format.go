@@ -26,9 +26,9 @@ type InitialVoter struct {
 	DirectoryID [16]byte
 }
 
-// Directory makes dir a directory of a node. If the quorum keeps its voters in the metadata log, the metadata
-// directory also gets the list of the first voters, and the directory id that this list has for the node. first are the
-// records of [FirstRecords].
+// Directory formats dir for a node. If the quorum keeps its voters in the metadata log, the
+// metadata directory also gets the list of the initial voters, and the directory id that this list
+// assigns to the node. first is the result of [FirstRecords].
 func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int32, voters []InitialVoter, first [][]byte) error {
 	if dir != v.MetadataDir() || len(voters) == 0 && len(first) == 0 {
 		return logfile.Format(disk, dir, clusterID, nodeID)
@@ -43,7 +43,8 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 		}
 	}
 	if len(voters) == 1 && voters[0].ID == nodeID {
-		// Several first voters must have the same list, so each adds its other listeners when it runs.
+		// Only a sole voter lists all its listeners here. Several initial voters must write
+		// identical lists, so each of them adds its other listeners at run time.
 		list[0].Endpoints = append(list[0].Endpoints, otherEndpoints(v, name)...)
 	}
 	if err := metalog.Format(disk, dir, list, first, time.Now().UnixMilli()); err != nil {
@@ -52,14 +53,16 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 	if len(voters) == 0 {
 		return logfile.Format(disk, dir, clusterID, nodeID)
 	}
-	return logfile.FormatAs(disk, dir, clusterID, nodeID, own) // last: the directory counts as formatted once meta.properties exists
+	// Write meta.properties last, because the directory counts as formatted once that file exists.
+	return logfile.FormatAs(disk, dir, clusterID, nodeID, own)
 }
 
-// otherEndpoints returns the node's controller listeners except one.
+// otherEndpoints returns the node's advertised controller listeners, without the listener named
+// except.
 func otherEndpoints(v *config.Values, except string) (endpoints []journal.Endpoint) {
 	ls, err := v.Listeners()
 	if err != nil {
-		return nil // the node reports that at its start
+		return nil // The node reports invalid listeners when it starts.
 	}
 	for _, l := range ls.AdvertisedController {
 		if l.Name != except {
@@ -69,8 +72,9 @@ func otherEndpoints(v *config.Values, except string) (endpoints []journal.Endpoi
 	return endpoints
 }
 
-// FirstRecords returns the records that a new cluster begins with: the levels of the features in a release, with the given exceptions,
-// and users who can log in from the start. It returns none if a node would write the same by itself.
+// FirstRecords returns the initial metadata records of a new cluster: the default feature levels of
+// metadataVersion, overridden by features, and the SCRAM users. It returns nil if a node would
+// write the same records by default.
 func FirstRecords(metadataVersion int16, features map[string]int16, users []*metadata.UserScramCredentialRecord) (values [][]byte, err error) {
 	if metadataVersion == metadata.MaxMetadataVersion && len(features) == 0 && len(users) == 0 {
 		return nil, nil

@@ -12,12 +12,12 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// Dialer opens connections to the listener between brokers.
+// Dialer opens connections to the inter-broker listeners of other brokers.
 type Dialer struct {
-	NodeID   int32  // of this broker
+	NodeID   int32  // the id of the local broker
 	Listener string // inter.broker.listener.name
 	Image    func() *metadata.Image
-	Dial     peer.Dialer // with the TLS and the login of that listener
+	Dial     peer.Dialer // connects with the TLS and SASL settings of Listener
 }
 
 // Addr returns the address where a broker listens for other brokers.
@@ -42,7 +42,8 @@ func (d Dialer) Connect(ctx context.Context, id int32, purpose string, timeout t
 	return peer.Dial(ctx, peer.Options{Addr: addr, Dial: d.Dial, ClientID: fmt.Sprintf("broker-%d-%s", d.NodeID, purpose), Timeout: timeout, Logger: logger})
 }
 
-// Links returns connections to all brokers for one purpose.
+// Links returns a new set of on-demand connections to all brokers. purpose becomes part of the
+// client id.
 func (d Dialer) Links(purpose string, logger *slog.Logger) *Links {
 	return newLinks(func(ctx context.Context, id int32) (*peer.Conn, error) { return d.Connect(ctx, id, purpose, 0, logger) })
 }

@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SettleDoubts implements replica.Options.SettleDoubts.
+// SettleDoubts implements replica.Options.SettleDoubts. It asks the coordinators about transactions
+// that may have missed their markers, and writes the markers of the transactions that have ended.
 func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 	t.goCall(func() {
 		defer done()
-		// No question is asked about a transaction that has its marker, because it could abort the producer's next one.
+		// Skip transactions whose marker has arrived meanwhile. An inquiry about such a transaction
+		// could abort the producer's next transaction.
 		doubts := slices.DeleteFunc(slices.Clone(all), func(d *replica.Doubt) bool { return !d.Review() })
 		if len(doubts) == 0 {
 			return
@@ -36,8 +38,10 @@ func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 	})
 }
 
-// writeMarker takes the usual way, on which the group coordinator learns of the marker. The next round sees whether it was written, and
-// need not wait for its replication: when this call returns, the marker is ahead of whatever its producer sends later.
+// writeMarker writes a marker through the local WriteTxnMarkers handler, which also notifies the
+// group coordinator. It ignores the result, because the next SettleDoubts sees whether the marker
+// was written. Nor does it wait for replication: when it returns, the marker precedes all later
+// records of the producer.
 func (t *Transactions) writeMarker(marker kmsg.WriteTxnMarkersRequestMarker) {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Markers = append(req.Markers, marker)
@@ -49,7 +53,7 @@ func (t *Transactions) presentStint(name ident.TopicPartition) txn.Stint {
 	image := t.image.Load()
 	p := image.Partition(name.Topic, name.Partition)
 	if p == nil {
-		return txn.Stint{} // the first producer adds __consumer_offsets before that exists
+		return txn.Stint{} // The first producer adds __consumer_offsets before that topic exists.
 	}
 	return txn.NewStint(image.Topic(name.Topic).ID, p.PresentSince())
 }
@@ -65,7 +69,8 @@ func questionAbout(d *replica.Doubt) txn.Doubt {
 	}
 }
 
-// markerFor returns the marker for a commit or an abort, and tells the doubt which it is.
+// markerFor returns the commit or abort marker that carries out a ruling, and prepares d for that
+// outcome.
 func markerFor(d *replica.Doubt, ruling txn.Ruling) kmsg.WriteTxnMarkersRequestMarker {
 	topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: d.Partition.Topic(), Partitions: []int32{d.Partition.Index()}}
 	txn.MarkTopicID(&topic, d.Partition.TopicID())

@@ -10,16 +10,18 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// hearingPatience is how long a silent coordinator can delay the rulings of the others.
+// hearingPatience is how long an unresponsive coordinator can delay the rulings of the other
+// coordinators.
 const hearingPatience = txn.InquiryTimeout + time.Second
 
-// hearing is what the coordinators have said in one round.
+// hearing contains the merged responses of the transaction coordinators to one round of inquiries.
 type hearing struct {
 	txn.Answer
 	anyOlder bool // a coordinator runs Apache Kafka or an older release, and was not asked
 }
 
-// hear asks all coordinators, and waits until each doubt has a ruling, all have answered, or the patience is over. ask must not block.
+// hear asks all coordinators about transactions in doubt. It waits until each transaction has a
+// ruling, all coordinators have responded, or hearingPatience has passed. ask must not block.
 func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry, chan<- txn.Answer)) hearing {
 	shards, anyOlder := coordinatorsIn(image)
 	h := hearing{txn.Answer{Rulings: map[int]txn.Ruling{}, Complete: shards[metadata.NoLeader] == nil}, anyOlder}
@@ -42,26 +44,33 @@ func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry
 	return h
 }
 
-// rulingOn returns txn.RuledNothing while a later answer could differ. isOverdue says that the doubt is older than transaction.max.timeout.ms.
+// rulingOn decides the outcome of the transaction at index. It returns txn.RuledNothing if a later
+// response could still change the outcome. isOverdue is true if the transaction has been in doubt
+// for longer than transaction.max.timeout.ms.
 func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	switch {
 	case h.Rulings[index] != txn.RuledNothing:
 		return h.Rulings[index]
-	case h.anyOlder && !d.MayBeSkipped: // during an upgrade, a mere restart must not make a producer wait for the coordinators of others
+	case h.anyOlder && !d.MayBeSkipped:
+		// Older coordinators cannot be asked. During an upgrade, a plain restart must not make a
+		// producer wait for coordinators other than its own.
 		return txn.RuledRunning
 	case !h.Complete:
 		return txn.RuledNothing
-	case d.FromTrash: // the operator has accepted the loss
+	case d.FromTrash: // The operator has accepted the loss when restoring the topic.
 		return txn.RuledAbort
-	case h.anyOlder: // nothing shows that a marker was missed, and no answer will come
+	case h.anyOlder: // Nothing shows that a marker was missed, and older coordinators never respond.
 		return txn.RuledRunning
 	case isOverdue:
 		return txn.RuledAbort
 	}
-	return txn.RuledNothing // a second recovery, with more sources, may bring the coordinator's state back
+	// Keep waiting: another run of gregor recover, with more sources, may bring the coordinator's
+	// state back.
+	return txn.RuledNothing
 }
 
-// coordinatorsIn returns the partitions of __transaction_state by their leaders. It leaves out those on Apache Kafka or an older release.
+// coordinatorsIn returns the partitions of __transaction_state, grouped by leader. It omits leaders
+// that run Apache Kafka or an older release, and reports in anyOlder whether there are any.
 func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder bool) {
 	topic := image.Topic(ident.TransactionsTopic)
 	if topic == nil {
@@ -69,7 +78,8 @@ func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder b
 	}
 	shards = map[int32][]int32{}
 	for i, p := range topic.Partitions {
-		if b := image.Broker(p.Leader); b != nil && !metadata.HasTrash(b.Features) { // inquiries came with the trash
+		// Inquiries were added in the same release as the trash.
+		if b := image.Broker(p.Leader); b != nil && !metadata.HasTrash(b.Features) {
 			anyOlder = true
 		} else {
 			shards[p.Leader] = append(shards[p.Leader], int32(i))
@@ -78,14 +88,16 @@ func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder b
 	return shards, anyOlder
 }
 
-// inquire sends exactly one answer, which is empty after a failure.
+// inquire asks the coordinator on a broker in the background. It sends exactly one value to
+// answers, which is empty after a failure.
 func (t *Transactions) inquire(broker int32, q txn.Inquiry, answers chan<- txn.Answer) {
 	if !t.goCall(func() { answers <- t.awaitAnswer(broker, q) }) {
 		answers <- txn.Answer{}
 	}
 }
 
-// awaitAnswer takes a lane, because the coordinator may be slow.
+// awaitAnswer sends an inquiry and waits for the response. It uses a dedicated connection, because
+// the coordinator may be slow.
 func (t *Transactions) awaitAnswer(broker int32, q txn.Inquiry) (answer txn.Answer) {
 	links, release := t.lanes.take(broker, maxLanes)
 	if links == nil {

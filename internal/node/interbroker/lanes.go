@@ -3,15 +3,18 @@ package interbroker
 import "sync"
 
 const (
-	// maxLanes is how many requests may wait at one other broker.
+	// maxLanes is the number of dedicated connections to each broker, and so the number of requests
+	// that may wait there.
 	maxLanes = 16
-	// firstTryLanes of them are also for requests that may not have to wait. That saves few producers a round trip, while many are
-	// served better by a shared connection.
+	// firstTryLanes is how many lanes the first attempt of a verification may use, before it is
+	// known to have to wait. With few producers this saves a round trip. Many producers are served
+	// better by the shared connection.
 	firstTryLanes = 2
 )
 
-// lanes are connections for requests that may wait at the other broker. Each carries one request at a time, because responses keep
-// their order. They are opened when they are needed.
+// lanes are dedicated connections for requests that may wait at the other broker. Each lane carries
+// one request at a time, because a waiting request would delay all responses behind it. Lanes are
+// opened on demand.
 type lanes struct {
 	links [maxLanes]*Links
 
@@ -24,7 +27,7 @@ type lane struct {
 	index  int
 }
 
-// newLanes returns lanes that connect as some links do. The caller must close them.
+// newLanes returns lanes that dial in the same way as the given Links. The caller must close them.
 func newLanes(like *Links) *lanes {
 	l := &lanes{busy: map[lane]bool{}}
 	for i := range l.links {
@@ -33,7 +36,8 @@ func newLanes(like *Links) *lanes {
 	return l
 }
 
-// take returns links whose connection to a broker is the caller's until it calls release; nil if the first n lanes are busy.
+// take reserves one of the first n lanes to a broker, until the caller calls release. It returns
+// nil if all n lanes are busy.
 func (l *lanes) take(broker int32, n int) (_ *Links, release func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

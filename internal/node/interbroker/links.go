@@ -35,8 +35,8 @@ func newLinks(connect func(ctx context.Context, broker int32) (*peer.Conn, error
 	return &Links{connect: connect, ctx: ctx, end: end, byID: make(map[int32]*link)}
 }
 
-// Send sends a request to a broker. done is called once and must not block. If there is no connection and none can be
-// opened any more, Send calls done itself.
+// Send sends a request to a broker. done is called once and must not block. After Close, Send calls
+// done with an error before it returns.
 func (l *Links) Send(broker int32, req kmsg.Request, done func(kmsg.Response, error)) {
 	l.mu.Lock()
 	if l.closed {

@@ -31,8 +31,8 @@ type Transactions struct {
 	trash  *trashEnds
 	logger *slog.Logger
 
-	// calls counts the verifications, and the calls from this broker to itself. Each has its own goroutine, because the callers are event
-	// loops, which must not block.
+	// calls tracks the goroutines of verifications, and of requests from this broker to itself.
+	// Each needs a goroutine because the callers are event loops, which must not block.
 	calls  sync.WaitGroup
 	mu     sync.Mutex
 	closed bool
@@ -47,12 +47,15 @@ type LocalBroker interface {
 
 // TransactionsOptions are the arguments of NewTransactions.
 type TransactionsOptions struct {
-	NodeID    int32
-	Live      *config.Live
-	Image     *metadata.Image
-	Links     *Links                                           // closed by Close
-	Broker    func() LocalBroker                               // first called when the coordinator leads a partition, or records arrive
-	TellTrash func(news logreport.TrashNews, done func(error)) // to the active controller; it must not block
+	NodeID int32
+	Live   *config.Live
+	Image  *metadata.Image
+	Links  *Links // closed by Close
+	// Broker returns the local broker. It is not called until the coordinator leads a partition or
+	// records arrive, so the broker may be created later.
+	Broker func() LocalBroker
+	// TellTrash sends a report to the active controller. It must not block.
+	TellTrash func(news logreport.TrashNews, done func(error))
 	WallClock func() time.Time
 	Logger    *slog.Logger
 }
@@ -76,9 +79,12 @@ func NewTransactions(o TransactionsOptions) *Transactions {
 	return t
 }
 
-// Publish stores the new image before the coordinator learns which partitions it leads in it.
+// Publish implements metadata.Publisher. It must receive an image before the coordinator learns
+// which partitions it leads in that image.
 func (t *Transactions) Publish(delta *metadata.Delta, image *metadata.Image) {
-	t.trash.publish(delta, image) // first: a topic that Leader lacks must be found in the trash
+	// Update the trash first. As soon as Leader reports that a topic is gone, the coordinator must
+	// find the topic in the trash, or it would complete a transaction without storing the outcome.
+	t.trash.publish(delta, image)
 	t.image.Store(image)
 	n := 0
 	if topic := image.Topic(ident.TransactionsTopic); topic != nil {
@@ -87,7 +93,8 @@ func (t *Transactions) Publish(delta *metadata.Delta, image *metadata.Image) {
 	t.SetPartitions(int32(n))
 }
 
-// MarkersPublisher returns a publisher that sends the markers that wait for a partition leader whenever the metadata changes.
+// MarkersPublisher returns a publisher that, after each change of the metadata, retries the markers
+// that are waiting for a partition leader.
 func (t *Transactions) MarkersPublisher() metadata.Publisher { return markersPublisher{t} }
 
 type markersPublisher struct{ *Transactions }

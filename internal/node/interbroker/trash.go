@@ -13,20 +13,26 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// listPatience is how long after a deletion a producer waits for the brokers to list their transactions.
+// listPatience is how long after the deletion of a topic a producer waits for the topic's brokers
+// to report their open transactions.
 const listPatience = 5 * time.Second
 
-// trashEnds implements txn.Trash. It sends one request at a time, and counts an end as stored when this broker's metadata has it.
+// trashEnds implements txn.Trash. It asks the controller to store the outcomes ("ends") of
+// transactions that have written to deleted topics. It sends one request at a time, and considers
+// an end stored when this broker's metadata contains it.
 type trashEnds struct {
 	nodeID int32
-	tell   func(logreport.TrashNews, func(error)) // it calls back on another goroutine
+	tell   func(logreport.TrashNews, func(error)) // sends to the controller; calls back on another goroutine
 
-	mu         sync.Mutex // only Transactions.mu is taken under it
-	image      *metadata.Image
-	writtenAs  map[metadata.UUID][]string // of the topics that have partitions which are coming back
-	byName     map[string][]deletedTopic  // the reverse of writtenAs
+	// mu guards the fields below. Only Transactions.mu may be locked while mu is held.
+	mu    sync.Mutex
+	image *metadata.Image
+	// writtenAs maps each deleted topic to the names under which producers wrote to it. An entry
+	// remains until all partitions of the topic have a leader again, or the topic is purged.
+	writtenAs  map[metadata.UUID][]string
+	byName     map[string][]deletedTopic // the reverse of writtenAs
 	unsent     []logreport.TxnEnd
-	unanswered map[logreport.TxnEnd]bool // those of unsent and of the request
+	unanswered map[logreport.TxnEnd]bool // the ends in unsent and in the request in flight
 }
 
 type deletedTopic struct {
@@ -55,7 +61,7 @@ func (t *trashEnds) publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 }
 
-// index brings the entries of a topic up to date.
+// index updates the entries of a topic in writtenAs and byName.
 func (t *trashEnds) index(id metadata.UUID) {
 	var names []string
 	for i := int32(0); t.image.KeptPartition(id, i) != nil; i++ {
@@ -118,8 +124,11 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 	return present, wait
 }
 
-// DelaysWrites implements txn.Trash. Before version 2, a leader that has missed the deletion would add the producer's next records to the
-// transaction whose end is stored. So they wait a moment for its list, and otherwise until that end is in doubt.
+// DelaysWrites implements txn.Trash. Before transaction version 2, the producer epoch does not
+// change between transactions. So a leader that has missed the deletion would add the producer's
+// next records to the transaction whose end is already stored. The records therefore wait until
+// that leader has reported its open transactions or, after listPatience, until the stored end is
+// marked as in doubt.
 func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.TopicPartition) (wait bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,7 +148,8 @@ func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.Topic
 	return wait
 }
 
-// mayStillBeWritten reports whether a process that had all records at the deletion may run without knowing of it.
+// mayStillBeWritten reports whether a broker that had all records of p when the topic was deleted
+// may still be running without knowing of the deletion.
 func (t *trashEnds) mayStillBeWritten(p *metadata.Partition) bool {
 	return slices.ContainsFunc(p.Comeback.Unlisted, func(id int32) bool {
 		d, _ := p.Departure(id)
@@ -164,8 +174,9 @@ func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []ident.TopicPar
 	return false
 }
 
-// store tells the controller of an end. An older controller ignores it, and then the wait ends when the metadata shows an older node.
-// The caller must hold mu.
+// store queues the outcome of a transaction for the controller. An older controller ignores it; the
+// transaction then stops waiting when the metadata shows that the cluster has an older node. The
+// caller must hold mu.
 func (t *trashEnds) store(end logreport.TxnEnd) {
 	if !t.unanswered[end] {
 		t.unanswered[end] = true
@@ -176,7 +187,8 @@ func (t *trashEnds) store(end logreport.TxnEnd) {
 	}
 }
 
-// send does not repeat a request that fails, because its transactions ask again. The caller must hold mu.
+// send sends the queued ends to the controller. It does not retry, because the waiting transactions
+// queue their ends again. The caller must hold mu.
 func (t *trashEnds) send() {
 	ends := t.unsent
 	t.unsent = nil

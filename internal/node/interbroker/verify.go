@@ -25,11 +25,13 @@ func (t *Transactions) Verify(v replica.Verification, done func([]error)) {
 	}
 }
 
-// verify asks the coordinator of a transaction whether the partitions belong to it, or adds them.
+// verify asks the coordinator of a transaction whether the partitions belong to the transaction, or
+// adds them if v.Add is set.
 //
-// Nothing can be added while the previous transaction is being ended, and the client would retry only after a long pause. So the
-// coordinator is asked in a way that lets it answer when the markers are written. If it cannot do that, as Apache Kafka's cannot, the
-// question is repeated after pauses.
+// No partition can be added while the producer's previous transaction is ending, and the client
+// would retry only after a long pause. So verify lets the coordinator delay its response until the
+// markers are written. Apache Kafka's coordinator cannot do that, and verify then retries after
+// short pauses.
 func (t *Transactions) verify(v replica.Verification) []error {
 	values := t.live.Load()
 	patience := values.Millis("add.partitions.to.txn.retry.backoff.max.ms")
@@ -39,7 +41,8 @@ func (t *Transactions) verify(v replica.Verification) []error {
 	pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
 	began := time.Now()
 	errs := t.ask(v, firstTryLanes)
-	// A slow answer has waited already, or the brokers are so busy that one more question costs more than a pause.
+	// Retry at once only after a fast response. A slow response means that the coordinator has
+	// waited already, or that the brokers are so busy that another request costs more than a pause.
 	if stillEnding(errs) && time.Since(began) < pause/4 {
 		errs = t.ask(v, maxLanes)
 	}
@@ -54,8 +57,10 @@ func stillEnding(errs []error) bool {
 	return !slices.ContainsFunc(errs, func(err error) bool { return err != kerr.ConcurrentTransactions })
 }
 
-// ask asks once. The coordinator may wait for markers if one of so many lanes is free, or if it is on this broker and lanes is not 0.
-// It must not wait on the connection that all producers and the markers share.
+// ask sends one verification request. lanes is the number of dedicated connections that it may try.
+// The coordinator is allowed to wait for markers if such a connection is free, or if the
+// coordinator is local and lanes is not 0. It must never wait on the connection that all producers
+// and the markers share.
 func (t *Transactions) ask(v replica.Verification, lanes int) []error {
 	broker, known := t.coordinatorOf(v.TransactionalID)
 	if !known {

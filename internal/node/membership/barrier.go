@@ -10,13 +10,15 @@ import (
 	"gregor/internal/metadata"
 )
 
-// barrierPause is how long a broker waits after a committed barrier. Each is a synced write, and may use up a block of producer ids.
+// barrierPause is the minimum time between two barriers of a broker. Each barrier is a synced
+// write, and may use up a block of producer ids.
 const barrierPause = 250 * time.Millisecond
 
 // Barrier reports whether an image has all records that were committed before the barrier was written.
 type Barrier func(*metadata.Image) bool
 
-// WriteBarrier makes a write that a replaced leader could not commit, and that changes no topic.
+// WriteBarrier commits a write that changes no topic, and returns the Barrier for it. A deposed
+// leader cannot commit, so the write proves where the metadata log ends.
 type WriteBarrier func(ctx context.Context, brokerEpoch int64) (Barrier, error)
 
 // barriers lets all callers that wait at the same time share one barrier.
@@ -24,10 +26,10 @@ type barriers struct {
 	write WriteBarrier
 	calls atomic.Int64
 
-	turn   chan struct{} // guards the following fields; unlike with a mutex, a caller can give up
+	turn   chan struct{} // guards the following fields
 	last   Barrier
-	served int64 // the number of calls before the write of last began
-	due    time.Time
+	served int64     // the value of calls when the write of last began
+	due    time.Time // the earliest time for the next write
 }
 
 func newBarriers(write WriteBarrier) *barriers {
@@ -43,6 +45,8 @@ func (b *barriers) next(ctx context.Context, brokerEpoch int64) (Barrier, error)
 	case <-ctx.Done():
 		return nil, fmt.Errorf("the controller or ZooKeeper has not said where the metadata log ends: %w", ctx.Err())
 	}
+	// The last barrier can be shared only if its write began after this call. A barrier that was
+	// already in flight may precede a record that was committed before the call.
 	if b.served >= call {
 		return b.last, nil
 	}

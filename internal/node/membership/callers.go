@@ -11,10 +11,11 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// greeted notes what a client of the greeter has said of itself, if it may act as a node. A caller can make the start wait or refuse.
+// greeted records what a client of the startup server has claimed about itself. Such a claim can
+// make the start wait or fail, so it counts only if the principal may act as a node.
 //
-// The node has no ACLs yet, so it decides as the new cluster would that it may be about to begin. With
-// allow.everyone.if.no.acl.found every client could do everything there.
+// The node has no ACLs yet, so it authorizes as a new cluster without ACLs would: it trusts super
+// users, and everybody if there is no authorizer or allow.everyone.if.no.acl.found is set.
 func (m *Member) greeted(principal string, c Caller) {
 	if m.mayKnowProblems(principal) || m.o.Live.Load().Bool("allow.everyone.if.no.acl.found") {
 		m.peers.called(c)
@@ -32,7 +33,7 @@ type testimony struct {
 	at   time.Time
 }
 
-// noteWitness keeps what another node has seen of the metadata.
+// noteWitness records the newest metadata batch that another node of this cluster has seen.
 func (m *Member) noteWitness(who peer.Identity) {
 	self := m.who.Load()
 	if who.ClusterID == "" || who.ClusterID != self.ClusterID || who.NodeID == noNodeID || who.NodeID == self.NodeID {
@@ -48,12 +49,13 @@ func (m *Member) noteWitness(who peer.Identity) {
 	}
 }
 
-// forgetSilent needs mu.
+// forgetSilent removes the nodes that have been silent for callerLasts. The caller must hold mu.
 func (w *witnesses) forgetSilent() {
 	maps.DeleteFunc(w.byNode, func(_ int32, t testimony) bool { return time.Since(t.at) > callerLasts })
 }
 
-// Witnesses returns the nodes of this cluster that this one has heard in the last seconds, by id.
+// Witnesses returns the nodes of this cluster that have exchanged a Hello with this node in the
+// last seconds, sorted by id.
 func (m *Member) Witnesses() (list []raft.Witness) {
 	w := &m.witnesses
 	w.mu.Lock()

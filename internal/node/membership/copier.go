@@ -16,21 +16,24 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// copyPauseFactor keeps a large copy of the metadata from taking more than a twentieth of the disks' time.
+// copyPauseFactor is the ratio of the pause after a copy of the metadata to the time that the copy
+// took. It limits copying to about a twentieth of the disks' time.
 const copyPauseFactor = 20
 
-// copyTimePerPartition is far more than a working disk needs.
+// copyTimePerPartition extends the timeout of a copy for each partition. It is far more than a
+// working disk needs.
 const copyTimePerPartition = 50 * time.Microsecond
 
 // copier keeps the MetadataCopyFile of a broker on ZooKeeper up to date, in the background.
 type copier struct {
 	k       *keeper
-	changed chan struct{} // has room for one signal
+	changed chan struct{} // wakes run when a new copy is needed
 	failing bool
 	writers dirWriters
 }
 
-// KeepMetadataCopy returns the publisher that a broker on ZooKeeper must add after LogsOpened.
+// KeepMetadataCopy starts to maintain the MetadataCopyFile, and returns the publisher that triggers
+// its updates. A broker on ZooKeeper must call it after LogsOpened.
 func (m *Member) KeepMetadataCopy() metadata.Publisher {
 	c := &copier{k: m.keeper, changed: make(chan struct{}, 1), writers: dirWriters{}}
 	m.keeper.copier = c
@@ -38,7 +41,8 @@ func (m *Member) KeepMetadataCopy() metadata.Publisher {
 	return c
 }
 
-// Publish implements metadata.Publisher. New leaders and ISRs alone are not worth a copy.
+// Publish implements metadata.Publisher. It triggers a new copy, unless only transient state such
+// as leaders and ISRs has changed.
 func (c *copier) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	if changesDefinitions(delta) {
 		wake.Up(c.changed)
@@ -52,7 +56,9 @@ func changesDefinitions(delta *metadata.Delta) bool {
 	for range delta.ACLs() {
 		return true
 	}
-	for _, b := range delta.Brokers() { // a recovery gives protected topics the defaults of these files
+	// A broker's features include the retention defaults of its properties file, which a recovery
+	// needs for protected topics.
+	for _, b := range delta.Brokers() {
 		if b.New != nil && (b.Old == nil || !maps.Equal(b.Old.Features, b.New.Features)) {
 			return true
 		}
@@ -84,7 +90,9 @@ func (c *copier) run() {
 		c.write()
 		wait = max(rememberAfter, copyPauseFactor*time.Since(began))
 		if c.failing {
-			wait = helloRepeat // the time that a hung disk has taken must not delay the copies on the others
+			// Retry after a fixed pause. A multiple of a hung disk's timeout would delay the copies
+			// on the healthy disks.
+			wait = helloRepeat
 			wake.Up(c.changed)
 		}
 	}
@@ -111,8 +119,9 @@ func (c *copier) write() {
 	}
 }
 
-// writeIn replaces the copy in a directory. One from before a recovery is set aside: if this broker was not among its sources, that
-// copy may be the only one with later topics, settings and ACLs.
+// writeIn replaces the copy of the metadata in a directory. A copy from before a recovery is set
+// aside instead of overwritten: if the recovery did not read this broker's directories, that copy
+// may be the only record of later topics, settings and ACLs.
 func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	o := c.k.m.o
 	aside, err := metalog.SetAsideBeforeRecovery(o.Disk, filepath.Join(dir, MetadataCopyFile), image.Epoch())
@@ -126,7 +135,7 @@ func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	return WriteMetadataCopy(o.Disk, dir, image, o.Now().UnixMilli())
 }
 
-// close writes the last copy, which also has the last leader epochs. The goroutine must have ended.
+// close writes a final copy, which includes the latest leader epochs. run must have returned.
 func (c *copier) close() {
 	if c != nil {
 		c.write()

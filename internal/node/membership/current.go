@@ -11,19 +11,21 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// currentPoll is how often AwaitCurrent looks whether it may return.
+// currentPoll is the polling interval of AwaitCurrent.
 const currentPoll = 20 * time.Millisecond
 
-// endQuestions counts how often callers have asked where the metadata log ends. One heartbeat asks for all that came before it.
+// endQuestions counts the callers that want to know where the metadata log ends. One heartbeat asks
+// the controller on behalf of all callers that arrived before it began.
 type endQuestions struct {
 	asked    atomic.Int64
 	answered atomic.Int64
-	end      atomic.Pointer[logreport.MetadataEnd] // the last answer; nil from a controller that ignores the question
+	end      atomic.Pointer[logreport.MetadataEnd] // the last answer; nil if the controller does not support the question
 }
 
 func (q *endQuestions) areOpen() bool { return q.asked.Load() > q.answered.Load() }
 
-// answer takes the reply to a heartbeat that began after a number of questions.
+// answer stores the end of the log from a heartbeat response. asked is the value of q.asked when
+// that heartbeat began.
 func (q *endQuestions) answer(asked int64, end *logreport.MetadataEnd) {
 	if asked > q.answered.Load() {
 		q.end.Store(end)
@@ -31,9 +33,10 @@ func (q *endQuestions) answer(asked int64, end *logreport.MetadataEnd) {
 	}
 }
 
-// AwaitCurrent returns when the active controller has accepted a heartbeat that began after the call, without calling this broker
-// fenced, and the broker has applied the metadata that was committed before the call. A broker that is cut off never gets that far,
-// however long it still takes itself for a leader. Decision 33 has the limits.
+// AwaitCurrent waits until two conditions hold: the active controller has confirmed that this
+// broker is unfenced, in a heartbeat that began after the call, and the broker has applied all
+// metadata that was committed before the call. A broker that is cut off never meets them, even if
+// it still considers itself a leader. Decision 33 in docs/decisions describes the limits.
 func (g *Registration) AwaitCurrent(ctx context.Context) error {
 	for {
 		end, err := g.askForEnd(ctx)
@@ -43,7 +46,9 @@ func (g *Registration) AwaitCurrent(ctx context.Context) error {
 		if end == nil {
 			return g.awaitBarrier(ctx)
 		}
-		// A later controller may have put another record at that offset, so it is asked again.
+		// The offset is valid only up to the epoch of the controller that reported it. A later
+		// controller may have put another record there, so ask again if the image reaches a later
+		// epoch.
 		for image := g.image(); image.Epoch() <= end.Epoch; image = g.image() {
 			if image.Offset() >= end.Offset {
 				return nil
@@ -57,7 +62,7 @@ func (g *Registration) AwaitCurrent(ctx context.Context) error {
 
 func (g *Registration) askForEnd(ctx context.Context) (*logreport.MetadataEnd, error) {
 	question := g.questions.asked.Add(1)
-	wake.Up(g.soon) // with the next regular heartbeat, each caller would wait for seconds
+	wake.Up(g.soon) // Do not wait seconds for the next regular heartbeat.
 	for g.questions.answered.Load() < question {
 		if !clock.Sleep(ctx, currentPoll) {
 			return nil, fmt.Errorf("the controller has not confirmed that this broker is in service: %w", ctx.Err())
@@ -66,7 +71,9 @@ func (g *Registration) askForEnd(ctx context.Context) (*logreport.MetadataEnd, e
 	return g.questions.end.Load(), nil
 }
 
-// awaitBarrier is for ZooKeeper, and for controllers of Apache Kafka and of older releases.
+// awaitBarrier writes a barrier and waits until the broker has applied it. It is the fallback if
+// heartbeats do not report the end of the log: on ZooKeeper, and with controllers of Apache Kafka
+// or of older releases.
 func (g *Registration) awaitBarrier(ctx context.Context) error {
 	isPassed, err := g.barriers.next(ctx, g.Epoch())
 	if err != nil {

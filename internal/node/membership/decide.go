@@ -5,11 +5,17 @@ import (
 	"fmt"
 )
 
-// cases is the start of a node, as one decision. The first case that waits or refuses decides. A case that serves only warns, and
-// the search goes on. If none waits or refuses, the node takes its next step.
+// cases is the decision table for the start of a node. Decide checks the rows in order, and the
+// first matching row with Wait or Refuse is the verdict. A matching row with Serve only adds a
+// warning. If no row waits or refuses, the node takes its next step.
 //
-// The facts grow during a start, and the table is read again with each new one. A case never applies before the facts that it needs
-// are there. So the first three parts decide before anything is written, and the last before any partition is touched.
+// Facts accumulate during a start, and the table is evaluated again whenever they change. A row
+// never matches before the facts that it needs are known. So the first three groups decide before
+// anything is written, and the last group before any partition is touched.
+//
+// A missing fact must not count as permission. A refusal that depends on the response of another
+// node therefore comes with a row that waits until that node has been asked, or is repeated in
+// casesAfterStart.
 var cases = []startCase{
 	// The directories and the settings. See decide_disks.go and decide_anew.go.
 	{"the metadata directory, or every log directory, cannot be read", Refuse, neededDirectoryUnreadable},
@@ -68,7 +74,8 @@ var cases = []startCase{
 	{"a log directory is empty or gone", Serve, logDirectoryMissing},
 }
 
-// casesAfterStart is what a node still looks at when it has started, because it need not have waited for the other controllers.
+// casesAfterStart are the rows that a node keeps checking while it runs, because an ordinary
+// restart does not wait for the responses of the other controllers.
 var casesAfterStart = []startCase{
 	{"most controllers belong to another cluster", Refuse, mostControllersForeign},
 	{"a controller is not the one that the settings name", Serve, someControllersForeign},
@@ -81,7 +88,7 @@ type startCase struct {
 	find    func(*situation) *Finding
 }
 
-// Verdict is what a node does.
+// Verdict is the outcome of a decision: serve, wait or refuse.
 type Verdict int
 
 // The verdicts.
@@ -93,11 +100,11 @@ const (
 
 func (v Verdict) String() string { return [...]string{"serve", "wait", "refuse"}[v] }
 
-// Finding is a case that applies.
+// Finding describes a row of the decision table that matches the facts.
 type Finding struct {
 	Case   string // the name of its row
 	Cause  string // what is wrong or missing, and where
-	Action string // what the operator can do; never a step that loses data without saying so
+	Action string // advice for the operator, which must mention any loss of data
 	kind   error  // ErrIdentity, ErrNodeInUse or nil
 }
 
@@ -105,12 +112,13 @@ type Finding struct {
 type Decision struct {
 	Verdict  Verdict
 	Finding            // why the node waits or refuses
-	Warnings []Finding // what is wrong, but does not keep it from serving
-	Plan     Plan      // as far as it is known
-	Ask      []Peer    // whose answers to Hello may change the decision
+	Warnings []Finding // problems that do not keep the node from serving
+	Plan     Plan      // the next steps, as far as the facts determine them
+	Ask      []Peer    // the nodes whose responses to Hello may change the decision
 }
 
-// Decide says whether a node serves, waits or refuses. It is a pure function.
+// Decide determines whether a node may continue its start, must wait, or must refuse to start. It
+// is a pure function.
 func Decide(f Facts) Decision { return decideBy(cases, f) }
 
 func decideBy(table []startCase, f Facts) Decision {
@@ -167,5 +175,6 @@ func (f *Finding) as(kind error) *Finding {
 	return f
 }
 
-// recoverCommand is the way out of all that no node may decide by itself. Without --execute it only prints what it would do.
+// recoverCommand is the command to advise when only the operator can decide how to continue.
+// Without --execute it only prints its plan.
 const recoverCommand = "gregor recover --config FILE"

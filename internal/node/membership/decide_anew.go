@@ -7,11 +7,12 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// This file has the advice for somebody who has deleted a part of a cluster and wants none of it back, and the case of a cluster that
-// was begun by mistake.
+// This file contains the advice for an operator who wants to discard a partly deleted cluster, and
+// the check for a cluster that was created by mistake.
 
-// ownDirectories lists what must be deleted to make this node a new one. A controller leaves out an empty entry of log.dirs that it does
-// not use: that may be the default, which other nodes on the machine share.
+// ownDirectories lists the directories that the operator must delete to reset this node. On a
+// dedicated controller it omits empty, unused entries of log.dirs, because such an entry may be the
+// default path, which other nodes on the machine share.
 func (s *situation) ownDirectories() string {
 	var paths []string
 	for _, d := range s.Disks {
@@ -22,7 +23,8 @@ func (s *situation) ownDirectories() string {
 	return strings.Join(paths, " ")
 }
 
-// beginAnew says how to get an empty cluster. It comes after the advice that keeps the data.
+// beginAnew returns the advice on how to start over with an empty cluster. Messages put it after
+// the advice that keeps the data.
 func (s *situation) beginAnew() string {
 	const purpose = "to begin anew and lose all topics and records, "
 	dirs := "(this node has " + s.ownDirectories() + ")"
@@ -38,22 +40,26 @@ func (s *situation) beginAnew() string {
 	return purpose + "stop all nodes, delete the directories of each " + dirs + ", and start them again"
 }
 
-// orBeginAnew adds to the advice how to get an empty cluster.
+// orBeginAnew appends the advice on how to start over with an empty cluster.
 func (f *Finding) orBeginAnew(s *situation) *Finding {
 	f.Action += "; " + s.beginAnew()
 	return f
 }
 
-// orJoinEmpty adds to the advice how to join the other cluster that this node has found. That cluster may be in use, so it must stay.
+// orJoinEmpty appends the advice on how to join the other cluster that this node has found. That
+// cluster may be in use, so the advice deletes only this node's data.
 func (f *Finding) orJoinEmpty(s *situation) *Finding {
 	f.Action += "; to begin anew in the other cluster and lose all records of this node, delete its directories (this node has " + s.ownDirectories() + "), and start it again"
 	return f
 }
 
-// BeginAnew says how to get an empty cluster, for the warnings of other parts. Only the goroutine of the start may call it.
+// BeginAnew returns the advice on how to start over with an empty cluster, for the warnings of
+// other packages. Only the goroutine that starts the node may call it.
 func (m *Member) BeginAnew() string { return newSituation(m.facts).beginAnew() }
 
-// A service manager starts the node again, and it must not serve then either. A recovery has replaced the log that was meant.
+// begunBesideOlderCluster matches a node that has stopped because it had created a second cluster
+// by mistake. A service manager restarts such a node, and it must not serve then either. The flag
+// no longer applies once a recovery has replaced the metadata log.
 func begunBesideOlderCluster(s *situation) *Finding {
 	if s.own.Memory == nil || !s.own.Memory.SecondCluster || s.own.MetadataLog.LastEpoch >= metalog.RecoveryEpochGap {
 		return nil
@@ -72,7 +78,7 @@ func (s *situation) secondCluster() *Finding {
 func (s *situation) mostControllersAreEmpty() bool {
 	all, empty := len(s.controllers()), 0
 	for _, who := range s.matchingControllers() {
-		isApache := who.NodeID == noNodeID // it tells neither its past nor its voters
+		isApache := who.NodeID == noNodeID // Apache Kafka reports neither HasPast nor Quorum.
 		if !isApache && (!who.HasLog || !who.HasPast || len(who.Quorum) == 0) {
 			empty++
 		}

@@ -11,15 +11,16 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// claim is what one file says about the node that its directory belongs to.
+// claim contains the cluster id and the node id that one file records for its directory.
 type claim struct {
 	dir       *Directory
 	file      string
-	clusterID string // "" if it does not say
-	nodeID    int32  // noNodeID if it does not say
+	clusterID string // "" if the file has no cluster id
+	nodeID    int32  // noNodeID if the file has no node id
 }
 
-// claims returns those of meta.properties first, because that is the file that operators know.
+// claims returns the ids that the files in the directories record. The meta.properties files come
+// first, so that messages name a file that operators know.
 func (disks Disks) claims() (claims []claim) {
 	for i, d := range disks {
 		if d.Meta != nil {
@@ -37,8 +38,8 @@ func (disks Disks) claims() (claims []claim) {
 	return claims
 }
 
-// rewritten reports whether the directory's meta.properties contradicts its memory: somebody has edited it, or has deleted it and
-// formatted the directory again.
+// rewritten reports whether the directory's meta.properties contradicts its node state. That
+// happens if meta.properties was edited, or was deleted before the directory was formatted again.
 func (d *Directory) rewritten() bool {
 	if d.Meta == nil || d.Memory == nil {
 		return false
@@ -46,13 +47,15 @@ func (d *Directory) rewritten() bool {
 	return d.Meta.ClusterID != "" && d.Meta.ClusterID != d.Memory.ClusterID || d.Meta.NodeID != noNodeID && d.Meta.NodeID != d.Memory.NodeID
 }
 
-// undoRewrite is the advice for a directory that is rewritten.
+// undoRewrite returns the advice for a directory whose meta.properties contradicts its node state.
 func undoRewrite(d *Directory) string {
 	return fmt.Sprintf("%s was changed since the last start: delete that file, and the node writes it again with its old ids, cluster %s and node.id=%d",
 		logfile.MetaPropertiesPath(d.Path), d.Memory.ClusterID, d.Memory.NodeID)
 }
 
-// Any other directory that cannot be read is only offline, as if it had failed while the broker ran.
+// neededDirectoryUnreadable matches if the metadata directory or all log directories are
+// unreadable. Any other unreadable directory only goes offline, as if it had failed while the
+// broker ran.
 func neededDirectoryUnreadable(s *situation) *Finding {
 	d, setting := s.own, "log.dirs"
 	switch {
@@ -156,7 +159,9 @@ func (s *situation) otherMetadataLog() *Directory {
 	return s.Disks.first(func(d *Directory) bool { return !d.ForMetadata && d.hasMetadata() })
 }
 
-// The broker would not see its partitions, and would put new ones where they are not seen once the disks are swapped back.
+// swappedWithMetadataDir matches if the metadata directory and a log directory are mounted in each
+// other's place. The broker would not find its partitions, and would create new partitions on a
+// disk where they are ignored once the mistake is corrected.
 func swappedWithMetadataDir(s *situation) *Finding {
 	other := s.otherMetadataLog()
 	wasLogDir := len(s.own.Topics) > 0 || s.own.Memory != nil
@@ -167,7 +172,9 @@ func swappedWithMetadataDir(s *situation) *Finding {
 		advise("mount each disk in its place, or swap the two in log.dirs and metadata.log.dir")
 }
 
-// A broker's metadata log is only a copy, which it fetches again. That of a controller has its votes.
+// metadataLogElsewhere matches a controller whose metadata log is not in the configured directory.
+// Starting with an empty log would discard the controller's votes. A broker's metadata log is only
+// a copy, which the broker can fetch again.
 func metadataLogElsewhere(s *situation) *Finding {
 	other := s.otherMetadataLog()
 	if other == nil || s.own.hasMetadata() || !s.Settings.Roles.Controller {
@@ -177,7 +184,9 @@ func metadataLogElsewhere(s *situation) *Finding {
 		advise("set metadata.log.dir=%s; without that setting the first directory of log.dirs counts", other.Path)
 }
 
-// Older versions began a second log when log.dirs was reordered. With other voters the leader shows which one is right.
+// twoMetadataLogs matches a sole voter that has two metadata logs and cannot tell which is right.
+// Older releases began a second log when log.dirs was reordered. In a larger quorum, the leader's
+// log resolves the conflict.
 func twoMetadataLogs(s *situation) *Finding {
 	other := s.otherMetadataLog()
 	if other == nil || !s.onlyVoter() || s.Settings.MetadataDirSet {
@@ -200,7 +209,8 @@ func unusedMetadataLog(s *situation) *Finding {
 		advise("set metadata.log.dir, so that the order of log.dirs does not matter")
 }
 
-// The only voter would begin an empty log, in which all topics are unknown.
+// onlyVoterWithoutLog matches a sole voter that has been part of a cluster, but has no metadata
+// log. It would elect itself and begin an empty log, in which all its topics are unknown.
 func onlyVoterWithoutLog(s *situation) *Finding {
 	if !s.onlyVoter() || s.own.hasMetadata() || s.past == nil {
 		return nil
@@ -213,7 +223,9 @@ func onlyVoterWithoutLog(s *situation) *Finding {
 		advise("mount the disk with the metadata log, or correct log.dirs, metadata.log.dir or the controller.quorum settings; if that log is lost for good, run %s", recoverCommand).orBeginAnew(s)
 }
 
-// The only voter would lead at once, and append to the older log.
+// onlyVoterWithOlderLog matches a sole voter whose metadata log lacks the batch that the node state
+// records. This must be detected before the log is opened, because the voter would lead at once and
+// append to the stale log.
 func onlyVoterWithOlderLog(s *situation) *Finding {
 	held, seen := s.own.MetadataLog, s.memory.Seen
 	if !s.onlyVoter() || seen.IsZero() || held.Damaged || held.EndOffset > seen.Offset && !held.Contradicts {
@@ -233,7 +245,8 @@ func onlyVoterWithoutClusterID(s *situation) *Finding {
 		advise("put that file back, or set cluster.id to the id that the cluster had").orBeginAnew(s)
 }
 
-// The unreadable directory may be the one that has the partitions.
+// foundingBesideUnreadable matches a node that is about to create a cluster while a log directory
+// is unreadable. That directory may hold the only evidence of an existing cluster.
 func foundingBesideUnreadable(s *situation) *Finding {
 	d := s.Disks.first(func(d *Directory) bool { return d.Err != nil && d.ForLogs })
 	if d == nil || !s.foundsAlone() {
@@ -258,7 +271,9 @@ func damagedMemory(s *situation) *Finding {
 	return because("ignoring what a directory remembers of its cluster, so this start cannot use it to detect older metadata: %v", d.MemoryErr)
 }
 
-// All that was decided rests on what the directory held before, and its lock is on a file that is now hidden or gone.
+// directoryChanged matches if a disk was mounted or unmounted while the node waited. All earlier
+// decisions rest on the directory's previous content, and the node's lock is on a file that is now
+// hidden or gone.
 func directoryChanged(s *situation) *Finding {
 	if s.Changed == "" {
 		return nil

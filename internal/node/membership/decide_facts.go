@@ -16,27 +16,33 @@ import (
 type Facts struct {
 	Settings Settings
 	Disks    Disks
-	Process  [16]byte // by which this process knows its own answers
+	Process  [16]byte // a random id by which this process recognizes its own responses
 	NowMs    int64    // the wall clock
 
-	Answers  map[string]Answer // by address; an address that is missing has not been tried yet
+	Answers  map[string]Answer // Hello results by address; missing until the address was tried
 	Callers  []Caller
 	Listened bool // the controller listeners have been open for listenForCallers
 
 	ZooKeeper *zk.Cluster // what the path in zookeeper.connect holds; nil until it was read
 
-	// Joined is the cluster id with which the node has opened its metadata log; "" until then. The cases that had to be decided
-	// before that no longer apply.
+	// Joined is the id of the cluster that the node has decided to join, or "" before that
+	// decision. Once it is set, the cases that guard the opening of the metadata log no longer
+	// apply.
 	Joined string
-	// Changed is a log directory that is no longer the one that Disks describes; "" if there is none.
+	// Changed is the path of a log directory whose meta.properties has changed since Disks was
+	// read, or "".
 	Changed string
-	// HadLeader says that a leader of that cluster has told this node its high watermark.
+	// HadLeader is true once a leader of the metadata log has reported its high watermark to this
+	// node.
 	HadLeader bool
-	// Metadata is nil until a leader has told its high watermark and the node has applied all up to it.
+	// Metadata is the current metadata. It is nil until the node has applied the log up to a high
+	// watermark that a leader has reported.
 	Metadata *metadata.Image
-	// OtherHistory says that the log of Metadata has another batch in the place of the one that the directories have seen.
+	// OtherHistory is true if the metadata log has a different batch at the offset that the node
+	// state records.
 	OtherHistory bool
-	// MetadataCopy is the newest MetadataCopyFile. It is read only if ZooKeeper is older than what the directories have seen.
+	// MetadataCopy is the content of the newest MetadataCopyFile. It is read only if the metadata
+	// in ZooKeeper is older than the node state.
 	MetadataCopy *metadata.Image
 }
 
@@ -46,14 +52,17 @@ type Answer struct {
 	Err error
 }
 
-// Caller is a node that has called this node's controller listeners before it knew its cluster. It has a cluster id. Unless it has
-// one of the flags, it only wants to read the metadata log, and may never have had a controller.
+// Caller is a node of some cluster that has contacted this node's controller listeners during the
+// start. If none of the flags is set, the caller only wants to read the metadata log, and may never
+// have reached a controller.
 type Caller struct {
 	NodeID    int32
-	ClusterID string // "" if its request did not say
-	Voter     bool   // it counts this node as a voter of its quorum
-	HasPast   bool   // it has seen metadata of its cluster
-	New       bool   // it says that it has seen none; that only takes back HasPast, and is not among Facts.Callers
+	ClusterID string // "" if the request had no cluster id
+	Voter     bool   // the caller considers this node a voter of its quorum
+	HasPast   bool   // the caller has seen metadata of its cluster
+	// New is true if the caller has seen no metadata. Such a Caller only cancels an earlier HasPast
+	// of the same node, and never appears in Facts.Callers.
+	New bool
 }
 
 // Settings are the properties that decide a start.
@@ -62,20 +71,22 @@ type Settings struct {
 	NodeID    int32  // noNodeID if it is not set
 	Roles     config.Roles
 	Quorum    config.Quorum
-	// Alone says that the settings name no other voter. The metadata log may know better.
+	// Alone is true if the settings name no other voter. The metadata log may still name other
+	// voters.
 	Alone bool
-	// Callable says that the settings are those of a cluster whose other nodes would call this one.
+	// Callable is true if the settings describe a controller that other nodes could connect to.
 	Callable bool
-	// MetadataDirSet says that metadata.log.dir is set, and does not follow from the order of log.dirs.
+	// MetadataDirSet is true if metadata.log.dir is set, instead of defaulting to the first entry
+	// of log.dirs.
 	MetadataDirSet bool
-	ZooKeeper      *config.ZooKeeper // nil with controllers
+	ZooKeeper      *config.ZooKeeper // nil unless the metadata is in ZooKeeper
 
-	ControllerListener string // the name by which voters are called
-	BrokerListener     string // the name by which brokers call each other
-	BrokerAddr         string // the advertised address of that listener; "" until it is open
+	ControllerListener string // the name of the listener on which voters are reached
+	BrokerListener     string // the name of the inter-broker listener
+	BrokerAddr         string // the advertised address of BrokerListener; "" until it is open
 }
 
-// SettingsOf returns the settings of a start.
+// SettingsOf extracts the Settings from a configuration.
 func SettingsOf(v *config.Values) (Settings, error) {
 	s := Settings{ClusterID: v.String("cluster.id"), NodeID: noNodeID, Roles: v.Roles(), Alone: v.IsAlone(), MetadataDirSet: v.String("metadata.log.dir") != ""}
 	if strings.ContainsAny(s.ClusterID, " \t\r\n") {
@@ -101,11 +112,11 @@ func SettingsOf(v *config.Values) (Settings, error) {
 	return s, nil
 }
 
-// Peer is an address that a node asks who answers there.
+// Peer is an address to which this node sends Hello, to learn which node listens there.
 type Peer struct {
-	ID     int32 // who should answer; noNodeID if the settings do not say
+	ID     int32 // the expected node id, or noNodeID if it is unknown
 	Addr   string
-	Broker bool // it is a listener between brokers, and not one of a controller
+	Broker bool // Addr is an inter-broker listener, not a controller listener
 }
 
 func (p Peer) String() string {
@@ -115,16 +126,16 @@ func (p Peer) String() string {
 	return fmt.Sprintf("%d@%s", p.ID, p.Addr)
 }
 
-// situation is the facts, and what several cases derive from them.
+// situation contains the facts, and values that several cases derive from them.
 type situation struct {
 	Facts
-	memory *Memory    // the newest one; never nil
-	own    *Directory // where the settings put the metadata log; an empty one on ZooKeeper
-	past   *Directory // shows that the node has been part of a cluster; nil if none does
+	memory *Memory    // the newest node state of all directories; never nil
+	own    *Directory // the configured metadata directory; an empty Directory on ZooKeeper
+	past   *Directory // a directory that shows earlier membership in a cluster, or nil
 
-	nodeID        int32 // noNodeID if neither the settings nor a directory has one
+	nodeID        int32 // from the settings or a directory; noNodeID if unknown
 	nodeIDFrom    string
-	clusterID     string // "" if neither the settings nor a directory has one
+	clusterID     string // from the settings or a directory; "" if unknown
 	clusterIDFrom string
 }
 
@@ -155,13 +166,14 @@ func newSituation(f Facts) *situation {
 	return s
 }
 
-// heard returns the answer of an address, if there is one.
+// heard returns the identity of the node at addr. ok is false if the last Hello failed, or none was
+// sent.
 func (s *situation) heard(addr string) (who peer.Identity, ok bool) {
 	a, tried := s.Answers[addr]
 	return a.Identity, tried && a.Err == nil
 }
 
-// allTried reports whether each peer has answered or failed to.
+// allTried reports whether a Hello to each peer has completed, with or without an error.
 func (s *situation) allTried(peers []Peer) bool {
 	return !slices.ContainsFunc(peers, func(p Peer) bool {
 		_, tried := s.Answers[p.Addr]
@@ -169,7 +181,7 @@ func (s *situation) allTried(peers []Peer) bool {
 	})
 }
 
-// statusOf says of each peer what is known about it.
+// statusOf describes the result of the last Hello to each peer, for a message to the operator.
 func (s *situation) statusOf(peers []Peer) string {
 	var list []string
 	for _, p := range peers {
@@ -194,7 +206,7 @@ func (s *situation) statusOf(peers []Peer) string {
 	return strings.Join(list, ", ")
 }
 
-// peersToAsk returns the addresses whose answers some case looks at.
+// peersToAsk returns the peers whose responses to Hello the decision table depends on.
 func (s *situation) peersToAsk() []Peer {
 	peers := append(s.controllers(), s.formerVoters()...)
 	if own, ok := s.ownVoterAddress(); ok {

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// A controller without the role broker has no partitions, and its Raft member guards its log. So only a broker waits for metadata.
+// metadataNotCurrent matches a broker that has not caught up with the metadata log. A dedicated
+// controller need not wait: it has no partitions, and Raft protects its log.
 func metadataNotCurrent(s *situation) *Finding {
 	if s.Joined == "" || s.Metadata != nil || !s.Settings.Roles.Broker {
 		return nil
@@ -31,7 +32,7 @@ func metadataNotCurrent(s *situation) *Finding {
 	return found
 }
 
-// registration returns this broker's in the current metadata, or nil.
+// registration returns this broker's registration in the current metadata, or nil.
 func (s *situation) registration() *metadata.Broker {
 	if s.Metadata == nil || !s.Settings.Roles.Broker {
 		return nil
@@ -39,10 +40,13 @@ func (s *situation) registration() *metadata.Broker {
 	return s.Metadata.Broker(s.nodeID)
 }
 
-// registeredAddress returns where the last process of this broker listened, unless this process listens there.
+// registeredAddress returns the address in this broker's previous registration. ok is false if
+// there is none, or if this process listens at that address itself.
 func (s *situation) registeredAddress() (registered Peer, ok bool) {
 	b := s.registration()
-	if b == nil || s.Settings.Alone && s.onlyVoter() { // that process would have been this node's controller too
+	// On a single node the previous process was also the controller, which otherProcessAtOwnAddress
+	// checks for.
+	if b == nil || s.Settings.Alone && s.onlyVoter() {
 		return registered, false
 	}
 	e, ok := b.Endpoint(s.Settings.BrokerListener)
@@ -58,7 +62,9 @@ func registeredAddressNotAsked(s *situation) *Finding {
 	return because("waiting for an answer at %s, to see whether the registered process of this broker still runs", registered.Addr)
 }
 
-// Equal directory ids do not prove that the registered process has ended, because a copy has them too.
+// cloneOfRunningBroker matches if another process responds with this broker's id at the registered
+// address. Holding the locks of the registered directories does not prove that the registered
+// process has ended, because a copy of a directory has the same id.
 func cloneOfRunningBroker(s *situation) *Finding {
 	registered, ok := s.registeredAddress()
 	who, answers := s.heard(registered.Addr)
@@ -73,8 +79,15 @@ func inUseAt(nodeID int32, addr string) *Finding {
 		advise("stop that process if this one replaces it, or give this one its own id and directories").as(ErrNodeInUse)
 }
 
-// whyOlder says how the current metadata is older than what the directories have seen, or returns "". Metadata of one history only
-// grows: its offsets, the epochs of a broker and the producer ids never go back, and a committed batch never changes.
+// whyOlder explains why the current metadata is older than the metadata that this broker has seen
+// before, or returns "".
+//
+// The node state records only committed metadata, and a correct log never loses that: offsets,
+// broker epochs and producer ids never decrease, and a committed batch never changes. So each
+// mismatch proves that the log was restored or replaced. The offset alone is not enough, because a
+// restored controller keeps appending, and soon passes the recorded offset. The recorded batch
+// exposes that. If a snapshot has replaced the batch, the registration and the producer ids can
+// still expose it.
 func (s *situation) whyOlder() string {
 	if s.Metadata == nil || !s.Settings.Roles.Broker {
 		return ""
@@ -96,9 +109,13 @@ func (s *situation) whyOlder() string {
 	return ""
 }
 
-// epochOfOtherProgram returns the latest broker epoch at which a program that keeps no memory has stopped cleanly, or 0. A directory
-// without an id is one of Apache Kafka on ZooKeeper, whose epochs are no offsets. A marker alone shows nothing: it is a hidden file,
-// which `rm -r DIR/*` leaves behind for the next cluster.
+// epochOfOtherProgram returns the latest broker epoch at which Apache Kafka or an older release,
+// which write no node state, has stopped cleanly on these directories. It returns 0 if there is
+// none.
+//
+// It skips directories without an id, which come from Apache Kafka on ZooKeeper, whose epochs are
+// not offsets. It also ignores a clean shutdown marker without partitions or node state, because
+// `rm -r DIR/*` leaves that hidden file behind.
 func (disks Disks) epochOfOtherProgram() (epoch int64) {
 	hasPartitions := disks.first(func(d *Directory) bool { return len(d.Topics) > 0 }) != nil
 	for _, d := range disks {
@@ -113,7 +130,8 @@ func (disks Disks) epochOfOtherProgram() (epoch int64) {
 	return epoch
 }
 
-// Nobody else can bring newer metadata, so there is nothing to wait for.
+// onlyVoterHasOlderMetadata matches a sole voter whose metadata is stale. No other node can supply
+// newer metadata, so there is no point in waiting.
 func onlyVoterHasOlderMetadata(s *situation) *Finding {
 	if s.whyOlder() == "" || !s.onlyVoter() {
 		return nil
@@ -121,7 +139,9 @@ func onlyVoterHasOlderMetadata(s *situation) *Finding {
 	return because("the metadata log in %s is older than what this node has seen, or of another history: %s", s.own.Path, s.whyOlder()).advise(restoreOwnLog).orBeginAnew(s)
 }
 
-// With older metadata the broker would set newer topics aside, apply old retention settings, and accept producer ids twice.
+// controllersHaveOlderMetadata matches if the controllers' metadata is older than the broker has
+// seen. With that metadata the broker would set newer topics aside, apply old retention settings,
+// and accept producer ids that were issued twice.
 func controllersHaveOlderMetadata(s *situation) *Finding {
 	if s.whyOlder() == "" || s.Settings.ZooKeeper != nil {
 		return nil
@@ -152,24 +172,30 @@ func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks
 	return older
 }
 
-// unusedSince reports whether the directory shows that it took no part in a registration that had a directory with its id.
+// unusedSince reports whether d provably missed the registration r, which listed a directory with
+// d's id. In that case d is an older copy. byOtherProgram is true if Apache Kafka or an older
+// release made the registration.
 //
-// The memory alone does not show that, because Apache Kafka and older versions register without updating it. Of their runs only the
-// marker of a clean shutdown tells: they remove it when they load the logs, and write their own epoch when they stop. A directory that
-// has no marker starts as after an unclean stop anyway.
+// An outdated node state is no proof, because those programs register without updating it. Their
+// only trace is the clean shutdown marker, which they remove when they load the logs, and write
+// with their own epoch when they stop. Without the marker, the directory is treated as after an
+// unclean stop anyway.
 func (d *Directory) unusedSince(r KnownRegistration, byOtherProgram bool) bool {
 	m := d.Memory
 	switch {
 	case m != nil && (m.registeredAs(r.Incarnation) || m.Registration.BrokerEpoch >= r.BrokerEpoch):
 		return false
 	case byOtherProgram && m != nil && d.CleanStopEpoch == m.Registration.BrokerEpoch && d.LockedBy == 0:
-		return false // Apache Kafka registers before it loads the logs. It has stopped between the two, and has deleted the lock file.
+		// Apache Kafka registers before it loads the logs. It has stopped between these two steps,
+		// and has deleted the lock file.
+		return false
 	case d.CleanStopEpoch > 0:
 		return d.CleanStopEpoch < r.BrokerEpoch
 	case m == nil || byOtherProgram:
 		return false
 	}
-	// A run that could not write the memory has left other traces.
+	// A run that failed to write the node state would still have changed the clean shutdown marker
+	// or the lock file. If both match the node state, there was no such run.
 	return m.Stopped == d.CleanStop && m.ProcessID == d.LockedBy
 }
 
@@ -180,7 +206,9 @@ func (s *situation) olderCopies() Disks {
 	return s.Disks.OlderCopies(s.nodeID, s.Metadata)
 }
 
-// Other replicas fill an older copy. Without any, the broker would write new records under the offsets of acknowledged ones.
+// olderCopyOfOnlyReplica matches if a directory that was restored from an older copy holds the only
+// replica of a partition. No other replica can supply the missing records, so the broker would
+// reuse the offsets of acknowledged records.
 func olderCopyOfOnlyReplica(s *situation) *Finding {
 	for _, d := range s.olderCopies() {
 		if d.Memory != nil && d.Memory.OlderCopyAccepted {
@@ -194,7 +222,7 @@ func olderCopyOfOnlyReplica(s *situation) *Finding {
 	return nil
 }
 
-// onlyReplicasIn returns the partitions that have no replica outside a directory.
+// onlyReplicasIn returns the partitions whose only replica may be in d.
 func (s *situation) onlyReplicasIn(d Directory) (names []string) {
 	for t := range s.Metadata.Topics() {
 		for i, p := range t.Partitions {
@@ -216,8 +244,9 @@ func olderCopy(s *situation) *Finding {
 	return because("%s is an older copy: this broker has run with a later one; its replicas count as incomplete until they have caught up", older[0].Path)
 }
 
-// absentRegisteredIDs returns the directories of the last registration that none of the readable ones is. Old versions of the
-// metadata have no directories, and then the memory tells.
+// absentRegisteredIDs returns the directory ids of the last registration that no readable directory
+// has. At old metadata versions a registration lists no directories, so the ids then come from the
+// node state.
 func (s *situation) absentRegisteredIDs() (ids []ID) {
 	if b := s.registration(); b != nil {
 		for _, id := range b.Dirs {

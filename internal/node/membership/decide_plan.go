@@ -6,29 +6,35 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// Plan is how a node that serves takes its next steps.
+// Plan contains the parameters for the next steps of a node that may start.
 type Plan struct {
-	ClusterID string // "": this node creates one
-	NodeID    int32  // noNodeID: ZooKeeper generates one
+	ClusterID string // "" if this node must generate the cluster id
+	NodeID    int32  // noNodeID if ZooKeeper must generate the node id
 
-	// Alone says that no other node votes, so this one leads the metadata log at once.
+	// Alone is true if no other node votes, so that this node leads the metadata log at once.
 	Alone bool
-	// Standalone says that the node formats its metadata directory as the first voter of a dynamic quorum.
+	// Standalone is true if the node must format its metadata directory as the first voter of a
+	// dynamic quorum.
 	Standalone bool
-	// Joining and NeverVoted say how a voter with an empty log takes part, see raft.Options.
+	// Joining and NeverVoted control when a voter with an empty log may vote. See raft.Options.
 	Joining, NeverVoted bool
-	// OldVoters are the static voters before controller.quorum.voters was changed; nil if it was not.
+	// OldVoters are the previous static voters if controller.quorum.voters has changed, and nil
+	// otherwise.
 	OldVoters []int32
-	// Newcomers are the voters that the change has added, as far as they need not join. See newcomers.
+	// Newcomers are the newly added voters that may vote with an empty log. See
+	// situation.newcomers.
 	Newcomers []int32
 
-	// DirectoryIDs has the old id of each directory whose meta.properties is missing, by path.
+	// DirectoryIDs maps the path of each directory that has lost its meta.properties to its
+	// previous id.
 	DirectoryIDs map[string][16]byte
-	// Unclean says that the last stop does not count as clean, whatever the markers say: the broker may have fewer records.
+	// Unclean is true if the broker may have lost records, so that the last stop counts as unclean
+	// despite any clean shutdown marker.
 	Unclean bool
-	// DirMissing says that a log directory of the last registration is empty, unreadable or gone.
+	// DirMissing is true if a log directory of the last registration is empty, unreadable or gone.
 	DirMissing bool
-	// ForgetHistory says that the node goes on with metadata that is older than what it has seen.
+	// ForgetHistory is true if the node accepts older metadata than it has seen, and must reset the
+	// position in its node state.
 	ForgetHistory bool
 }
 
@@ -56,8 +62,9 @@ func (s *situation) plan() Plan {
 	return p
 }
 
-// directoryIDs finds the ids of the directories that have lost their meta.properties. With a new id a voter would be another voter,
-// and the replicas in the directory would count as lost.
+// directoryIDs recovers the ids of the directories that have lost their meta.properties. With a new
+// directory id, the quorum would not recognize a voter, and the replicas in the directory would
+// count as lost.
 func (s *situation) directoryIDs() map[string][16]byte {
 	ids := map[string][16]byte{}
 	var unknown []string

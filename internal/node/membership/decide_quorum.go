@@ -11,7 +11,8 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// voters returns the voters, with this node if it is one: those that the metadata log names, or else controller.quorum.voters.
+// voters returns all voters, possibly including this node. They come from the metadata log if this
+// node is a dynamic voter, and from controller.quorum.voters otherwise.
 func (s *situation) voters() (voters []Peer) {
 	if s.isDynamicVoter() {
 		for _, v := range s.own.MetadataLog.Voters {
@@ -25,7 +26,8 @@ func (s *situation) voters() (voters []Peer) {
 	return voters
 }
 
-// addressOf returns where a voter has a listener, or "".
+// addressOf returns the address of the voter's named listener, or else of its first listener. It
+// returns "" if the voter has no listeners.
 func addressOf(v journal.Voter, listener string) string {
 	if len(v.Endpoints) == 0 {
 		return ""
@@ -41,7 +43,8 @@ func (s *situation) isDynamicVoter() bool {
 	})
 }
 
-// isStaticVoter reports whether the settings make this node a voter. They count only while the metadata log names none.
+// isStaticVoter reports whether the settings make this node a voter. The settings apply only while
+// the metadata log names no voters.
 func (s *situation) isStaticVoter() bool {
 	named := s.Settings.Alone || len(s.Settings.Quorum.Voters) > 0
 	return s.Settings.Roles.Controller && s.Settings.ZooKeeper == nil && named && len(s.own.MetadataLog.Voters) == 0
@@ -66,7 +69,8 @@ func (s *situation) onlyVoter() bool {
 	return s.Settings.Alone || s.bootstrapsFromItself() && (s.own.Meta == nil && !s.own.MetadataLog.Used || s.lostLogOfOnlyVoter())
 }
 
-// lostLogOfOnlyVoter reports whether the metadata log is gone, and the memory says that no other node has voted.
+// lostLogOfOnlyVoter reports whether the metadata log is gone, and the node state shows that this
+// node was the only voter.
 func (s *situation) lostLogOfOnlyVoter() bool {
 	return !s.own.hasMetadata() && s.past != nil && s.memory.Voter && len(s.memory.Voters) == 1
 }
@@ -97,7 +101,8 @@ func (s *situation) controllers() []Peer {
 	return peers
 }
 
-// mismatch says why the process that answers at a controller's address is not that controller, or returns "".
+// mismatch explains why the process that responds at p's address is not the expected controller, or
+// returns "".
 func (s *situation) mismatch(p Peer) string {
 	who, ok := s.heard(p.Addr)
 	switch {
@@ -107,7 +112,7 @@ func (s *situation) mismatch(p Peer) string {
 		return "belongs to cluster " + who.ClusterID
 	case !who.Controller:
 		return "does not have the role controller"
-	case p.ID != noNodeID && who.NodeID != noNodeID && who.NodeID != p.ID: // Apache Kafka does not tell its id
+	case p.ID != noNodeID && who.NodeID != noNodeID && who.NodeID != p.ID: // Apache Kafka does not report its id.
 		return fmt.Sprintf("node %d answers there", who.NodeID)
 	}
 	return ""
@@ -127,10 +132,13 @@ func (s *situation) matchingControllers() (fellows []peer.Identity) {
 	return fellows
 }
 
-// agreedClusterID returns this node's cluster id, or that which it may take from others; "" if there is none yet.
+// agreedClusterID returns this node's cluster id, or else the id that it may adopt from ZooKeeper
+// or the controllers. It returns "" if there is none yet.
 //
-// One wrong controller must not lead a new node into its cluster. So an id counts if most controllers have it. If too few answer for
-// that, it counts when all have been tried, those that answer agree, and they do not have another list of voters than this node.
+// A single misconfigured controller must not draw a new node into the wrong cluster. So the node
+// adopts an id that a majority of the controllers report. Without a majority, it adopts an id only
+// if it has tried all controllers, the responses agree on the id, and a responding controller has
+// no conflicting list of voters.
 func (s *situation) agreedClusterID() string {
 	if s.clusterID != "" {
 		return s.clusterID
@@ -161,7 +169,8 @@ func (s *situation) agreedClusterID() string {
 
 func majorityOf(n int) int { return n/2 + 1 }
 
-// ownVoterAddress returns where the others call this voter, if a second process could answer there.
+// ownVoterAddress returns the address at which other nodes reach this voter. ok is true if the
+// start must check which process responds there.
 func (s *situation) ownVoterAddress() (own Peer, ok bool) {
 	if s.Joined != "" || !s.Settings.Roles.Controller {
 		return own, false
@@ -171,12 +180,14 @@ func (s *situation) ownVoterAddress() (own Peer, ok bool) {
 		return voters[i], s.ownAddressMustMatch() || s.Settings.Callable && s.own.hasMetadata()
 	}
 	if q := s.Settings.Quorum; len(q.Bootstrap) == 1 && !s.Settings.Alone && (s.own.Meta == nil || s.lostLogOfOnlyVoter()) {
-		return Peer{ID: noNodeID, Addr: q.Bootstrap[0]}, true // see bootstrapsFromItself
+		return Peer{ID: noNodeID, Addr: q.Bootstrap[0]}, true // bootstrapsFromItself needs the response.
 	}
 	return own, false
 }
 
-// ownAddressMustMatch is false for a single node, which works with any address, and for a dynamic voter, which may have moved.
+// ownAddressMustMatch reports whether this node must be the one that responds at its address in the
+// list of voters. That is not required of a single node, which works with any address, or of a
+// dynamic voter, which may have moved.
 func (s *situation) ownAddressMustMatch() bool { return s.isStaticVoter() && !s.Settings.Alone }
 
 func ownAddressNotAsked(s *situation) *Finding {
@@ -187,7 +198,9 @@ func ownAddressNotAsked(s *situation) *Finding {
 	return because("waiting for an answer at %s, to see whether another process has this node's place", own.Addr)
 }
 
-// Two processes with one id would both vote, and a copy of the only voter would be a second leader.
+// otherProcessAtOwnAddress matches if another process responds at this voter's address. Two
+// processes with one id could vote twice in an election, and a copy of the only voter would be a
+// second leader.
 func otherProcessAtOwnAddress(s *situation) *Finding {
 	own, ok := s.ownVoterAddress()
 	who, answers := s.heard(own.Addr)
@@ -214,16 +227,20 @@ func ownAddressUnreachable(s *situation) *Finding {
 		advise("correct the address, unless only other machines can use it")
 }
 
-// foreignControllers returns those that are not what the settings say.
+// foreignControllers returns the controller addresses at which a node with an unexpected cluster,
+// id or role responds.
 func (s *situation) foreignControllers() []Peer {
 	return slices.DeleteFunc(s.controllers(), func(p Peer) bool { return s.mismatch(p) == "" })
 }
 
-// One wrong node must not stop the others. Only if so many are foreign that no quorum can remain is this node the wrong one. A
-// leader of its own cluster proves the opposite.
+// mostControllersForeign matches if so many controllers have an unexpected identity that no quorum
+// can remain. Only then is this node taken to be the misconfigured one, because a single wrong node
+// must not stop the others. Contact with a leader of its own cluster proves that the node is
+// configured correctly.
 //
-// The addresses of dynamic voters come from the metadata log, and may be old. Only a leader can correct them, and its election may need
-// this node. So they count only where the settings name them too, and another cluster answers.
+// The addresses of dynamic voters come from the metadata log, and may be stale. Only a leader can
+// correct them, and its election may need this node. So such an address counts only if the settings
+// name it too, and another cluster responds there.
 func mostControllersForeign(s *situation) *Finding {
 	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool {
 		return !s.isOtherCluster(s.Answers[p.Addr].ClusterID) || !s.Settings.namesController(p.Addr)
@@ -246,7 +263,8 @@ func mostControllersForeign(s *situation) *Finding {
 		"if the controllers were started with empty disks, mount their old ones, or run %s on one of them", recoverCommand).orJoinEmpty(s)
 }
 
-// namesController reports whether one of the controller.quorum settings has an address.
+// namesController reports whether addr is in controller.quorum.voters or
+// controller.quorum.bootstrap.servers.
 func (s Settings) namesController(addr string) bool {
 	return slices.Contains(s.Quorum.Bootstrap, addr) || slices.ContainsFunc(s.Quorum.Voters, func(v config.Voter) bool { return v.Addr() == addr })
 }
@@ -260,9 +278,13 @@ func someControllersForeign(s *situation) *Finding {
 		advise("correct the settings or the directories of that node, or its address in the controller.quorum settings of this one")
 }
 
-// A node with an empty disk cannot tell a first start from a lost disk. But the nodes of its old cluster keep calling it. If it would
-// make up a cluster id, each caller counts, because that one has another. If the operator has given it one, only the callers count that
-// have run in that cluster.
+// calledByExistingCluster matches if this node is about to create a cluster, but a node of an
+// existing cluster has contacted it.
+//
+// An empty disk does not show whether this is a first start or the disk was lost. But after a loss,
+// the nodes of the old cluster keep connecting. If this node would generate a cluster id, every
+// caller counts, because the caller's id must differ. If the operator has set the id, new nodes may
+// have it too, so only callers that have already run in that cluster count.
 func calledByExistingCluster(s *situation) *Finding {
 	if !s.foundsAlone() {
 		return nil
@@ -299,8 +321,9 @@ func stillListening(s *situation) *Finding {
 	return because("listening for nodes of an existing cluster before this node begins a new one")
 }
 
-// A broker, or a controller that does not vote yet, takes the cluster id from the controllers. If it has one only from its settings,
-// they must confirm it before it is written to a directory.
+// clusterIDUnknown matches a broker or a non-voting controller that has not yet learned the cluster
+// id from the controllers. An id from the settings alone is not enough: a controller must confirm
+// it before it is written to a directory.
 func clusterIDUnknown(s *situation) *Finding {
 	if s.Joined != "" || s.Settings.ZooKeeper != nil || s.onlyVoter() || s.emptyVoter() && s.isStaticVoter() {
 		return nil

@@ -8,9 +8,10 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// This file has the cases of a node on which gregor recover has run.
+// This file contains the checks for a node on which gregor recover has run.
 
-// formerVoters returns the voters that a recovery has left out, while this node is about to lead without any of them.
+// formerVoters returns the voters that a recovery has removed from the quorum. It returns nil
+// unless this node is about to lead as the only voter.
 func (s *situation) formerVoters() (peers []Peer) {
 	if s.Joined != "" || !s.onlyVoter() {
 		return nil
@@ -39,11 +40,16 @@ func formerVotersNotAsked(s *situation) *Finding {
 	return because("waiting for the former voters to say whether one of them has been recovered too; asked %s", s.statusOf(s.formerVoters()))
 }
 
-// A recovery runs on a stopped node, so it cannot see one on another stopped node. Each makes its node the only voter, and Raft has
-// no way to choose between them. Both nodes answer Hello before they ask, so at least one of them sees the other.
+// formerVoterHasOwnQuorum matches if a voter that the recovery has removed belongs to a quorum
+// without this node.
 //
-// Voters with logs from before the recovery are no danger: they follow the recovered log when they hear of it. An only voter never
-// does, whatever its log is, and neither does the leader of a quorum without this node.
+// A recovery runs on a stopped node, so it cannot detect a recovery on another stopped node. Each
+// recovery makes its node the only voter, and Raft cannot choose between the two. Both nodes answer
+// Hello before they send it, so if they can reach each other, at least one of them sees the other.
+//
+// Voters with logs from before the recovery are harmless, because they follow the recovered log
+// when they learn of it. The exceptions are a sole voter and the leader of a quorum without this
+// node, which never follow.
 func formerVoterHasOwnQuorum(s *situation) *Finding {
 	for _, p := range s.formerVoters() {
 		who, ok := s.heard(p.Addr)

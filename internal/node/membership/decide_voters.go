@@ -9,7 +9,8 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// This file has the cases of a voter whose list of voters has changed, and of one whose metadata log is empty.
+// This file contains the checks for a voter whose list of voters has changed, or whose metadata log
+// is empty.
 
 // configuredVoters returns the sorted ids in controller.quorum.voters.
 func (s Settings) configuredVoters() (ids []int32) {
@@ -27,10 +28,12 @@ func (s *situation) configuredVoters() []int32 {
 	return s.Settings.configuredVoters()
 }
 
-// oldVoters returns the sorted ids of the static voters that wrote this node's log, or nil if they are unknown.
+// oldVoters returns the sorted ids of the static voters that wrote this node's log, or nil if they
+// are unknown.
 //
-// quorum-state has the list of the last election in which the node took part, also if that list was a mistake and elected nobody.
-// The memory has the last list that worked, so it counts unless the log has records of a later leader.
+// The file quorum-state contains the voters of the node's last election, even if that list was a
+// mistake and elected no leader. The node state contains the last list that had a leader. So the
+// node state takes precedence, unless the log has records of a later epoch.
 func (s *situation) oldVoters() (ids []int32) {
 	held := s.own.MetadataLog
 	switch {
@@ -48,16 +51,20 @@ func (s *situation) oldVoters() (ids []int32) {
 	return ids
 }
 
-// votersChanged reports whether controller.quorum.voters has other ids than those that wrote the log.
+// votersChanged reports whether the ids in controller.quorum.voters differ from the voters that
+// wrote the log.
 func (s *situation) votersChanged() bool {
 	old := s.oldVoters()
 	return s.isStaticVoter() && old != nil && !slices.Equal(old, s.configuredVoters())
 }
 
-// needsConfirmation reports whether the old and the new list could elect two leaders at once.
+// needsConfirmation reports whether the old and the new list of voters could each elect a leader at
+// the same time.
 //
-// They cannot if each majority of one has a node in common with each majority of the other, as when one voter is added or removed.
-// A list of only this node is never safe: the other of two voters may have been given a list of only itself.
+// Two leaders are impossible if every majority of the old list overlaps every majority of the new
+// list, as when one voter is added or removed. The majorities must overlap if their sizes add up to
+// more than the number of distinct voters. A list with only this node is never safe: in a quorum of
+// two, the other voter may also have been configured as the only voter.
 func (s *situation) needsConfirmation() bool {
 	if s.Joined != "" || !s.votersChanged() {
 		return false
@@ -84,7 +91,9 @@ func (s *situation) oldVotersSetting() string {
 	return "controller.quorum.voters=" + strings.Join(list, ",")
 }
 
-// Without the list the node would stop voting, and a quorum in which most have done so has no leader.
+// staticVotersRemoved matches a static voter whose settings no longer contain
+// controller.quorum.voters. The node would stop voting, and the quorum would lose its leader once
+// most voters had restarted in this way.
 func staticVotersRemoved(s *situation) *Finding {
 	if !s.Settings.Roles.Controller || s.isStaticVoter() || s.own.MetadataLog.Observer || !slices.Contains(s.oldVoters(), s.nodeID) {
 		return nil
@@ -93,6 +102,8 @@ func staticVotersRemoved(s *situation) *Finding {
 		advise("set %s again; to do without it, run kafka-features upgrade --feature kraft.version=1 while the cluster runs", s.oldVotersSetting())
 }
 
+// votersReplaced matches a change of the voters that can never become safe: the new list lacks a
+// majority of the old voters, or makes a former observer the only voter.
 func votersReplaced(s *situation) *Finding {
 	if s.onlyVoter() && s.isStaticVoter() && s.own.hasMetadata() && s.own.MetadataLog.Observer {
 		return because("the settings make this node the only voter, but its metadata log is a copy of that of other controllers").
@@ -107,7 +118,8 @@ func votersReplaced(s *situation) *Finding {
 			s.oldVotersSetting(), recoverCommand)
 }
 
-// When most of the old voters run with the new list, the rest cannot elect a leader with the old one.
+// votersNotConfirmed matches until a majority of the old voters run with the new list. From then
+// on, the remaining voters are too few to elect a second leader with the old list.
 func votersNotConfirmed(s *situation) *Finding {
 	if !s.needsConfirmation() {
 		return nil
@@ -126,8 +138,10 @@ func votersNotConfirmed(s *situation) *Finding {
 		advise("restart them with the same controller.quorum.voters, or set %s again", s.oldVotersSetting())
 }
 
-// newcomers returns the voters that a change of the list has added, if the old voters are too few to elect a leader without them. Such
-// a voter has an empty log and has forgotten nothing, because it never voted. It learns that from the others, and passes it on.
+// newcomers returns the voters that a change of controller.quorum.voters has added, if the old
+// voters are too few to elect a leader without them. A newcomer may vote with an empty log, because
+// it has never voted, and so has forgotten nothing. It learns of its status from the Hello
+// responses of the other voters, and repeats the list in its own responses.
 func (s *situation) newcomers() []int32 {
 	now := s.configuredVoters()
 	if s.votersChanged() {
@@ -152,33 +166,42 @@ func (s *situation) newcomers() []int32 {
 	return newcomers
 }
 
-// mustJoin reports whether a voter with an empty log may have been a voter before.
+// mustJoin reports whether a voter with an empty log may have been a voter before, and so must
+// catch up before it votes.
 //
-// A new voter must not be confused with an old one whose disk was wiped. The old one has voted and acknowledged changes. If it took
-// part again as if it were new, a majority could forget those changes. So if the quorum has a log, the voter is joining: it votes again
-// only after a leader has brought it up to date.
+// Suppose that voters A and B have committed a change that C lacks, and then B loses its disk. If B
+// voted like a new voter, B and C could elect C, and the change would be lost. B cannot tell from
+// its empty disk whether it is new. So if the quorum has a log, B is "joining": it votes again only
+// after a leader has brought it up to date.
 func (s *situation) mustJoin() bool {
-	if s.isDynamicVoter() { // Apache Kafka's controllers always seem to have a log, and the first voters may be of both kinds
+	// Use HasPast instead of HasLog. The initial voters may include controllers of Apache Kafka,
+	// which always appear to have a log.
+	if s.isDynamicVoter() {
 		return s.past != nil || slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasPast })
 	}
 	id := s.agreedClusterID()
 	return id != "" && !s.quorumIsNew() && slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasLog && who.ClusterID == id })
 }
 
-// quorumIsNew reports whether all other voters say that they have seen no metadata, and nothing else shows that there was some. Then
-// nothing was committed that this voter could have forgotten. A power failure during the first election leaves a voter that has
-// stored only an epoch. If the others joined because of that, no leader could ever be elected.
+// quorumIsNew reports whether all other voters have responded, and no known node has seen any
+// metadata. In that case nothing was committed that this voter could have forgotten.
+//
+// This matters after a power failure during the first election, which can leave one voter with only
+// an epoch on disk. If the other voters then waited to catch up, no leader could ever be elected.
 func (s *situation) quorumIsNew() bool {
 	return len(s.matchingControllers()) == len(s.controllers()) && !s.anybodyHasPast()
 }
 
-// anybodyHasPast reports whether this node, or one that it has heard of, may have seen metadata.
+// anybodyHasPast reports whether this node, another controller or a caller may have seen metadata.
 func (s *situation) anybodyHasPast() bool {
-	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 } // older versions tell neither
+	// Older releases report neither HasPast nor Voters, so assume that they have seen metadata.
+	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 }
 	return s.past != nil || slices.ContainsFunc(s.matchingControllers(), mayHavePast) || slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }
 
-// A voter that has begun to join cannot take that back. If the first election is still open, it would never vote in it.
+// firstElectionIsOpen matches an empty voter that cannot tell whether the cluster's first election
+// has produced a leader. The voter must wait, because the decision to catch up before voting is
+// irreversible, and the election may still need its vote.
 func firstElectionIsOpen(s *situation) *Finding {
 	if s.Joined != "" || !s.emptyVoter() || !s.isStaticVoter() || !s.mustJoin() || s.anybodyHasPast() {
 		return nil
@@ -192,7 +215,8 @@ func (s *situation) wouldFoundTogether() bool {
 	return s.Joined == "" && s.emptyVoter() && s.isStaticVoter() && !s.mustJoin()
 }
 
-// Empty voters would begin an empty log, in which all topics are unknown.
+// noVoterHasTheLog matches if the voters are about to create a new cluster, although some node has
+// been part of an earlier one. They would begin an empty log, in which all topics are unknown.
 func noVoterHasTheLog(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil
@@ -218,8 +242,10 @@ func noVoterHasTheLog(s *situation) *Finding {
 		advise("start the other voters, or mount the disks with their metadata logs; if all of those are lost for good, run %s on one voter", recoverCommand).orBeginAnew(s)
 }
 
-// A new quorum needs the answers of all voters, because a silent one may have a log. Only the voter with the lowest id creates the
-// cluster id. A formatted directory is the operator's word that the quorum is new, and then a majority is enough.
+// votersNotAgreed matches until the empty voters agree to create a cluster. All voters must
+// respond, because an unreachable voter may have a log. Only the voter with the lowest id generates
+// the cluster id. By formatting the directory, the operator declares that the quorum is new, and a
+// majority is then enough.
 func votersNotAgreed(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil
@@ -229,7 +255,9 @@ func votersNotAgreed(s *situation) *Finding {
 	inOtherCluster := func(who peer.Identity) bool { return who.ClusterID != "" && who.ClusterID != id }
 	running := 1 + len(fellows)
 	for _, p := range others {
-		if errors.Is(s.Answers[p.Addr].Err, errApacheWithoutMetadata) { // it tells nothing more until this node has voted
+		// A controller of Apache Kafka reports no identity until there is a leader, which may need
+		// this node's vote.
+		if errors.Is(s.Answers[p.Addr].Err, errApacheWithoutMetadata) {
 			running++
 		}
 	}

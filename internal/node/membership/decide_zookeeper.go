@@ -17,7 +17,9 @@ func zooKeeperHasOtherCluster(s *situation) *Finding {
 		advise("correct zookeeper.connect or log.dirs; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).orJoinEmpty(s).as(ErrIdentity)
 }
 
-// The broker would begin an empty cluster on top of its data. cluster.id lets only a directory without any data do that.
+// zooKeeperHasNoCluster matches if the directories belong to a cluster, but ZooKeeper has none. The
+// broker would create an empty cluster on top of its data. Setting cluster.id permits a new cluster
+// only for directories without any data.
 func zooKeeperHasNoCluster(s *situation) *Finding {
 	if s.ZooKeeper == nil || s.ZooKeeper.HasLog && s.ZooKeeper.ID != "" {
 		return nil
@@ -37,8 +39,12 @@ func zooKeeperHasNoCluster(s *situation) *Finding {
 	return found.advise("correct zookeeper.connect; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).orBeginAnew(s).as(ErrIdentity)
 }
 
-// An older ZooKeeper that defines the same as the broker's copy lacks only leaders, epochs and producer ids. The replicas know those
-// better, and report them to the controller. Anything else would be lost without a word, or a deleted right would return.
+// olderZooKeeperDiffers matches if the metadata in ZooKeeper is stale, and its topics, settings,
+// ACLs, users or quotas may differ from the broker's copy. Continuing would silently lose these
+// changes, or bring back a revoked permission.
+//
+// Without such differences ZooKeeper lacks only leaders, epochs and producer ids. The replicas
+// report these to the controller, so the broker may continue.
 func olderZooKeeperDiffers(s *situation) *Finding {
 	if s.Settings.ZooKeeper == nil || s.whyOlder() == "" {
 		return nil
@@ -52,7 +58,9 @@ func olderZooKeeperDiffers(s *situation) *Finding {
 	default:
 		differences = differencesOf(s.Metadata, s.MetadataCopy, s.NowMs)
 	}
-	for _, d := range s.Disks { // the copy lacks the changes of the last seconds
+	// Check the partition directories too, because the copy may lack the changes of the last
+	// seconds.
+	for _, d := range s.Disks {
 		for _, name := range d.Topics {
 			if s.Metadata.Topic(name) == nil && !slices.Contains(differences, missingTopic(name)) {
 				differences = append(differences, missingTopic(name))
@@ -76,8 +84,9 @@ func olderZooKeeper(s *situation) *Finding {
 
 func missingTopic(name string) string { return "topic " + name + " is missing" }
 
-// differencesOf lists what an operator has defined differently in two images. A topic that only the current one has does not count:
-// it takes nothing away, and the brokers that have started earlier may have created it.
+// differencesOf lists the topics, settings, ACLs, users, tokens and quotas that differ between two
+// images. It ignores topics that exist only in current: they imply no loss, and brokers that
+// started earlier may have created them.
 func differencesOf(current, known *metadata.Image, nowMs int64) (differences []string) {
 	for t := range known.Topics() {
 		now := current.TopicByID(t.ID)

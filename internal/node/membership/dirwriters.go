@@ -8,17 +8,19 @@ import (
 	"gregor/internal/storage/log/logdirs"
 )
 
-// dirPatience is how long a write to all directories waits for the slowest.
+// dirPatience is how long a write to all directories waits for the slowest directory.
 const dirPatience = 5 * time.Second
 
 var errDirSilent = errors.New("the disk does not answer")
 
-// dirWriters writes one file in each directory, so that a hung disk holds up none of the others. The channel of a path holds a value
-// while that file is being written. One goroutine at a time may use it.
+// dirWriters writes a file to several directories in parallel, so that a hung disk does not delay
+// the other disks. It maps each directory to a lock that is held during the write. dirWriters is
+// not safe for concurrent use.
 type dirWriters map[string]chan struct{}
 
-// writeAll calls write for all directories in parallel, and returns their errors when all have finished or ctx has ended. A write that
-// has begun goes on by itself. The next one for that directory waits for it, so older content never replaces newer.
+// writeAll calls write for all directories in parallel, and returns their errors when all writes
+// have finished or ctx has ended. An unfinished write continues in the background. The next write
+// to that directory waits for it, so older content never replaces newer content.
 func (w dirWriters) writeAll(ctx context.Context, dirs []logdirs.Dir, write func(logdirs.Dir) error) []error {
 	type result struct {
 		index int

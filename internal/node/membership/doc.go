@@ -1,51 +1,44 @@
-// Package membership decides whether a node may start, and keeps it in its cluster.
+// Package membership decides whether a node may start, and keeps the node registered in its
+// cluster.
 //
-// A start is one pure decision, [Decide]: from the settings, what the disks hold, what other nodes answer and the current metadata,
-// to serve, wait or refuse. Begin with the table in decide.go. A [Member] gathers the facts, and does what the decision says. See
+// # The decision
+//
+// Most mistakes of an operator show at a start, and each looks harmless on its own. An unmounted
+// disk looks like a first start. Controllers that were restored from a backup look as if topics had
+// been deleted. A cloned machine looks like a restart. So a node compares four kinds of facts: its
+// settings, its directories, the responses of other nodes, and the current metadata.
+//
+// [Decide] is a pure function from these facts to a verdict: serve, wait or refuse. A node waits if
+// another node can resolve the problem, and refuses if only a change on its own machine can. A
+// [Member] gathers the facts and acts on the verdict. Begin with the table in decide.go, and see
 // docs/decisions/0025-the-start-is-one-decision.md.
 //
-// The decision:
+// The decision protects these invariants, as far as the facts can show a violation:
 //
-//	decide.go            the table of cases
-//	decide_facts.go      what it knows
-//	decide_plan.go       how a node that serves goes on
-//	decide_disks.go      the cases of the directories
-//	decide_quorum.go     those of the controllers that a node knows, and of a new cluster
-//	decide_voters.go     those of a changed list of voters, and of a voter with an empty log
-//	decide_recovered.go  those of a node on which gregor recover has run
-//	decide_metadata.go   those of older metadata, an older directory and a clone
-//	decide_anew.go       that of a cluster which was begun by mistake, and the advice on how to begin anew
-//	decide_zookeeper.go  those of ZooKeeper
+//   - A node that has been part of a cluster does not create an empty cluster.
+//   - A voter that has lost its log does not vote until it has caught up.
+//   - No change of the settings lets two leaders of the metadata log be elected.
+//   - A broker does not act on metadata that lacks topics or settings which it has seen.
+//   - Two processes do not run with the same node id.
 //
-// Its facts:
+// # The registration
 //
-//	survey.go, identity.go           what the directories hold, and the ids that follow from it
-//	hello.go, peers.go               what other nodes answer
-//	greeter.go, unauthenticated.go   answers to other nodes until the controller's server runs
-//	callers.go                       which callers count, and what they have seen of the metadata
-//	greeter_logins.go                the logins of that time, in the log and the audit log
-//	greeter_doctor.go                what the greeter tells gregor doctor
-//	history.go                       whether the metadata log has the batch that the directories have seen
+// A [Registration] registers a broker with the active controller and sends its heartbeats. It asks
+// the controller to fence the broker while the broker cannot apply metadata or use its disks.
 //
-// What a node stores for its next start:
+// # Vocabulary
 //
-//	memory.go, memory_accept.go, keeper.go  gregor-node.json
-//	metadatacopy.go, copier.go              gregor-metadata.checkpoint, on ZooKeeper
-//	dirwriters.go                           writes that do not wait for a hung directory
-//
-// The node in its cluster:
-//
-//	member.go               Member: what this node tells others about itself
-//	start.go, zookeeper.go  the steps of a start
-//	founding.go             a new cluster that hears of an older one
-//	autojoin.go             a controller that adds itself to the voters
-//	selfcheck.go            does the advertised address lead to this broker?
-//	register.go             what a broker and a controller register
-//	registration.go         registration and heartbeats of the broker; hung.go: what they say about its disks
-//	heartbeat.go            one heartbeat
-//	standing.go             a broker whose metadata stands still
-//	current.go              whether the broker is in service and has current metadata
-//	barrier.go              how callers share the writes that prove the metadata current
-//	problems.go             what the node waits for, and how its heartbeats go
-//	problems_relay.go       the problems of other nodes, for gregor doctor
+//   - The node state ([Memory]) is a file in each directory that records the node's ids, its
+//     directories, and the newest metadata that it has seen.
+//   - The survey is the read-only inspection of the directories at the start.
+//   - Hello is gregor's own request with which two nodes exchange their identities. The startup
+//     server answers it until the real servers run. A caller is a node that has contacted the
+//     startup server.
+//   - A node has a past if its directories show that it has been part of a running cluster.
+//   - Two metadata logs have different histories if they have different batches at the same offset.
+//   - Metadata is current once the node has applied it up to a high watermark that a leader has
+//     reported during this start.
+//   - Static voters come from controller.quorum.voters. Dynamic voters are stored in the metadata
+//     log (KIP-853).
+//   - To found a cluster is to begin a new, empty metadata log.
 package membership

@@ -8,25 +8,31 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// The only voter cannot tell an empty disk from a first start, and listens for its old cluster only for a moment. The nodes of that
-// cluster may call later: they have not yet noticed the loss, or wait for the timeout of a connection. So a process that has begun a
-// cluster keeps listening.
+// A sole voter cannot tell a lost disk from a first start, and waits only briefly for requests from
+// an old cluster. The nodes of that cluster may connect later, because they have not noticed the
+// loss yet, or are waiting for a connection to time out. So a process that has created a cluster
+// keeps watching for such late callers.
 //
-// It stops for a node that still runs and has lost its leader, while the new cluster is young or has no topics. Clients would otherwise write
-// to both. It only reports a node that is starting, which is refused and may merely have wrong settings. And it only reports when the
-// new cluster is in use, because one wrong node must not stop a healthy cluster.
+// The node stops if the caller is running and has lost its leader, and the new cluster is young or
+// has no topics. Clients would otherwise write to both clusters. In all other cases the node only
+// reports a problem. A caller that is still starting is refused anyway, and may just be
+// misconfigured, and one wrong node must not stop a cluster that is in use.
 
-// youngCluster is the time in which each running node of an old cluster has called, also across a slow or silent network.
+// youngCluster is how long a new cluster stops in favor of an older cluster even if it has topics.
+// Every running node of the older cluster connects within this time, even over a slow network.
 const youngCluster = time.Minute
 
-// founding is what a process knows that has begun a cluster by itself.
+// founding is the state of a process that has created a new cluster as its only voter.
 type founding struct {
-	at         time.Time
-	inventedID bool            // the operator has given no cluster id, and so has not said that the cluster is new
-	callers    chan lateCaller // has room for one; a caller that is dropped calls again
+	at time.Time
+	// inventedID is true if this node has generated the cluster id. The operator has then not
+	// confirmed that the cluster is new.
+	inventedID bool
+	// callers has a capacity of one. Dropping a caller is harmless, because it connects again.
+	callers chan lateCaller
 }
 
-// lateCaller is a node that knows this one as a controller of an older cluster.
+// lateCaller is a node of an older cluster that considers this node one of its controllers.
 type lateCaller struct {
 	nodeID  int32
 	running bool
@@ -39,7 +45,9 @@ func (f *founding) note(c lateCaller) {
 	}
 }
 
-// noteLateCaller looks at the sender of a Hello. No node can have seen more of a log than its only voter has.
+// noteLateCaller checks whether the sender of a Hello belongs to an older cluster. With the same
+// cluster id, that is the case if the sender has seen more of the metadata log than this node, the
+// only voter, has written.
 func (m *Member) noteLateCaller(from peer.Identity) {
 	f, j := m.founding.Load(), m.journal.Load()
 	if f == nil || j == nil || !from.HasPast || from.ClusterID == "" || from.Process == m.who.Load().Process {
@@ -55,7 +63,9 @@ func (m *Member) noteLateCaller(from peer.Identity) {
 	}
 }
 
-// CalledByVoter looks at the sender of Raft's messages. No voter of a cluster that this process has begun knows another directory of it.
+// CalledByVoter checks whether the sender of Raft messages belongs to an older cluster. With the
+// same cluster id, that is the case if the sender knows this node under another directory id, which
+// is impossible in a cluster that this process has created.
 func (m *Member) CalledByVoter(r *raft.MessageRequest) {
 	f, self := m.founding.Load(), m.who.Load()
 	if f == nil || r.To != self.NodeID {
@@ -70,7 +80,8 @@ func (m *Member) CalledByVoter(r *raft.MessageRequest) {
 	}
 }
 
-// watchFounding acts on late callers in the background. The keeper must have started.
+// watchFounding starts a goroutine that stops the node or reports a problem when a node of an older
+// cluster connects. The state writer must have been started.
 func (m *Member) watchFounding() {
 	f := m.founding.Load()
 	if f == nil {
@@ -79,11 +90,13 @@ func (m *Member) watchFounding() {
 	s := newSituation(m.facts)
 	m.background.Go(func() {
 		const subject = "a node of an older cluster calls"
-		var silence <-chan time.Time // nil while nobody calls
+		var silence <-chan time.Time // fires when the calls have ceased; nil while there are none
 		for {
 			select {
 			case c := <-f.callers:
 				if c.running && m.mayGiveUp(f) {
+					// Store the flag before failing. The node now has a metadata log, so after a
+					// restart nothing else would keep it from serving the second cluster.
 					m.keeper.change(func(memory *Memory) { memory.SecondCluster = true })
 					m.keeper.write()
 					m.o.Fail(s.secondCluster().err())

@@ -23,18 +23,19 @@ import (
 )
 
 const (
-	greeterConns      = 256              // at the same time: the controllers, and the brokers that look for their cluster
-	greeterFrame      = 64 << 10         // largest request: a login with a token or ticket that lists many groups
-	greeterTimeout    = 10 * time.Second // for the next request of a connection
+	greeterConns      = 256              // the limit of concurrent connections from controllers and starting brokers
+	greeterFrame      = 64 << 10         // the largest request, enough for a token or ticket that lists many groups
+	greeterTimeout    = 10 * time.Second // how long a connection may be idle
 	greeterAPIVersion = 4                // the highest version of ApiVersions
 )
 
-// greeter answers Hello on the controller listeners while the node does not know its cluster yet. It closes the
-// connection at any other request. The client reconnects, and finds the controller's own server later. It also tells gregor
-// doctor what the node waits for.
+// greeter serves a node's listeners until the real server runs. On the controller listeners it
+// answers Hello and logins, and closes the connection at any other request, so that the client
+// reconnects and later reaches the controller's own server. It also tells gregor doctor what the
+// node is waiting for.
 type greeter struct {
 	who       func() peer.Identity
-	called    func(principal string, c Caller) // gets what each request shows about its sender
+	called    func(principal string, c Caller) // receives what a request reveals about its sender
 	shapes    func() *wire.Shapes
 	logins    *greeterLogins
 	diagnosis diagnosis
@@ -48,11 +49,13 @@ type greeter struct {
 	closed bool
 }
 
-// greetedConn is a connection that the greeter has accepted.
+// greetedConn is a connection that the startup server has accepted.
 type greetedConn struct {
 	wire.EarlyConn
 	listener string
-	forLater bool // it gets no answer here, but from the broker's server; greeter.mu guards it
+	// forLater is true if the connection is held unanswered, to be handed to the broker's server.
+	// greeter.mu guards it.
+	forLater bool
 }
 
 func greet(ports []*listeners.Bound, who func() peer.Identity, called func(string, Caller), logins *greeterLogins, d diagnosis) *greeter {
@@ -64,8 +67,8 @@ func greet(ports []*listeners.Bound, who func() peer.Identity, called func(strin
 	return g
 }
 
-// stop leaves the listeners open for the next server, and returns the connections that are kept for it. It closes all others. The
-// second call does nothing.
+// stop stops serving, but leaves the listeners open for the next server. It returns the connections
+// that were held for that server, and closes all other connections. A second call does nothing.
 func (g *greeter) stop() listeners.Early {
 	g.mu.Lock()
 	if g.closed {
@@ -74,7 +77,7 @@ func (g *greeter) stop() listeners.Early {
 	}
 	g.closed = true
 	g.mu.Unlock()
-	past := time.Unix(1, 0) // ends Accept and Read
+	past := time.Unix(1, 0) // A deadline in the past interrupts Accept and Read.
 	for _, l := range g.listeners {
 		setDeadline(l, past)
 	}
@@ -94,7 +97,7 @@ func (g *greeter) stop() listeners.Early {
 	g.talking.Wait()
 	g.logins.limit.Close()
 	early := listeners.Early{}
-	for _, c := range g.conns { // no goroutine is left that changes them
+	for _, c := range g.conns { // No lock is needed, because all goroutines have ended.
 		_ = c.SetDeadline(time.Time{})
 		early[c.listener] = append(early[c.listener], &c.EarlyConn)
 	}
@@ -115,12 +118,14 @@ func (g *greeter) accept(b *listeners.Bound) {
 			if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
 				return
 			}
-			time.Sleep(5 * time.Millisecond) // for example out of file descriptors
+			time.Sleep(5 * time.Millisecond) // The process may be out of file descriptors.
 			continue
 		}
 		c := &greetedConn{EarlyConn: wire.EarlyConn{Conn: conn}, listener: b.Name, forLater: g.diagnosis.onlyDoctor}
 		g.mu.Lock()
-		if len(g.conns) == greeterConns { // a node needs its connection for a moment, and idle ones must not keep it out
+		// At the limit, evict the oldest connection. A node needs its connection only for a moment,
+		// and idle connections must not lock it out.
+		if len(g.conns) == greeterConns {
 			_ = g.conns[0].Close()
 			g.conns = slices.Delete(g.conns, 0, 1)
 		}
@@ -130,7 +135,7 @@ func (g *greeter) accept(b *listeners.Bound) {
 	}
 }
 
-// serve returns when a connection is closed, or kept for the broker's server.
+// serve handles a connection until it is closed, or is held for the broker's server.
 func (g *greeter) serve(c *greetedConn, b *listeners.Bound) {
 	principal, err := g.logins.handshake(c.Conn, b.Name)
 	if err == nil && g.diagnosis.onlyDoctor {
@@ -148,7 +153,8 @@ func (g *greeter) serve(c *greetedConn, b *listeners.Bound) {
 	_ = c.Close()
 }
 
-// talk answers requests until one cannot be answered. principal is that of the client's certificate, or "".
+// talk answers requests until it receives an unsupported request. principal comes from the client's
+// certificate, or is "".
 func (g *greeter) talk(c *greetedConn, b *listeners.Bound, principal string) {
 	from := &unauthenticatedConn{rules: b.Login, certified: principal}
 	from.report = func(mechanism, user string, err error) { g.logins.report(c, b.Name, mechanism, user, err) }
@@ -171,7 +177,7 @@ func (g *greeter) talk(c *greetedConn, b *listeners.Bound, principal string) {
 	}
 }
 
-// answer returns nil for requests that cannot be answered yet.
+// answer returns the encoded response to a request, or nil if the connection must be closed.
 func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 	h, body, err := wire.ReadRequestHeader(frame)
 	if err != nil {
@@ -187,7 +193,7 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 			return nil
 		}
 	} else {
-		defer g.noteCaller(h, body, from) // after a login that this request completes
+		defer g.noteCaller(h, body, from) // deferred, because this request may complete a login
 	}
 	var resp kmsg.Response
 	switch {
@@ -237,8 +243,9 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 	return wire.AppendResponse(nil, h.CorrelationID, resp)
 }
 
-// noteCaller reports the requests of Raft, which only a node that has a cluster sends. Both gregor and Apache Kafka give such a
-// connection the client id raft-client-N.
+// noteCaller reports the sender of a request if it is a Raft client, because such a node already
+// belongs to a cluster. Both gregor and Apache Kafka use the client id raft-client-N for Raft
+// connections.
 func (g *greeter) noteCaller(h wire.RequestHeader, body []byte, from *unauthenticatedConn) {
 	number, isRaft := strings.CutPrefix(string(h.ClientID), "raft-client-")
 	id, err := strconv.ParseInt(number, 10, 32)

@@ -18,13 +18,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// diagnosis is how a greeter tells the problems of its node. With the zero value it tells none.
+// diagnosis contains the callbacks with which a startup server reports the node's problems to
+// gregor doctor. The zero value reports no problems.
 type diagnosis struct {
 	// mayKnow reports whether a client may learn the problems.
 	mayKnow func(principal string) bool
 	nodes   func() []health.Node
 	answer  func(from peer.Identity) peer.Identity // see Member.Answer
-	// onlyDoctor is for the listeners of a broker. Other nodes must not take an answer there for a broker that runs.
+	// onlyDoctor restricts the server to gregor doctor. It is set on the broker's listeners, where
+	// other nodes would mistake a response for a running broker.
 	onlyDoctor bool
 }
 
@@ -32,7 +34,8 @@ func (m *Member) diagnosis() diagnosis {
 	return diagnosis{mayKnow: m.mayKnowProblems, nodes: m.ownAndCallers, answer: m.Answer}
 }
 
-// mayKnowProblems decides without the ACLs, which are in the metadata. Only super users are allowed whatever those say.
+// mayKnowProblems reports whether a principal may read the problems of a starting node. The ACLs
+// are not loaded yet, so with an authorizer only super users may, whom no ACL can deny.
 func (m *Member) mayKnowProblems(principal string) bool {
 	v := m.o.Live.Load()
 	return !v.HasAuthorizer() || slices.Contains(v.SuperUsers(), principal)
@@ -42,7 +45,8 @@ func (d diagnosis) allows(from *unauthenticatedConn) bool {
 	return d.mayKnow != nil && from.mayAsk() && d.mayKnow(from.principal())
 }
 
-// doctorAPIs are what the greeter offers to gregor doctor. To others it offers only ApiVersions, by which they know that it starts.
+// doctorAPIs returns the APIs that the startup server advertises to gregor doctor. Other clients
+// see only ApiVersions, from which they can tell that the node is starting.
 func doctorAPIs() []kmsg.ApiVersionsResponseApiKey {
 	return []kmsg.ApiVersionsResponseApiKey{
 		{ApiKey: int16(kmsg.SASLHandshake), MinVersion: 1, MaxVersion: 1},
@@ -51,7 +55,8 @@ func doctorAPIs() []kmsg.ApiVersionsResponseApiKey {
 	}
 }
 
-// describeProblems answers a DescribeCluster of version 0. It returns nil if that is invalid.
+// describeProblems answers a DescribeCluster request of version 0 with the node's problems. It
+// returns nil if the request is invalid.
 func (g *greeter) describeProblems(body []byte, from *unauthenticatedConn) kmsg.Response {
 	body, err := wire.SkipTags(body)
 	if err == nil {
@@ -70,22 +75,25 @@ func (g *greeter) describeProblems(body []byte, from *unauthenticatedConn) kmsg.
 	return resp
 }
 
-// isSCRAMHandshake reports whether a client wants to log in as a user of the metadata. A broker that waits does not know those, and must
-// not say that the password is wrong.
+// isSCRAMHandshake reports whether a request begins a SCRAM login. SCRAM users are stored in the
+// metadata, so a starting broker cannot check them, and must not claim that the password is wrong.
 func isSCRAMHandshake(h wire.RequestHeader, body []byte) bool {
 	req := kmsg.SASLHandshakeRequest{Version: h.Version}
 	return h.Key == int16(kmsg.SASLHandshake) && req.ReadFrom(body) == nil && strings.HasPrefix(req.Mechanism, "SCRAM-")
 }
 
-// errForLater says that a connection is kept for the broker's server.
+// errForLater indicates that a connection is held for the broker's server.
 var errForLater = errors.New("the client waits for the broker")
 
-// maxDoctorFrame is more than the first request of the doctor has.
+// maxDoctorFrame is an upper bound for the size of gregor doctor's first request.
 const maxDoctorFrame = 4 << 10
 
-// awaitDoctor reads the first request of a connection into c.Received, and returns nil if it is the doctor's. Other clients must not
-// notice that they have left the backlog of the listener: they get no answer and no end of their connection, which many would take for a
-// wrong security.protocol. So only stop sets a deadline here.
+// awaitDoctor reads the first request of a connection into c.Received, and returns nil if it comes
+// from gregor doctor.
+//
+// For any other client, the connection must behave as if it were still in the listener's backlog.
+// It is neither answered nor closed, because many clients interpret a closed connection as a wrong
+// security.protocol. So the read has no deadline, and only stop interrupts it.
 func (g *greeter) awaitDoctor(c *greetedConn) error {
 	frame, err := c.receiveFrame()
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -100,7 +108,8 @@ func (g *greeter) awaitDoctor(c *greetedConn) error {
 	return nil
 }
 
-// receiveFrame adds what it reads to Received. It returns nil for a frame that is larger than maxDoctorFrame.
+// receiveFrame reads one frame, and saves all bytes that it has read in c.Received. It returns nil
+// for a frame that is larger than maxDoctorFrame.
 func (c *greetedConn) receiveFrame() ([]byte, error) {
 	var received bytes.Buffer
 	defer func() { c.Received = received.Bytes() }()
@@ -117,7 +126,8 @@ func (c *greetedConn) receiveFrame() ([]byte, error) {
 	return received.Bytes()[4:], nil
 }
 
-// isFromDoctor reports whether a frame is an ApiVersions of the doctor. From version 3 on, the name of the software is the first field.
+// isFromDoctor reports whether a frame is an ApiVersions request from gregor doctor. From version 3
+// on, the first field is the name of the client's software.
 func isFromDoctor(frame []byte) bool {
 	h, body, err := wire.ReadRequestHeader(frame)
 	if err != nil || h.Key != wire.ApiVersionsKey || h.Version < 3 {

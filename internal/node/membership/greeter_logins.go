@@ -10,10 +10,11 @@ import (
 	"gregor/internal/base/logging"
 )
 
-// greeterLogins reports the logins at a greeter. A node may wait for its cluster for hours, and nobody must be able to try passwords
-// unseen in that time.
+// greeterLogins records the logins at a startup server in the log and the audit log. A node may
+// wait for its cluster for hours, and attempts to guess passwords must not go unnoticed in that
+// time.
 type greeterLogins struct {
-	audit *audit.Log // nil: off
+	audit *audit.Log // nil if the audit log is off
 	log   *slog.Logger
 	limit *logging.Limiter
 }
@@ -22,7 +23,8 @@ func newGreeterLogins(a *audit.Log, log *slog.Logger) *greeterLogins {
 	return &greeterLogins{audit: a, log: log, limit: logging.NewLogLimiter(log)}
 }
 
-// report takes the result of a login of c. user is who it is after a success, and who it claims to be after an error.
+// report records the result of a login on c. user is the authenticated principal after a success,
+// and the claimed name after an error.
 func (l *greeterLogins) report(c net.Conn, listener, mechanism, user string, err error) {
 	e := audit.Event{Result: audit.Success, Client: audit.Client{Principal: user, Listener: listener}, Mechanism: audit.Clip(mechanism)}
 	if addr, ok := c.RemoteAddr().(*net.TCPAddr); ok {
@@ -40,8 +42,9 @@ func (l *greeterLogins) report(c net.Conn, listener, mechanism, user string, err
 	}
 }
 
-// handshake does the TLS handshake of a connection that has one, to report a certificate that was accepted or refused. It returns the
-// principal of a certificate that was accepted, or "". After an error the caller must close the connection.
+// handshake performs the TLS handshake if c uses TLS, and records whether the client's certificate
+// was accepted. It returns the principal of an accepted certificate, or "". After an error the
+// caller must close the connection.
 func (l *greeterLogins) handshake(c net.Conn, listener string) (principal string, err error) {
 	secured, ok := c.(interface {
 		Authenticate(context.Context) (principal string, err error)

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// heartbeat sends a heartbeat, and notes what the answer says about this broker. It touches no disk.
+// heartbeat sends a heartbeat, and updates the broker's state from the response. It accesses no
+// disk, so a hung disk cannot block it.
 func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.BrokerHeartbeatResponse, error) {
 	if g.sharesEpoch() {
 		return nil, fmt.Errorf("the metadata has another process with this broker's epoch: %w", kerr.StaleBrokerEpoch)
@@ -25,6 +26,8 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 		ctx = short
 	}
 	began := time.Now()
+	// Read the counter before sending. The response proves nothing to a caller of AwaitCurrent that
+	// arrives while the heartbeat is in flight.
 	asked := g.questions.asked.Load()
 	g.contact.beginHeartbeat()
 	resp, err := g.repeatUntilAnswered(ctx, shutdown, wantFence)
@@ -47,8 +50,10 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	return resp, nil
 }
 
-// repeatUntilAnswered sends a heartbeat three times a session, and returns the first answer. Answers come in the order of the requests,
-// so one may wait behind a slow request of a client, such as AddRaftVoter. The session must not end for that.
+// repeatUntilAnswered sends a heartbeat, repeats it up to three times per session timeout, and
+// returns the first response. Responses arrive in the order of the requests, so a response may be
+// stuck behind a slow forwarded request such as AddRaftVoter. The repetitions keep the session
+// alive meanwhile.
 func (g *Registration) repeatUntilAnswered(ctx context.Context, shutdown, wantFence bool) (*kmsg.BrokerHeartbeatResponse, error) {
 	type answer struct {
 		req  *kmsg.BrokerHeartbeatRequest

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	helloTimeout  = 2 * time.Second        // for one answer
+	helloTimeout  = 2 * time.Second        // the timeout of one Hello
 	helloRetry    = 20 * time.Millisecond  // first pause between two requests to a node
-	helloSlow     = 500 * time.Millisecond // longest pause
-	helloPatience = 2 * time.Second        // before the first warning about missing nodes
-	helloRepeat   = 30 * time.Second       // between warnings
+	helloSlow     = 500 * time.Millisecond // longest pause between two requests to a node
+	helloPatience = 2 * time.Second        // how long a node waits for other nodes before it warns
+	helloRepeat   = 30 * time.Second       // the interval at which warnings are repeated
 )
 
 // asker asks other nodes for their identity.
@@ -26,7 +26,7 @@ type asker struct {
 	self func() peer.Identity
 }
 
-// hello sends one request to one node.
+// hello sends a Hello to addr on a new connection, and returns the identity of the node there.
 func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -49,7 +49,8 @@ func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 	return h.Identity, nil
 }
 
-// AskCandidate asks a node for its identity, at the address at which it would serve as the active controller.
+// AskCandidate returns the identity of a broker that could become the active controller. addr is
+// the address of its control plane listener.
 func (m *Member) AskCandidate(ctx context.Context, addr string) (peer.Identity, error) {
 	return asker{dial: m.o.Listeners.DialControllers, self: m.Hello}.hello(ctx, addr)
 }
@@ -57,7 +58,8 @@ func (m *Member) AskCandidate(ctx context.Context, addr string) (peer.Identity, 
 // errApacheWithoutMetadata is the answer of a controller of Apache Kafka that has not had a leader since its start.
 var errApacheWithoutMetadata = errors.New("a controller of Apache Kafka that has no metadata yet")
 
-// apacheIdentity is what a controller of Apache Kafka tells, which does not know Hello. Its node id and its clock are missing.
+// apacheIdentity builds the identity of an Apache Kafka controller from DescribeCluster, because
+// Kafka does not support Hello. The result lacks the node id and the clock.
 func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
 	r, err := request.DescribeCluster(ctx, request.Func(c.Do), request.ClusterOptions{Controllers: true}, request.CodeOnly)
 	if errors.Is(err, kerr.UnsupportedVersion) {
@@ -78,7 +80,7 @@ const maxClockSkew = time.Minute
 func clockSkew(who peer.Identity, asked, answered time.Time) time.Duration {
 	theirs := time.UnixMilli(who.ClockMs)
 	switch {
-	case who.ClockMs == 0: // Apache Kafka does not tell it
+	case who.ClockMs == 0: // Apache Kafka does not report its clock.
 	case theirs.After(answered.Add(maxClockSkew)):
 		return theirs.Sub(answered)
 	case theirs.Before(asked.Add(-maxClockSkew)):

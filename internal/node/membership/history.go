@@ -8,18 +8,19 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// history is a journal.Handler in front of the controller's. It finds out whether the log has the batch that the directories have
-// seen, and knows the newest batch for them to remember.
+// history is a journal.Handler that wraps the controller's handler. It checks whether the metadata
+// log contains the batch that the node state records, and tracks the newest batch, which the node
+// state records next.
 type history struct {
 	next    journal.Handler
-	news    chan struct{} // tells the start of each event; has room for one signal
-	changed chan struct{} // the same for the keeper
+	news    chan struct{} // wakes Member.decide after each event of the log
+	changed chan struct{} // wakes the state writer after each event of the log
 
 	mu         sync.Mutex
-	seen       journal.Mark  // by the directories, before this start
+	seen       journal.Mark  // the batch that the node state recorded before this start
 	other      bool          // the log has another batch in the place of seen
-	newest     journal.Mark  // with metadata records, after seen
-	leaderLost chan struct{} // nil while there is no leader; closed when that happens
+	newest     journal.Mark  // the newest batch after seen that contains metadata records
+	leaderLost chan struct{} // closed when the current leader is lost; nil without a leader
 }
 
 func newHistory() *history {
@@ -33,7 +34,8 @@ func (h *history) watch(next journal.Handler, seen journal.Mark) journal.Handler
 	return h
 }
 
-// Load implements journal.Handler. Of a snapshot that covers seen, only the epoch can be compared.
+// Load implements journal.Handler. A snapshot contains no batches, so if it covers the offset of
+// h.seen, only the epochs can be compared.
 func (h *history) Load(s journal.Snapshot) error {
 	h.mu.Lock()
 	h.other = s.LastOffset >= h.seen.Offset && s.Epoch < h.seen.Epoch
@@ -49,6 +51,9 @@ func (h *history) Commit(batches []journal.Batch) error {
 		if !h.seen.IsZero() && b.Offset <= h.seen.Offset && h.seen.Offset <= b.LastOffset {
 			h.other = b.Mark() != h.seen
 		}
+		// Advance only along the recorded history. Otherwise a stale or diverged log would
+		// overwrite the evidence against it in the node state, and the next start would accept that
+		// log.
 		if len(b.Values) > 0 && !h.other && (h.seen.IsZero() || b.LastOffset > h.seen.Offset) {
 			h.newest = b.Mark()
 		}
@@ -91,21 +96,22 @@ func (h *history) notify() {
 	wake.Up(h.changed)
 }
 
-// differs reports whether the log has shown itself to be of another history.
+// differs reports whether the metadata log contradicts the batch that the node state records.
 func (h *history) differs() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.other
 }
 
-// latest returns the newest batch with metadata records that continues what the directories have seen; zero if there is none.
+// latest returns the newest batch with metadata records that follows the batch in the node state,
+// or zero if there is none.
 func (h *history) latest() journal.Mark {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.newest
 }
 
-// forget makes the log the node's history, whatever the directories have seen.
+// forget accepts the current metadata log, even if it contradicts the node state.
 func (h *history) forget() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -10,21 +10,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Why a broker asks to be fenced.
+// These errors are the reasons for which hung disks make a broker ask to be fenced.
 var (
 	errAllDisksHang = errors.New("no disk of this broker's log directories answers")
 	errHangIgnored  = errors.New("the disk of a log directory does not answer, and the controller cannot move the leaderships of a single disk")
 )
 
-// hungDisks tells the controller which disks hang or stay full. Its zero value knows of no disks.
+// hungDisks adds the hung and full log directories to heartbeats. Its zero value reports no
+// directories.
 type hungDisks struct {
-	dirs interface { // a *log.Dirs
+	// dirs is a *logdirs.Dirs, except in tests.
+	dirs interface {
 		Hung() [][16]byte
 		Full() [][16]byte
 		Exhausted() [][16]byte
 		AnyWorks() bool
 	}
-	ignoredSince atomic.Pointer[time.Time] // nil unless the controller has ignored a hung disk in its last answer
+	// ignoredSince is the time since which the controller has not acknowledged a reported hung
+	// disk. It is nil if the last response acknowledged all of them.
+	ignoredSince atomic.Pointer[time.Time]
 }
 
 func (h *hungDisks) list() [][16]byte {
@@ -49,8 +53,10 @@ func (h *hungDisks) answered(req *kmsg.BrokerHeartbeatRequest, resp *kmsg.Broker
 	}
 }
 
-// disksNeedFence returns why this broker must be fenced for its disks, or nil. Every controller understands that request. Apache Kafka's
-// broker stops if the controller has not acted on a failed directory for log.dir.failure.timeout.ms. This one can come back.
+// disksNeedFence returns why hung disks require this broker to be fenced, or nil. Fencing is the
+// fallback that every controller supports. Apache Kafka's broker exits if the controller has not
+// acted on a failed directory for log.dir.failure.timeout.ms. A fenced broker can instead resume
+// when its disk responds again.
 func (g *Registration) disksNeedFence() error {
 	since := g.hung.ignoredSince.Load()
 	switch {

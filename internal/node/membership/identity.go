@@ -24,7 +24,7 @@ type Identity struct {
 	ClusterID string // "" while unknown
 	NodeID    int32  // noNodeID while unknown, which happens only with ZooKeeper
 
-	facts Facts // from which the ids were found
+	facts Facts // the settings and the survey from which the ids were derived
 }
 
 // noNodeID is the id of a node that will get its id from ZooKeeper.
@@ -33,8 +33,8 @@ const noNodeID = -1
 // defaultNodeID is used if neither the configuration nor a directory has a node id.
 const defaultNodeID = 1
 
-// Identify surveys the directories, and returns the identity that they and the configuration give this node. It refuses what can be
-// refused without asking another node. It writes nothing.
+// Identify reads the directories, and derives the node's identity from them and the configuration.
+// It returns an error for each refusal that does not depend on other nodes. It writes nothing.
 func Identify(disk vfs.FS, v *config.Values) (Identity, error) {
 	settings, err := SettingsOf(v)
 	if err != nil {
@@ -45,7 +45,7 @@ func Identify(disk vfs.FS, v *config.Values) (Identity, error) {
 	return Identity{ClusterID: d.Plan.ClusterID, NodeID: d.Plan.NodeID, facts: facts}, d.Err()
 }
 
-// ApplyTo sets the node id that was found on disk or created.
+// ApplyTo returns v with node.id set to the identity's node id, unless v already has a node id.
 func (id Identity) ApplyTo(v *config.Values) (*config.Values, error) {
 	set := map[string]string{}
 	if _, ok := v.NodeID(); !ok && id.NodeID != noNodeID {

@@ -20,31 +20,32 @@ import (
 )
 
 const (
-	// rememberAfter is how long the keeper collects changes before it writes them.
+	// rememberAfter is how long changes are collected before they are written to the directories.
 	rememberAfter = time.Second
-	// urgentPause is the least time between two writes.
+	// urgentPause is the minimum time between two background writes of the node state.
 	urgentPause = 50 * time.Millisecond
-	// maxKnownDirectories limits how many directories are remembered that the node no longer has.
+	// maxKnownDirectories limits how many former directories the node state lists.
 	maxKnownDirectories = 256
 	// maxUnanswered limits Memory.Unanswered.
 	maxUnanswered = 32
 )
 
-// keeper writes the Memory of a running node to its directories. No change of the metadata waits for it. If a write fails, the node
-// goes on: an older memory is still true, and a node must start on a full disk.
+// keeper writes the [Memory] of a running node to its directories. Changes of the metadata never
+// wait for it. If a write fails, the node continues: an older state is still a valid lower bound,
+// and a node must be able to start on a full disk.
 type keeper struct {
 	m *Member
 
-	// These are set during the start, before the goroutine runs.
+	// The following fields are set during the start, before the background goroutine runs.
 	metadataDir logdirs.Dir          // the path is "" on ZooKeeper
 	logDirs     func() []logdirs.Dir // nil until the logs are open, and on a node that is not a broker
 	image       func() *metadata.Image
 	copier      *copier // nil unless the metadata is in ZooKeeper
 	started     bool
 
-	urgent  chan struct{} // write without rememberAfter; has room for one signal
-	writing chan struct{} // holds a value during a write; no mutex, because that waits for the disk
-	written Memory        // guarded by writing
+	urgent  chan struct{} // makes the goroutine skip the delay of rememberAfter
+	writing chan struct{} // held during a write, which may wait for a disk
+	written Memory        // the state of the last write; guarded by writing
 	failing map[string]bool
 	writers dirWriters
 
@@ -62,8 +63,9 @@ func newKeeper(m *Member) *keeper {
 
 func (k *keeper) useMetadataDir(path string, id ID) { k.metadataDir = logdirs.Dir{Path: path, ID: id} }
 
-// keepOldVoters stores the voters that wrote the metadata log, before Raft replaces them in quorum-state by a list that may never
-// elect a leader. All else stays as it was, because the start may yet be refused.
+// keepOldVoters stores the voters that wrote the metadata log. It must run before Raft overwrites
+// them in quorum-state with a new list, which may never elect a leader. The rest of the file stays
+// unchanged, because the start may still be refused.
 func (k *keeper) keepOldVoters(own *Directory, ids []int32) {
 	voters := k.votersOf(ids)
 	k.change(func(m *Memory) { m.Voters, m.VotersEpoch = voters, own.MetadataLog.LastEpoch })
@@ -78,7 +80,8 @@ func (k *keeper) keepOldVoters(own *Directory, ids []int32) {
 	k.report(own.Path, WriteMemory(k.m.o.Disk, own.Path, &kept))
 }
 
-// accept takes over what the start has found out from the current metadata.
+// accept updates the node state from the current metadata, after the start has accepted that
+// metadata.
 func (k *keeper) accept(s *situation, plan Plan) {
 	k.change(func(m *Memory) {
 		if plan.ForgetHistory {
@@ -87,7 +90,9 @@ func (k *keeper) accept(s *situation, plan Plan) {
 				m.Directories[i].KnownRegistration = KnownRegistration{}
 			}
 		}
-		// The last registration may be one whose answer never arrived. The next incarnation is about to be replaced.
+		// Adopt the registration from the metadata. The previous process may have died before it
+		// got the response, and NextIncarnation, which identifies that registration, is about to be
+		// replaced.
 		if b := s.registration(); b != nil && !plan.ForgetHistory {
 			m.Registration = KnownRegistration{b.Epoch, ID(b.Incarnation)}
 			for _, id := range b.Dirs {
@@ -99,7 +104,7 @@ func (k *keeper) accept(s *situation, plan Plan) {
 	})
 }
 
-// start begins to write in the background.
+// start starts the goroutine that writes the node state after each change.
 func (k *keeper) start() {
 	k.started = true
 	ctx := k.m.ctx
@@ -127,9 +132,12 @@ func (k *keeper) start() {
 	})
 }
 
-// registering returns when the directories know the incarnation with which the broker is about to register. One that cannot
-// store it must not look like an older copy at the next start. The lock file would not show this run if each has the same process
-// id, as in a container.
+// registering stores the incarnation with which the broker is about to register, and waits until
+// all directories have responded.
+//
+// A directory whose write fails must not look like an older copy at the next start. The lock file
+// normally shows that a later process has used the directory, but not if every run has the same
+// process id, as in a container. So registering erases the process id from the outdated file.
 func (k *keeper) registering(incarnation ID) {
 	k.change(func(m *Memory) {
 		if last := m.NextIncarnation; !last.IsZero() && last != m.Registration.Incarnation {
@@ -138,11 +146,11 @@ func (k *keeper) registering(incarnation ID) {
 		m.NextIncarnation = incarnation
 	})
 	for _, dir := range k.writeUntil(context.Background()) {
-		_ = disownMemory(k.m.o.Disk, dir) // write has warned of this directory
+		_ = disownMemory(k.m.o.Disk, dir) // writeUntil has already logged a warning for this directory.
 	}
 }
 
-// registered notes a registration that the controller has accepted.
+// registered records a registration that the controller has accepted.
 func (k *keeper) registered(r KnownRegistration) {
 	online := k.logDirs()
 	k.change(func(m *Memory) {
@@ -156,8 +164,9 @@ func (k *keeper) registered(r KnownRegistration) {
 	k.writeSoon()
 }
 
-// RememberTopics returns a publisher that has the memory written at once when a topic is created. Otherwise a node that is killed in
-// that second could not tell metadata from before the topic from metadata in which it was deleted.
+// RememberTopics returns a publisher that writes the node state immediately when a topic is
+// created. Otherwise a node that is killed within the usual delay could not distinguish metadata
+// from before the topic's creation from metadata in which the topic was deleted.
 func (m *Member) RememberTopics() metadata.Publisher { return m.keeper }
 
 // Publish implements metadata.Publisher.
@@ -175,8 +184,9 @@ func (k *keeper) writeSoon() {
 	wake.Up(k.m.history.changed)
 }
 
-// close writes for the last time. After a start that did not get as far as the logs it takes this process out of the lock files, so
-// that the next start does not take it for another program that has used the directories. See unusedSince.
+// close writes the node state for the last time. If the start failed before the logs were opened,
+// close instead restores the previous process id in the lock files. Otherwise the next start would
+// conclude that another program has used the directories. See unusedSince.
 func (k *keeper) close() {
 	if k.started {
 		k.change(func(m *Memory) { m.Stopped = k.logDirs != nil })
@@ -186,7 +196,9 @@ func (k *keeper) close() {
 	}
 	for _, d := range k.m.facts.Disks {
 		if d.ForLogs && d.LockedBy > 0 {
-			_ = vfs.RestoreOwner(k.m.o.Disk, logfile.LockPath(d.Path), d.LockedBy) // the next start may then only warn where it would refuse
+			// After an error, the next start may fail to detect that the directory is an older
+			// copy.
+			_ = vfs.RestoreOwner(k.m.o.Disk, logfile.LockPath(d.Path), d.LockedBy)
 		}
 	}
 }
@@ -214,14 +226,15 @@ func (k *keeper) dirs() []logdirs.Dir {
 	return dirs
 }
 
-// write stores the memory in each directory, if it has changed. It returns the directories in which that has failed.
+// write stores the node state in each directory, if the state has changed or an earlier write has
+// failed. It returns the directories in which the write failed.
 func (k *keeper) write() (failed []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), dirPatience)
 	defer cancel()
 	return k.writeUntil(ctx)
 }
 
-// writeUntil is write, and waits for slow directories until ctx ends.
+// writeUntil is like write, but waits for slow directories until ctx ends.
 func (k *keeper) writeUntil(ctx context.Context) (failed []string) {
 	k.writing <- struct{}{}
 	defer func() { <-k.writing }()
@@ -247,7 +260,8 @@ func (k *keeper) writeUntil(ctx context.Context) (failed []string) {
 	return failed
 }
 
-// report warns of the first of a series of failed writes.
+// report records the result of a write on the health board, and logs the first of a series of
+// failures.
 func (k *keeper) report(dir string, err error) {
 	k.m.o.Problems.Track(health.NodeStateNotStored, filepath.Join(dir, MemoryFile), err)
 	if err == nil {
@@ -260,7 +274,7 @@ func (k *keeper) report(dir string, err error) {
 	k.failing[dir] = true
 }
 
-// refresh brings the memory up to date, and returns a copy.
+// refresh updates the node state from the metadata log and the directories, and returns a copy.
 func (k *keeper) refresh(dirs []logdirs.Dir) Memory {
 	status, latest, image := (*k.m.journal.Load()).Status(), k.m.history.latest(), k.image()
 	voters := k.votersOf(status.Voters)
@@ -271,6 +285,8 @@ func (k *keeper) refresh(dirs []logdirs.Dir) Memory {
 		m.Seen = latest
 	}
 	m.NextProducerID = max(m.NextProducerID, image.NextProducerID())
+	// Record the voters only after a leader has committed with them. A mistaken list that elects no
+	// leader must not replace the last list that worked.
 	if !m.ZooKeeper && status.LeaderCommitted >= 0 && len(voters) > 0 {
 		m.Voters, m.VotersEpoch = voters, status.Epoch
 		m.Voter = k.m.facts.Settings.Roles.Controller && slices.Contains(status.Voters, m.NodeID)
@@ -292,7 +308,8 @@ func (k *keeper) refresh(dirs []logdirs.Dir) Memory {
 	return m.clone()
 }
 
-// votersOf returns voters with the addresses that the metadata log has for them, or else the memory or the settings.
+// votersOf returns the given voters with their addresses. An address comes from the metadata log,
+// the node state or the settings, in this order of preference.
 func (k *keeper) votersOf(ids []int32) (voters []KnownVoter) {
 	addresses := map[int32]string{}
 	for _, v := range k.m.facts.Settings.Quorum.Voters {

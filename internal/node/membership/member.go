@@ -18,18 +18,19 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Options are the arguments of New. Only Dial and Problems may be nil.
+// Options are the arguments of New. Only Dial, Audit and Problems may be nil.
 type Options struct {
 	Live      *config.Live
 	Disk      vfs.FS
 	Listeners *listeners.Set
-	Dial      peer.Dialer      // connects without TLS and login; nil: TCP
+	Dial      peer.Dialer      // connects without TLS and SASL; nil means plain TCP
 	Now       func() time.Time // the wall clock
 	Fail      func(error)      // called if the node cannot stay in the cluster
-	Audit     *audit.Log       // gets the logins before the controller's server runs; nil: off
+	Audit     *audit.Log       // records the logins at the startup server
 	Problems  *health.Board
 	Logger    *slog.Logger
-	// NoOlderCluster says that no cluster has had this node's address before, so a first start need not listen for one.
+	// NoOlderCluster promises that no earlier cluster has used this node's address. The first start
+	// then skips the wait for requests from the nodes of such a cluster.
 	NoOlderCluster bool
 }
 
@@ -38,9 +39,9 @@ type Options struct {
 type Member struct {
 	o    Options
 	id   Identity
-	role string // see health.Node
+	role string // health.Broker or health.Controller
 
-	// Only the goroutine of the start changes these.
+	// Only the goroutine that starts the node changes the following fields.
 	facts  Facts
 	plan   Plan
 	warned map[Finding]bool
@@ -57,11 +58,11 @@ type Member struct {
 	witnesses witnesses
 	founding  atomic.Pointer[founding] // nil unless this process has begun a cluster by itself
 
-	news          chan struct{} // another node has answered or called; has room for one signal
+	news          chan struct{} // wakes decide when another node has responded or connected
 	imported      metadata.UUID // the incarnation that a migration has registered for this process, or zero
-	heartbeatSoon chan struct{} // see HeartbeatNow
+	heartbeatSoon chan struct{} // wakes the heartbeat goroutine
 
-	ctx        context.Context // of the background goroutines
+	ctx        context.Context // canceled to stop the background goroutines
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 }
@@ -93,16 +94,17 @@ func (m *Member) ID() Identity { return m.id }
 // Plan returns what the start has decided so far.
 func (m *Member) Plan() Plan { return m.plan }
 
-// Seen returns the batch of the metadata log that the directories had seen before this start.
+// Seen returns the newest metadata batch that the node state recorded before this start.
 func (m *Member) Seen() journal.Mark { return m.facts.Disks.memory().Seen }
 
-// SeenNextProducerID returns the next producer id that the directories had seen before this start.
+// SeenNextProducerID returns the next producer id that the node state recorded before this start.
 func (m *Member) SeenNextProducerID() int64 { return m.facts.Disks.memory().NextProducerID }
 
 // Quorum returns the configured controllers.
 func (m *Member) Quorum() config.Quorum { return m.facts.Settings.Quorum }
 
-// Alone reports whether this node is the only voter, and its settings name no other. A quorum may grow while it runs.
+// Alone reports whether this node is the only voter, and its settings name no other voter. The
+// result changes if voters are added at run time.
 func (m *Member) Alone() bool {
 	j := m.journal.Load()
 	return m.plan.Alone && (j == nil || len((*j).Status().Voters) <= 1)
@@ -134,7 +136,7 @@ func (m *Member) updateIdentity(change func(*peer.Identity)) {
 	m.who.Store(&next)
 }
 
-// reportDisks makes Hello report what the survey has found.
+// reportDisks updates the identity in Hello messages from the last survey of the directories.
 func (m *Member) reportDisks() {
 	s := newSituation(m.facts)
 	m.updateIdentity(func(who *peer.Identity) {
@@ -150,15 +152,20 @@ func (m *Member) Greet() {
 	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.greeted, newGreeterLogins(m.o.Audit, m.o.Logger), m.diagnosis())
 }
 
-// StopGreeting leaves the controller listeners to the controller's own server.
+// StopGreeting stops the startup server, so that the controller's own server can take over the
+// listeners.
 func (m *Member) StopGreeting() {
 	if m.greeter != nil {
 		m.greeter.stop()
 	}
 }
 
-// Imported tells the incarnation that a migration has registered for this process, or zero if it has not. Apache Kafka may have
-// changed the directories since the survey. An import begins a new history, so what they remember of an earlier one does not count.
+// Imported is called after the wait for a migration from Apache Kafka. incarnation is the
+// incarnation that the migration has registered for this process, or zero if there is none.
+//
+// Imported surveys the directories again, because Apache Kafka may have changed them. A migration
+// begins a new metadata log, so after one the node state and the broker epochs in the directories
+// are ignored.
 func (m *Member) Imported(incarnation metadata.UUID) {
 	m.imported = incarnation
 	m.facts.Disks = SurveyDisks(m.o.Disk, m.o.Live.Load())
@@ -170,13 +177,15 @@ func (m *Member) Imported(incarnation metadata.UUID) {
 	}
 }
 
-// Watch tells the Member the metadata log, and returns what the log must be started with in place of h.
+// Watch attaches the Member to the metadata log j. It returns a wrapper of h, with which the caller
+// must start j.
 func (m *Member) Watch(j journal.Journal, h journal.Handler) journal.Handler {
 	m.journal.Store(&j)
 	return m.history.watch(h, m.Seen())
 }
 
-// StopAsking ends the requests that this node sends in the background, except for heartbeats. It leaves the broker's listeners.
+// StopAsking stops the node's background requests, except for heartbeats. It also stops the startup
+// server on the broker's listeners.
 func (m *Member) StopAsking() {
 	m.cancel()
 	m.LeaveBrokerListeners().Close()

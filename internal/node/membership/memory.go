@@ -15,28 +15,34 @@ import (
 	"gregor/internal/metadata"
 )
 
-// MemoryFile is the name of the file beside meta.properties in which a directory remembers its node and its cluster.
+// MemoryFile is the name of the file beside meta.properties that stores the [Memory].
 const MemoryFile = "gregor-node.json"
 
-// memoryVersion is raised only if older versions must ignore the file. They skip fields that they do not know.
+// memoryVersion is the version of the file format. Raise it only if older releases must ignore the
+// file; they skip unknown fields.
 const memoryVersion = 1
 
-// maxMemoryBytes is far more than a valid file has.
+// maxMemoryBytes limits how much of the file is read. A valid file is far smaller.
 const maxMemoryBytes = 1 << 20
 
-// ErrDamagedMemory is wrapped if a MemoryFile cannot be understood. A node starts without it.
+// ErrDamagedMemory is wrapped if a MemoryFile cannot be parsed. A node ignores such a file, and
+// starts anyway.
 var ErrDamagedMemory = errors.New("damaged file")
 
-// Memory is what a directory knows of the past of its node. Each directory of a node has the same, except for DirectoryID, so the
-// others notice if one is missing or was replaced by an older copy.
+// Memory is what a node records about itself and its cluster for its next start. All directories of
+// a node store the same state, except for DirectoryID. So the remaining directories reveal that a
+// directory is missing, or was replaced by an older copy.
 //
-// Apache Kafka and older versions of gregor leave the file as it is. So it is a lower bound: the node has seen at least this.
+// Apache Kafka and older releases of gregor do not update the file. The state is therefore a lower
+// bound: the node has seen at least this much.
 type Memory struct {
 	Version int `json:"version"`
-	// Sequence counts the writes. Of a node's directories, the one with the highest has the newest memory.
+	// Sequence increases with each write. The directory with the highest Sequence has the newest
+	// state.
 	Sequence int64 `json:"sequence"`
 
-	// The content of meta.properties, from which that file is restored.
+	// The following fields repeat meta.properties, so that a deleted meta.properties can be
+	// restored.
 	ClusterID   string `json:"clusterId"`
 	NodeID      int32  `json:"nodeId"`
 	DirectoryID ID     `json:"directoryId"`
@@ -44,30 +50,37 @@ type Memory struct {
 
 	Directories []KnownDirectory `json:"directories"`
 
-	// Voters are those under which the node last saw a leader, in VotersEpoch. Voter says that the node was one of them.
+	// Voters are the voters at the time when the node last saw a leader, and VotersEpoch is that
+	// leader's epoch. Voter is true if the node was among them.
 	Voter       bool         `json:"voter,omitempty"`
 	Voters      []KnownVoter `json:"voters,omitempty"`
 	VotersEpoch int32        `json:"votersEpoch,omitempty"`
 
-	// Seen is a committed batch of the metadata log that the node has applied, at most a second before its last one.
+	// Seen identifies a committed batch of the metadata log that the node has applied. It normally
+	// lags the newest batch by at most a second.
 	Seen           journal.Mark `json:"seen"`
 	NextProducerID int64        `json:"nextProducerId"`
 
-	// Registration is the last one of this broker. NextIncarnation is stored before the broker registers with it, so the broker
-	// recognizes its registration also if it was killed before it got the answer.
+	// Registration is the broker's last registration. NextIncarnation is stored before the broker
+	// registers with it, so the broker recognizes its own registration even if it was killed before
+	// the response arrived.
 	Registration    KnownRegistration `json:"registration,omitzero"`
 	NextIncarnation ID                `json:"nextIncarnation,omitzero"`
-	// Unanswered are the incarnations before NextIncarnation that got no answer. A slow controller may still commit one of them.
+	// Unanswered are earlier incarnations whose registration got no response. A slow controller may
+	// still commit such a registration.
 	Unanswered []ID `json:"unansweredIncarnations,omitempty"`
 
-	// ProcessID is that of the process that wrote the file, and Stopped says that it was about to mark its stop as clean. Compared
-	// with the lock file and that marker, they show whether another program has used the directory since.
+	// ProcessID is the id of the process that wrote the file. Stopped is true if that process was
+	// about to write the clean shutdown marker. If they do not match the lock file and the marker,
+	// another program has used the directory since.
 	ProcessID int  `json:"processId,omitempty"`
 	Stopped   bool `json:"stopped,omitempty"`
 
-	// OlderCopyAccepted is the operator's decision to serve this directory although a later copy has existed. It holds for one start.
+	// OlderCopyAccepted is true if the operator has decided to serve this directory although it is
+	// an older copy. It applies to one start.
 	OlderCopyAccepted bool `json:"olderCopyAccepted,omitempty"`
-	// SecondCluster says that the node has begun its cluster on an empty disk, and has then heard of an older one. It refuses to start.
+	// SecondCluster is true if the node has created a cluster on an empty disk, and was then
+	// contacted by an older cluster. Such a node refuses to start.
 	SecondCluster bool `json:"secondCluster,omitempty"`
 }
 
@@ -76,7 +89,7 @@ type KnownDirectory struct {
 	ID          ID     `json:"id"`
 	Path        string `json:"path"`
 	MetadataLog bool   `json:"metadataLog,omitempty"`
-	// The last registration in which it was online.
+	// KnownRegistration is the last registration in which the directory was online.
 	KnownRegistration
 }
 
@@ -86,7 +99,7 @@ type KnownVoter struct {
 	Address string `json:"address,omitempty"` // host:port
 }
 
-// KnownRegistration is a registration of a broker. The zero value is none.
+// KnownRegistration identifies a registration of a broker. The zero value means no registration.
 type KnownRegistration struct {
 	BrokerEpoch int64 `json:"brokerEpoch,omitempty"`
 	Incarnation ID    `json:"incarnation,omitzero"`
@@ -95,7 +108,8 @@ type KnownRegistration struct {
 // ID is the id of a directory or an incarnation. In JSON it is Kafka's text of a UUID.
 type ID = metadata.TextUUID
 
-// ReadMemory returns the memory of a directory, or nil if it has none. Errors: ErrDamagedMemory, and those of the disk.
+// ReadMemory returns the node state in a directory, or nil if there is none. The error wraps
+// ErrDamagedMemory if the file is invalid.
 func ReadMemory(fsys vfs.FS, dir string) (*Memory, error) {
 	path := filepath.Join(dir, MemoryFile)
 	text, err := readUpTo(fsys, path, maxMemoryBytes)
@@ -118,7 +132,8 @@ func ReadMemory(fsys vfs.FS, dir string) (*Memory, error) {
 	return m, nil
 }
 
-// WriteMemory replaces the memory of a directory, atomically and durably. It sets the version.
+// WriteMemory replaces the node state in a directory, atomically and durably. It fills in the
+// version.
 func WriteMemory(fsys vfs.FS, dir string, m *Memory) error {
 	stored := *m
 	stored.Version = memoryVersion
@@ -129,8 +144,8 @@ func WriteMemory(fsys vfs.FS, dir string, m *Memory) error {
 	return vfs.ReplaceFile(fsys, filepath.Join(dir, MemoryFile), append(text, '\n'), vfs.Synced)
 }
 
-// disownMemory overwrites the process id in a MemoryFile with zero, which says that the directory was used after the file was
-// written. It changes a few bytes in place, so it needs no free space.
+// disownMemory overwrites the process id in a MemoryFile with zero, to record that the directory
+// was used after the file was written. It changes a few bytes in place, so it works on a full disk.
 func disownMemory(fsys vfs.FS, dir string) error {
 	const key = `"processId": `
 	path := filepath.Join(dir, MemoryFile)
@@ -170,7 +185,8 @@ func (m *Memory) hasPast() bool {
 	return !m.Seen.IsZero() || !m.NextIncarnation.IsZero() || len(m.Voters) > 0
 }
 
-// registeredAs reports whether an incarnation is the last one of this directory's broker.
+// registeredAs reports whether the broker has used an incarnation for its last registration, or for
+// an attempt since then.
 func (m *Memory) registeredAs(incarnation ID) bool {
 	isLast := incarnation == m.Registration.Incarnation || incarnation == m.NextIncarnation
 	return !incarnation.IsZero() && (isLast || slices.Contains(m.Unanswered, incarnation))

@@ -7,8 +7,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// AcceptOlderCopy lets the next start of a broker serve these directories, although the cluster has known a later copy of them.
-// Records that only the later copy has are given up. It skips directories that are not formatted. The caller must have locked them.
+// AcceptOlderCopy lets the next start of a broker serve these directories although they are older
+// copies. This gives up the records that were written after the copies were made. It skips
+// directories that are not formatted. The caller must have locked the directories.
 func AcceptOlderCopy(fsys vfs.FS, dirs []string) error {
 	for _, dir := range dirs {
 		m, err := ReadMemory(fsys, dir)

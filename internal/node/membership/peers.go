@@ -13,16 +13,18 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// maxCallers is how many callers are noted. One is enough to refuse a start.
+// maxCallers limits how many calling nodes are recorded. A single caller is enough to refuse a
+// start.
 const maxCallers = 64
 
-// peers sends Hello to other nodes, and keeps their last answers.
+// peers sends Hello to other nodes, and stores their last responses.
 //
-// During the start it asks each address again and again. Afterwards it asks a controller until that has told its cluster, and
-// whenever this node has no leader: a controller that has lost its disk learns in this way that its cluster exists.
+// During the start it polls each address. Afterwards it polls a controller until the controller has
+// reported its cluster id, and again whenever this node has no leader. From these requests a
+// controller that has lost its disk learns that its cluster exists.
 type peers struct {
 	m        *Member
-	answered chan struct{} // has room for one signal
+	answered chan struct{} // wakes watchControllers after each response
 
 	mu      sync.Mutex
 	asking  map[Peer]context.CancelFunc
@@ -35,14 +37,16 @@ func newPeers(m *Member) *peers {
 	return &peers{m: m, answered: make(chan struct{}, 1), asking: map[Peer]context.CancelFunc{}, answers: map[string]Answer{}}
 }
 
-// known returns the answers so far, and who has called.
+// known returns copies of the last responses and of the list of callers.
 func (p *peers) known() (map[string]Answer, []Caller) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return maps.Clone(p.answers), slices.Clone(p.callers)
 }
 
-// called notes who has called the greeter. A node whose directories were emptied since is no longer a witness of its old cluster.
+// called records a node that has contacted the startup server. If the node reports that it is new,
+// its directories were emptied, and its earlier calls no longer count as evidence of an old
+// cluster.
 func (p *peers) called(c Caller) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,7 +60,8 @@ func (p *peers) called(c Caller) {
 	}
 }
 
-// ask makes list the peers that are asked. The last answers of the others stay known.
+// ask starts to poll the peers in list, and stops polling all other peers. Their last responses are
+// kept.
 func (p *peers) ask(list []Peer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -75,7 +80,7 @@ func (p *peers) ask(list []Peer) {
 	}
 }
 
-// keepOnly says that the start is over, and which controllers are asked from now on.
+// keepOnly marks the start as complete, and restricts the polling to the given controllers.
 func (p *peers) keepOnly(controllers []Peer) {
 	p.ask(controllers)
 	p.mu.Lock()
@@ -109,7 +114,7 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 		started := p.store(other.Addr, Answer{who, err})
 		switch {
 		case !started || who.ClusterID == "":
-		case skewed || !p.isExpected(other, who): // the problem must end when its cause has
+		case skewed || !p.isExpected(other, who): // Keep polling, to clear the problem once it is fixed.
 			p.m.awaitRecheck(ctx)
 		default:
 			p.m.history.awaitNoLeader(ctx)
@@ -135,7 +140,8 @@ func (p *peers) isExpected(other Peer, who peer.Identity) bool {
 	return sameID && who.Controller && who.ClusterID == p.m.who.Load().ClusterID
 }
 
-// compareClocks reports whether the clock of another node differs from ours. It warns of that, unless it differed before.
+// compareClocks reports whether the clock of another node differs from the local clock, and updates
+// the health board. It logs a warning unless differed, the previous result, is true.
 func (p *peers) compareClocks(other Peer, who peer.Identity, asked time.Time, differed bool) bool {
 	skew := clockSkew(who, asked, p.m.o.Now())
 	if skew == 0 {

@@ -10,33 +10,36 @@ import (
 	"gregor/internal/network/listeners"
 )
 
-// What a node can wait for. Each is the subject of [health.NodeWaiting].
+// These constants name what a starting node can wait for. They are the subjects of the problem
+// [health.NodeWaiting].
 const (
-	forControllers   = "controllers"    // to tell or agree on the cluster
-	forZooKeeper     = "zookeeper"      // to answer
-	forMetadata      = "metadata"       // that is current
+	forControllers   = "controllers"    // the controllers have not reported or agreed on the cluster id
+	forZooKeeper     = "zookeeper"      // ZooKeeper has not responded
+	forMetadata      = "metadata"       // the node has not caught up with the metadata log
 	forNewerMetadata = "newer_metadata" // the controllers have older metadata than this node has seen
-	forRegistration  = "registration"   // with the active controller
+	forRegistration  = "registration"   // the active controller has not registered the broker
 	forUnfencing     = "unfencing"
 )
 
-// doctorAfter is how long a broker waits before its listeners answer gregor doctor. In an ordinary start they never do, and the
-// connections of early clients stay in the backlog until the broker serves them.
+// doctorAfter is how long a start must be stuck before the broker's listeners answer gregor doctor.
+// An ordinary start is faster, so the connections of early clients stay in the backlog until the
+// broker serves them.
 const doctorAfter = 5 * time.Second
 
-// waiting is what the start of a node is waiting for. A nil *waiting notes nothing.
+// waiting reports on the health board what a starting node is waiting for. begin and end do nothing
+// on a nil *waiting.
 type waiting struct {
 	problems *health.Board
-	greet    func() *greeter // begins to answer on the broker's listeners
+	greet    func() *greeter // starts a startup server on the broker's listeners
 
 	mu      sync.Mutex
-	subject string // "": nothing
+	subject string // what the node is waiting for, or ""
 	timer   *time.Timer
 	greeter *greeter
-	over    bool // the broker's own server has the listeners, or the node stops
+	over    bool // the broker's own server has taken over, or the node is stopping
 }
 
-// begin notes what the node waits for now.
+// begin records what the node is waiting for now.
 func (w *waiting) begin(subject, detail string) {
 	if w == nil {
 		return
@@ -53,7 +56,7 @@ func (w *waiting) begin(subject, detail string) {
 	}
 }
 
-// end notes that the node has what it has waited for.
+// end records that the wait is over.
 func (w *waiting) end() {
 	if w == nil {
 		return
@@ -76,7 +79,6 @@ func (w *waiting) answerDoctor() {
 	}
 }
 
-// leaveListeners returns when nothing accepts connections on the broker's listeners any more.
 func (w *waiting) leaveListeners() listeners.Early {
 	w.mu.Lock()
 	w.over = true
@@ -88,11 +90,12 @@ func (w *waiting) leaveListeners() listeners.Early {
 	return g.stop()
 }
 
-// LeaveBrokerListeners must be called before the broker's own server accepts connections. It returns those of the clients that have
-// waited for that server. The caller must have them served, or close them.
+// LeaveBrokerListeners stops the startup server on the broker's listeners. It must be called before
+// the broker's own server accepts connections. It returns the client connections that were accepted
+// in the meantime, which the caller must serve or close.
 func (m *Member) LeaveBrokerListeners() listeners.Early { return m.waits.leaveListeners() }
 
-// greetDoctor answers gregor doctor, and nobody else, on the listeners of a broker that waits.
+// greetDoctor starts a startup server on the broker's listeners that answers only gregor doctor.
 func (m *Member) greetDoctor() *greeter {
 	var ports []*listeners.Bound
 	for _, b := range m.o.Listeners.Broker() {
@@ -106,7 +109,8 @@ func (m *Member) greetDoctor() *greeter {
 	return greet(ports, m.Hello, nil, newGreeterLogins(m.o.Audit, m.o.Logger), d)
 }
 
-// awaited says what a start that has these facts waits for.
+// awaited returns what a start with these facts is waiting for, as a subject of
+// [health.NodeWaiting].
 func awaited(f Facts) string {
 	switch {
 	case f.Joined == "":
@@ -117,8 +121,9 @@ func awaited(f Facts) string {
 	return forNewerMetadata
 }
 
-// lastingCases are the cases whose warnings describe a state. The others tell of something that the start repairs, or that the storage
-// reports.
+// lastingCases returns the kind of problem for each warning of the decision table that describes a
+// lasting condition. The other warnings concern faults that the start repairs, or that the storage
+// layer reports.
 func lastingCases() map[string]health.Kind {
 	return map[string]health.Kind{
 		"a metadata log that is not used":                    health.DoubtfulSetting,
@@ -128,7 +133,8 @@ func lastingCases() map[string]health.Kind {
 	}
 }
 
-// noteWarnings keeps those warnings of a decision as problems that last.
+// noteWarnings puts the lasting warnings of a decision on the health board, and clears the warnings
+// that no longer apply.
 func (m *Member) noteWarnings(table []startCase, warnings []Finding) {
 	lasting := lastingCases()
 	for _, c := range table {
@@ -145,15 +151,15 @@ func (m *Member) noteWarnings(table []startCase, warnings []Finding) {
 	}
 }
 
-// contact is how a registered broker gets on with the active controller.
+// contact tracks the results of a registered broker's heartbeats.
 type contact struct {
 	mu       sync.Mutex
-	asking   time.Time // since when no heartbeat was accepted; zero after one that was
-	refusal  error     // the last of that time, or nil
-	unfenced bool      // the broker has been unfenced once
+	asking   time.Time // when the first heartbeat since the last success began, or zero
+	refusal  error     // the error of the last heartbeat, or nil
+	unfenced bool      // the broker has been unfenced at least once
 
-	confirmed time.Time // when the last heartbeat began that found the broker in service
-	fenced    bool      // see Standing.SetFenced
+	confirmed time.Time // the start time of the last heartbeat that found the broker unfenced
+	fenced    bool      // the last value passed to Standing.SetFenced
 }
 
 func (c *contact) beginHeartbeat() {
@@ -185,8 +191,8 @@ func (c *contact) setServing() {
 	c.unfenced = true
 }
 
-// reportContact reports heartbeats that are not answered, or refused. A broker that is cut off never learns that it is fenced, so this
-// is all that it can tell.
+// reportContact reports a problem while heartbeats are unanswered or refused. A broker that is cut
+// off cannot learn that it is fenced, so this is the only symptom that it can report.
 func (g *Registration) reportContact(report health.Report) {
 	g.contact.mu.Lock()
 	since, refusal := g.contact.asking, g.contact.refusal
@@ -207,7 +213,8 @@ func (g *Registration) reportContact(report health.Report) {
 	report(health.Problem{Kind: health.ControllerUnreachable, Detail: detail, Since: since})
 }
 
-// noteFencing takes the controller's word on whether a broker that has started is fenced.
+// noteFencing sets or clears the problem BrokerFenced according to a heartbeat response. Being
+// fenced during the start is not a problem.
 func (g *Registration) noteFencing(fenced bool) {
 	hung := g.disksNeedFence()
 	switch {
@@ -222,7 +229,8 @@ func (g *Registration) noteFencing(fenced bool) {
 	}
 }
 
-// awaitRecheck waits until a fault is looked at again. It returns early if this node loses its leader.
+// awaitRecheck waits until a controller with a wrong clock or identity should be polled again. It
+// returns early if this node has no leader.
 func (m *Member) awaitRecheck(ctx context.Context) {
 	limit, cancel := context.WithTimeout(ctx, helloRepeat)
 	defer cancel()

@@ -15,24 +15,27 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// gregor doctor talks to brokers. But a node that is only a controller has no listener for clients, and a node that waits is in no
-// list of brokers. So a node that waits sends its problems with its Hello, the controllers keep them for a moment, and a broker that the
-// doctor asks collects all that from the controllers.
+// gregor doctor talks to brokers. But a dedicated controller has no listener for clients, and a
+// node that is stuck in its start is in no list of brokers. So their problems are relayed: a
+// starting node includes its problems in each Hello, the controllers cache them briefly, and the
+// broker that the doctor asks collects them from the controllers.
 
 const (
-	// callerLasts is how long the problems of a node that waits are kept. It calls at least every helloSlow.
+	// callerLasts is how long the content of another node's Hello is kept. A starting node repeats
+	// its Hello after at most helloSlow.
 	callerLasts = 5 * time.Second
-	// relayLasts is how long the answers of the controllers are used again, so that clients cannot have a broker ask all the time.
+	// relayLasts is how long the responses of the controllers are cached, so that clients cannot
+	// make a broker flood the controllers.
 	relayLasts = time.Second
 )
 
-// relay has the problems of other nodes.
+// relay caches the problems of other nodes.
 type relay struct {
 	mu      sync.Mutex
-	callers map[[16]byte]callerProblems // by process
-	waiters []func([]health.Node)       // of the round of questions that is under way
-	answers []health.Node               // of the last round
-	asked   time.Time                   // when that ended
+	callers map[[16]byte]callerProblems // the problems of starting nodes, by process id
+	waiters []func([]health.Node)       // the callbacks that wait for the current round of requests
+	answers []health.Node               // the result of the last round of requests
+	asked   time.Time                   // when the last round of requests ended
 }
 
 type callerProblems struct {
@@ -46,11 +49,13 @@ func (m *Member) self() health.Node {
 	return health.Node{ID: who.NodeID, Role: m.role, Problems: m.o.Problems.Found()}
 }
 
-// helloWhileStarting is Hello for the controllers, with the problems of a node that has not started yet.
+// helloWhileStarting is like Hello, but adds the node's problems during the start, and afterwards
+// whether the node has lost its leader.
 func (m *Member) helloWhileStarting() peer.Identity {
 	who := m.Hello()
 	if m.peers.hasStarted() {
-		// A node that has a leader is no orphan of the controller that it calls: that address is only wrong or stale.
+		// LostLeader can stop a controller that has just created a new cluster. A node that still
+		// has a leader must not cause that: it merely has a wrong or stale address.
 		s := (*m.journal.Load()).Status()
 		who.LostLeader = s.LeaderCommitted >= 0 && s.Leader < 0
 		return who
@@ -61,8 +66,9 @@ func (m *Member) helloWhileStarting() peer.Identity {
 	return who
 }
 
-// Answer answers the Hello of a node that may act as a member of the cluster. It may block for a second if that node wants the problems,
-// which holds up nothing else: the question has a connection of its own.
+// Answer returns the response to a Hello. The sender must be authorized to act as a node of the
+// cluster. If the sender asks for the problems, Answer may block for a second. That delays no other
+// request, because each Hello has its own connection.
 func (m *Member) Answer(from peer.Identity) peer.Identity {
 	who := m.Hello()
 	if from.ClusterID == "" || who.ClusterID == "" || from.ClusterID == who.ClusterID {
@@ -77,7 +83,7 @@ func (m *Member) Answer(from peer.Identity) peer.Identity {
 }
 
 func (r *relay) noteCaller(from, self peer.Identity) {
-	nodes, _ := health.DecodeNodes(from.Problems) // without valid problems the node has none
+	nodes, _ := health.DecodeNodes(from.Problems) // Invalid data counts as no problems.
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.callers, from.Process)
@@ -91,12 +97,13 @@ func (r *relay) noteCaller(from, self peer.Identity) {
 	r.callers[from.Process] = callerProblems{nodes[0], time.Now()}
 }
 
-// forgetSilentCallers needs mu.
+// forgetSilentCallers removes the callers that have been silent for callerLasts. mu must be held.
 func (r *relay) forgetSilentCallers() {
 	maps.DeleteFunc(r.callers, func(_ [16]byte, c callerProblems) bool { return time.Since(c.at) > callerLasts })
 }
 
-// ownAndCallers returns this node, and then those that have told it their problems.
+// ownAndCallers returns the problems of this node, followed by the problems that starting nodes
+// have sent to it.
 func (m *Member) ownAndCallers() []health.Node {
 	nodes := []health.Node{m.self()}
 	m.relay.mu.Lock()
@@ -109,8 +116,9 @@ func (m *Member) ownAndCallers() []health.Node {
 	return nodes
 }
 
-// AskNodes calls done with the problems of this node, of the controllers, and of the nodes that wait for those. A node may be listed
-// several times. It does not block, and done is called within helloTimeout. The metadata log must be open.
+// AskNodes calls done with the problems of this node, of the controllers, and of the nodes that are
+// waiting for the controllers. A node may be listed several times. AskNodes does not block, and
+// done is called within helloTimeout. The metadata log must be open.
 func (m *Member) AskNodes(image *metadata.Image, done func([]health.Node)) {
 	r := &m.relay
 	r.mu.Lock()
@@ -138,8 +146,9 @@ func (m *Member) AskNodes(image *metadata.Image, done func([]health.Node)) {
 	})
 }
 
-// askControllers asks the voters, and the controllers that are registered without voting. One of those may be long gone, because no
-// registration of a controller is ever removed, so its silence is not reported.
+// askControllers collects the problems of the voters and of the registered non-voting controllers.
+// An unreachable non-voter is not reported. It may be long gone, because the registration of a
+// controller is never removed.
 func (m *Member) askControllers(image *metadata.Image) []health.Node {
 	if m.facts.Settings.ZooKeeper != nil {
 		return nil

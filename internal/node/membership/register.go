@@ -20,22 +20,25 @@ import (
 
 // RegistrationOptions are the parts that the registration of a broker needs.
 type RegistrationOptions struct {
-	To    forward.Controller // the way to the active controller
+	To    forward.Controller // sends requests to the active controller
 	Image func() *metadata.Image
 	Dirs  *logdirs.Dirs
 	// BrokerAddr returns the address where a registered broker listens for other brokers.
 	BrokerAddr func(id int32) (string, error)
 	// LostZooKeeper reports whether the broker no longer receives metadata, and so must be fenced.
 	LostZooKeeper func() bool
-	// WriteBarrier is called if the controller does not say in a heartbeat where the metadata log ends.
+	// WriteBarrier is the fallback for controllers whose heartbeat responses do not report the end
+	// of the metadata log.
 	WriteBarrier WriteBarrier
-	// Obstacle says why there is no connection to the active controller, or returns "".
+	// Obstacle returns why there is no connection to the active controller, or "".
 	Obstacle func() string
-	// UnreachedLeaders returns the brokers from which this one should fetch, but to which it cannot connect.
+	// UnreachedLeaders returns the leaders that this broker should fetch from, but cannot connect
+	// to.
 	UnreachedLeaders func() []int32
-	// Announced are more features for the registration. They are never finalized, and only tell other nodes about this broker.
+	// Announced are additional feature names for the registration. They are never finalized, and
+	// only inform other nodes about this broker.
 	Announced []string
-	// Standing may be nil. The broker then believes its metadata.
+	// Standing detects stalled metadata. If it is nil, the broker always trusts its metadata.
 	Standing *Standing
 }
 
@@ -77,7 +80,9 @@ func (m *Member) registrationRequest(dirs *logdirs.Dirs, announced []string) *km
 	req.BrokerID, req.ClusterID = m.id.NodeID, m.id.ClusterID
 	req.IncarnationID = ident.NewUUID()
 	if !m.imported.IsZero() {
-		req.IncarnationID = m.imported // so the broker keeps its place in the ISRs
+		// Reuse the incarnation that the migration has registered, so that the broker stays in its
+		// ISRs.
+		req.IncarnationID = m.imported
 	}
 	for _, a := range m.o.Listeners.Advertised() {
 		l := kmsg.NewBrokerRegistrationRequestListener()
@@ -107,8 +112,8 @@ func (m *Member) registrationRequest(dirs *logdirs.Dirs, announced []string) *km
 	return req
 }
 
-// idInUse asks the broker that is registered with this node's id who it is. It returns an error only if another
-// process answers: no answer proves nothing.
+// idInUse sends a Hello to the address that is registered for this broker's id. It returns an error
+// only if another process responds with that id, because a missing response proves nothing.
 func (m *Member) idInUse(ctx context.Context, brokerAddr func(id int32) (string, error)) error {
 	addr, err := brokerAddr(m.id.NodeID)
 	if err != nil || addr == m.o.Listeners.Addr(m.o.Listeners.Configured.InterBroker) {
@@ -130,8 +135,8 @@ func offlineDirs(dirs *logdirs.Dirs) (ids [][16]byte) {
 	return ids
 }
 
-// RegisterController tells the active controller the listeners and features of this one (KIP-919). It retries in the
-// background; nothing waits for it.
+// RegisterController registers this controller's listeners and features with the active controller
+// (KIP-919). It returns at once, and retries in the background.
 func (m *Member) RegisterController(to forward.Controller) {
 	ctx := m.ctx
 	if !m.o.Live.Load().Roles().Controller || len(m.o.Listeners.AdvertisedController()) == 0 {

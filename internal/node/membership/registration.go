@@ -27,12 +27,12 @@ type Registration struct {
 	id      int32
 	live    *config.Live
 	log     *slog.Logger
-	request func() *kmsg.BrokerRegistrationRequest // a new request, with a new incarnation id
+	request func() *kmsg.BrokerRegistrationRequest // builds a request with a new incarnation id
 	image   func() *metadata.Image
 	dirs    func() (offline [][16]byte)
 
-	cordoned  func() (dirs [][16]byte) // see cordoned.log.dirs
-	unreached func() (leaders []int32) // may be nil
+	cordoned  func() (dirs [][16]byte) // returns the ids of the directories in cordoned.log.dirs
+	unreached func() (leaders []int32) // RegistrationOptions.UnreachedLeaders; may be nil
 	hung      hungDisks
 	questions endQuestions
 	barriers  *barriers
@@ -41,31 +41,34 @@ type Registration struct {
 	onEpoch       func(KnownRegistration)         // called with each broker epoch that the controller assigns
 	inUse         func(ctx context.Context) error // returns an error if another process has this broker's id
 	fail          func(error)                     // called if the broker cannot stay in the cluster
-	lostZooKeeper func() bool                     // true: no longer receives metadata, must be fenced
+	lostZooKeeper func() bool                     // reports whether the broker is cut off from ZooKeeper
 
-	last    atomic.Pointer[kmsg.BrokerRegistrationRequest] // the last request that the controller accepted
-	epoch   atomic.Int64                                   // -1 before the first registration
-	awaited atomic.Int64                                   // metadata offset that the controller waits for before another broker may stop
-	soon    chan struct{}                                  // send the next heartbeat immediately; has room for one signal
+	last  atomic.Pointer[kmsg.BrokerRegistrationRequest] // the last request that the controller accepted
+	epoch atomic.Int64                                   // the broker epoch; -1 before the first registration
+	// awaited is the metadata offset that the next heartbeat should report, because another
+	// broker's controlled shutdown waits for it.
+	awaited atomic.Int64
+	soon    chan struct{} // triggers the next heartbeat immediately
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 
-	// epochConfirmedAt is the offset of the metadata when the controller gave this process the same epoch twice. Until the metadata moves
-	// on, another registration would change nothing.
+	// epochConfirmedAt is the metadata offset at which a repeated registration returned the same
+	// broker epoch. Until the metadata advances, registering again would change nothing.
 	epochConfirmedAt atomic.Int64
 
-	obstacle func() string // see RegistrationOptions
-	standing *Standing     // the same
+	obstacle func() string // RegistrationOptions.Obstacle
+	standing *Standing     // RegistrationOptions.Standing; may be nil
 	contact  contact
 	waits    *waiting
 	problems *health.Board
 
-	warnedOfOlder time.Time // used by the one goroutine that sends heartbeats
-	lag           lag       // the same
+	// Only the heartbeat goroutine uses warnedOfOlder and lag.
+	warnedOfOlder time.Time
+	lag           lag
 }
 
 const (
-	registerRetry = 100 * time.Millisecond // pause after an error that may pass
+	registerRetry = 100 * time.Millisecond // pause after a transient registration error
 	fencedRetry   = 10 * time.Millisecond  // pause between heartbeats while the broker waits to be unfenced
 	shutdownRetry = 20 * time.Millisecond  // pause between heartbeats during a controlled shutdown
 	// lostAfter is how long a controlled shutdown waits for a controller that does not answer. Without a controller
@@ -73,16 +76,20 @@ const (
 	lostAfter = time.Second
 )
 
-// Register registers this broker with the controller. The broker is fenced at first, and leads no partition until it
-// is unfenced. It retries errors that may pass, until ctx ends.
+// Register registers this broker with the controller. The broker is fenced at first, and leads no
+// partition until it is unfenced. Register retries transient errors until ctx ends.
 func (g *Registration) Register(ctx context.Context) error {
 	began, warned := time.Now(), time.Time{}
 	patience := g.live.Load().Millis("initial.broker.registration.timeout.ms")
 	req := g.request()
 	if last := g.last.Load(); last != nil {
-		// A process keeps its incarnation, as in Kafka. The directories know that one, so a hung disk need not be waited for.
+		// A process keeps its incarnation, as in Kafka. The directories already store that
+		// incarnation, so there is no write that a hung disk could block.
 		req.IncarnationID = last.IncarnationID
 	} else {
+		// Store the incarnation before the controller can commit it. Otherwise a kill right after
+		// the commit would leave a registration in the metadata that no directory knows of, and the
+		// next start would mistake all directories for older copies.
 		g.onAttempt(req.IncarnationID)
 	}
 	g.waits.begin(forRegistration, "the active controller has not answered the registration of this broker")
@@ -116,7 +123,8 @@ func (g *Registration) Register(ctx context.Context) error {
 					ErrNodeInUse, g.id, waited.Round(time.Second))
 			}
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			// A controller of an earlier release also says this until it has loaded the ACLs.
+			// Retry, because a controller of an older release also returns this error until it has
+			// loaded the ACLs.
 			err = fmt.Errorf("broker %d lacks the permission ClusterAction; add its principal to super.users on all nodes: %w", g.id, err)
 			if time.Since(began) > patience {
 				return err
@@ -138,7 +146,8 @@ func (g *Registration) Register(ctx context.Context) error {
 // Epoch returns the broker epoch, or -1 before the first registration.
 func (g *Registration) Epoch() int64 { return g.epoch.Load() }
 
-// Incarnation returns the id that this process has drawn for its registration. Register must have succeeded.
+// Incarnation returns the incarnation id with which this process has registered. Register must have
+// succeeded.
 func (g *Registration) Incarnation() metadata.UUID { return g.last.Load().IncarnationID }
 
 // Update tells the controller what has changed about this broker. It registers the same incarnation
@@ -164,6 +173,7 @@ func (g *Registration) Update(ctx context.Context) error {
 func (g *Registration) CaughtUp(ctx context.Context) error {
 	g.waits.begin(forMetadata, "this broker has not read its own registration from the metadata log yet")
 	defer g.waits.end()
+	// A broker epoch is the offset of the registration in the metadata log.
 	for g.image().Offset() < g.epoch.Load() {
 		if !clock.Sleep(ctx, time.Millisecond) {
 			return fmt.Errorf("timed out while broker %d caught up with the metadata log: it is registered at offset %d and has read up to %d: %w", g.id, g.epoch.Load(), g.image().Offset(), ctx.Err())
@@ -179,7 +189,7 @@ func (g *Registration) unfence(ctx context.Context) error {
 			return err
 		}
 		if g.contact.serves() && g.disksNeedFence() != nil {
-			return nil // the usual heartbeats go on until the disks answer
+			return nil // Stay fenced, and send regular heartbeats until the disks respond.
 		}
 		resp, err := g.heartbeat(ctx, false)
 		switch {
@@ -203,11 +213,14 @@ func (g *Registration) unfence(ctx context.Context) error {
 	}
 }
 
-// registerAgain follows a heartbeat that the controller has refused for its epoch. It returns an error if this broker has to stop.
+// registerAgain handles a request that the controller has refused because of the broker epoch. It
+// returns an error if this broker has to stop.
 //
-// A controller that was restored from an old copy refuses the epoch too, and registering with it would make its metadata this broker's.
-// So the broker first waits until the metadata that it follows shows that its registration has ended. If that takes long, it returns
-// for another heartbeat, which the right controller accepts when it is back.
+// The refusal alone does not prove that the registration has ended. A controller that was restored
+// from a backup refuses the epoch too, and registering with it would put the broker under stale
+// metadata. So the broker first waits until its own metadata shows the end of the registration. If
+// that does not happen soon, registerAgain returns nil without registering. The heartbeats
+// continue, and succeed when the right controller is back.
 func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
 	for began := time.Now(); !g.hasEnded(); {
 		if time.Since(began) > helloPatience {
@@ -219,23 +232,28 @@ func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
 		}
 	}
 	g.log.Warn("the controller does not know this broker; registering again", "epoch", g.epoch.Load(), "error", refusal.Error())
-	// Another process may have registered with this id. Both would lead the same partitions, so if it answers, this one has to stop.
+	// Another process may have registered with this id. Both processes would lead the same
+	// partitions, so this broker has to stop if the other process responds.
 	if err := g.inUse(ctx); err != nil {
 		return err
 	}
 	return g.Register(ctx)
 }
 
-// hasEnded reports whether the metadata has gone past this process's registration, and no longer has it.
+// hasEnded reports whether the metadata has reached the offset of this process's registration, but
+// no longer contains the registration.
 func (g *Registration) hasEnded() bool {
 	image, epoch := g.image(), g.epoch.Load()
 	b := image.Broker(g.id)
 	return image.Offset() >= epoch && (b == nil || b.Epoch != epoch || g.sharesEpoch())
 }
 
-// sharesEpoch reports whether the metadata gives this broker's epoch to another process. An epoch is only an offset, so that can happen
-// when the log of a surviving voter replaces the one that formatted voters have begun. The controller cannot notice, because a
-// heartbeat has no incarnation. It would keep this process in the ISRs, or in the shutdown, of the other one.
+// sharesEpoch reports whether the metadata assigns this broker's epoch to another incarnation.
+//
+// An epoch is only an offset, so two different metadata logs can assign the same epoch. That
+// happens when reformatted voters begin a new log, and the log of a surviving voter then replaces
+// it. The controller cannot notice, because a heartbeat carries no incarnation. It would let this
+// process inherit the ISR memberships or the controlled shutdown of the other incarnation.
 func (g *Registration) sharesEpoch() bool {
 	image := g.image()
 	b, last := image.Broker(g.id), g.last.Load()
@@ -254,7 +272,7 @@ func (g *Registration) warnOfOlderController(refusal error) {
 		"epoch", g.epoch.Load(), "error", refusal.Error(), "action", "put the newest data of the controllers back; if it is lost for good, run "+recoverCommand+" on one voter")
 }
 
-// errNoZooKeeper is why a broker does not ask to be unfenced.
+// errNoZooKeeper is the reason for which a broker that has lost ZooKeeper asks to be fenced.
 var errNoZooKeeper = errors.New("this broker has no connection to ZooKeeper")
 
 // isUnknown reports whether the controller does not know this broker's epoch: the broker was unregistered, or another
@@ -263,8 +281,10 @@ func isUnknown(err error) bool {
 	return errors.Is(err, kerr.StaleBrokerEpoch) || errors.Is(err, kerr.BrokerIDNotRegistered)
 }
 
-// Start waits until the broker is unfenced, and then sends heartbeats in the background until Close. First it calls report, which tells
-// the controller what it must know before this broker may lead. It does so again if the registration has ended meanwhile.
+// Start waits until the broker is unfenced, and then sends heartbeats in the background until
+// Close. It first calls report, which sends the controller the state of the logs, because the
+// controller needs that before this broker may lead. If the registration has ended meanwhile, Start
+// registers again and repeats the report.
 func (g *Registration) Start(ctx context.Context, report func(context.Context) error) error {
 	defer g.waits.end()
 	for {
@@ -322,11 +342,12 @@ func (g *Registration) heartbeats() {
 					g.fail(err)
 					return
 				}
-			case errors.Is(err, context.DeadlineExceeded): // the controller does not learn that this broker must be fenced
+			case errors.Is(err, context.DeadlineExceeded): // The request to be fenced has timed out, and is repeated.
 			default:
 				g.log.Warn("heartbeat to the controller failed; this broker is fenced if this lasts longer than broker.session.timeout.ms", "error", err.Error())
 			}
-			if fenced { // after a pause or a new registration: ask to be unfenced at once
+			// The broker was paused or has registered again. Ask to be unfenced at once.
+			if fenced {
 				if err := g.CaughtUp(ctx); err == nil {
 					err = g.unfence(ctx)
 					if err != nil && ctx.Err() == nil {
@@ -346,7 +367,8 @@ func (g *Registration) waitForNext(ctx context.Context) bool {
 	case <-due.Done():
 	case <-g.soon:
 	}
-	for due.Err() == nil && g.image().Offset() < g.awaited.Load() { // the publishers are still working
+	// Wait until the publishers have applied the offset that the heartbeat should report.
+	for due.Err() == nil && g.image().Offset() < g.awaited.Load() {
 		clock.Sleep(due, time.Millisecond)
 	}
 	return ctx.Err() == nil
@@ -371,6 +393,8 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 	if g.cancel == nil {
 		return false
 	}
+	// Stop the regular heartbeats first. They would ask to unfence the broker, or register it
+	// again, during its shutdown.
 	if !g.stopHeartbeats() {
 		return false
 	}
@@ -391,8 +415,9 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 	}
 }
 
-// stopHeartbeats returns false if the goroutine does not end. It then waits for a hung disk in order to register again, so the broker
-// has no registration, and nothing to hand over.
+// stopHeartbeats stops the heartbeat goroutine, and reports whether it ended within dirPatience. If
+// not, a hung disk blocks the goroutine in a new registration, so the broker has no leaderships to
+// hand over.
 func (g *Registration) stopHeartbeats() bool {
 	g.cancel()
 	ended := make(chan struct{})

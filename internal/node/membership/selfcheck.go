@@ -23,7 +23,8 @@ import (
 func (m *Member) CheckAdvertised() {
 	ctx := m.ctx
 	for _, l := range m.o.Listeners.Advertised() {
-		if listeners.UsesSASL(l) { // its clients have users of their own, and this node may have none there
+		// Skip SASL listeners, because this node may have no credentials for them.
+		if listeners.UsesSASL(l) {
 			continue
 		}
 		dial, err := m.o.Listeners.Security.Dialer(m.o.Dial, l)
@@ -55,12 +56,13 @@ func (m *Member) CheckAdvertised() {
 	}
 }
 
-// recheckAdvertised is how often an advertised address is tried again that has failed.
+// recheckAdvertised is the interval at which a failed advertised address is checked again.
 const recheckAdvertised = time.Minute
 
-// noteAnswer keeps the problem of an advertised address, and reports whether there is one. It is none if something takes the
-// connection and refuses this node: a listener for clients need not trust its certificate, or allow it the requests between nodes.
-// Asking there again would only fill the log and the audit log with denials.
+// noteAnswer updates the health board with the result of connecting to an advertised address, and
+// reports whether there is a problem. A server that accepts the connection and then refuses this
+// node is not a problem: a client listener need not trust the node's certificate, or allow its
+// requests. Retrying would only fill the log and the audit log with denials.
 func (m *Member) noteAnswer(l config.Listener, err error) bool {
 	var op *net.OpError
 	var revoked, unreachable error

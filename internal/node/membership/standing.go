@@ -15,14 +15,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A broker learns from the metadata what it leads, and that it is fenced. This file is about a broker whose metadata stands still. Its
-// heartbeats would keep it in the cluster, so it would get leaderships that it never takes. So it asks to be fenced. And once it is
-// fenced, it must find that out in another way, and send its clients away.
+// This file handles a broker whose metadata is stalled, for example by a full disk. A broker learns
+// from the metadata which partitions it leads. With stalled metadata its heartbeats would still
+// succeed, so the controller would give it leaderships that it never assumes. The broker therefore
+// asks to be fenced. Its metadata cannot show the fencing either, so it learns of that from
+// heartbeat responses or other brokers, and then redirects its clients.
 
 // readablePatience is how long a broker with a full disk stays in service for partitions that no other broker could take over.
 const readablePatience = time.Minute
 
-// Stall says why the metadata of a node stands still.
+// Stall describes why a node cannot store or apply changes of the metadata.
 type Stall struct {
 	Since      time.Time
 	Cause      string
@@ -30,7 +32,8 @@ type Stall struct {
 	Everywhere bool // the node is the only voter, so there is no newer metadata
 }
 
-// Standing has the parts with which a broker finds out whether it is in service. All fields are required.
+// Standing contains the callbacks with which a broker detects that its metadata is stalled, or that
+// it is fenced. All fields are required.
 type Standing struct {
 	// Stall returns nil while the node can store and apply changes of the metadata.
 	Stall func() *Stall
@@ -38,15 +41,17 @@ type Standing struct {
 	HasLeader func() bool
 	// AskBroker sends a request to another broker.
 	AskBroker func(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error)
-	// SetFenced is told when the broker is fenced although its metadata may not say so, and when that ends. It must not block.
+	// SetFenced is called with true when the broker is fenced although its metadata may not show
+	// it, and with false when it is unfenced again. It must not block.
 	SetFenced func(bool)
 }
 
-// lag is for how long a controller has been answering heartbeats while the metadata of this broker stood still. Without answers the
-// time does not count: then the controllers are stalled too, and all brokers would be fenced at the moment when they return.
+// lag measures how long this broker's metadata has been stalled while a controller answered its
+// heartbeats. Time without responses does not count, because the controllers may be stalled too,
+// and all brokers would ask to be fenced as soon as the controllers returned.
 type lag struct {
-	since   time.Time // zero: there is no lag
-	offset  int64     // of the metadata at that time
+	since   time.Time // when the lag began; zero if there is no lag
+	offset  int64     // the metadata offset when the lag began
 	tooLong bool
 }
 
@@ -65,10 +70,12 @@ func (g *Registration) stall() *Stall {
 	return stall
 }
 
-// reportsStall reports whether the node shows a stall as a problem. What follows from the stall is then no problem of its own.
+// reportsStall reports whether the health board already shows stalled metadata. The consequences of
+// the stall are then not reported separately.
 func (g *Registration) reportsStall() bool { return g.standing != nil && g.standing.Stall() != nil }
 
-// noteLag is called with each accepted heartbeat. Like whyFence, it is only for the goroutine that sends heartbeats.
+// noteLag updates g.lag after an accepted heartbeat. Only the heartbeat goroutine may call noteLag
+// and whyFence.
 func (g *Registration) noteLag(began time.Time) {
 	stall, image := g.stall(), g.image()
 	patience := g.live.Load().Millis("broker.session.timeout.ms") / 2
@@ -99,7 +106,8 @@ func leadsAlone(image *metadata.Image, id int32) bool {
 	return false
 }
 
-// whyFence returns why this broker asks to be fenced for its metadata, or nil.
+// whyFence returns an error if this broker must be fenced because it receives or applies no
+// metadata.
 func (g *Registration) whyFence() error {
 	if g.lostZooKeeper() {
 		return errNoZooKeeper
@@ -118,8 +126,9 @@ func (g *Registration) warnOfFencing(cause error) {
 	g.log.Warn("this broker is fenced, because its metadata stands still; it leads no partition until the cause has passed", "cause", cause.Error())
 }
 
-// watchFencing asks the other brokers in turn whether this one is fenced, while no controller answers. Silence alone proves nothing:
-// if the controllers are down, nobody is fenced, and all brokers must go on serving.
+// watchFencing asks the other brokers in turn whether this broker is fenced, while its heartbeats
+// are unanswered. Missing responses alone prove nothing: if the controllers are down, no broker is
+// fenced, and all brokers must keep serving.
 func (g *Registration) watchFencing(ctx context.Context) {
 	session := g.live.Load().Millis("broker.session.timeout.ms")
 	period := max(session/4, time.Second)
@@ -137,14 +146,15 @@ func (g *Registration) watchFencing(ctx context.Context) {
 	}
 }
 
-// askOtherBroker asks one broker whether this one is fenced. The answer counts only if that broker has newer metadata.
+// askOtherBroker asks another broker whether this broker is fenced. known is true only if the other
+// broker has newer metadata.
 func (g *Registration) askOtherBroker(ctx context.Context, turn int) (fenced, known bool) {
 	others := slices.DeleteFunc(slices.Collect(g.image().Brokers()), func(b *metadata.Broker) bool { return b.ID == g.id })
 	if len(others) == 0 {
 		return false, false
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()
-	wire.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
+	wire.SetMetadataOffset(&req.UnknownTags, 0) // The tag asks the other broker for its metadata offset.
 	answer, err := g.standing.AskBroker(ctx, others[turn%len(others)].ID, req)
 	if err != nil {
 		return false, false
@@ -154,8 +164,12 @@ func (g *Registration) askOtherBroker(ctx context.Context, turn int) (fenced, kn
 	return !listed, resp.ErrorCode == 0 && resp.ClusterID == image.ClusterID() && wire.MetadataOffset(&resp.UnknownTags) > image.Offset()
 }
 
-// setFenced passes on what was found out while heartbeats were unanswered since a time, or with the zero time by a heartbeat. So the
-// word of another broker never replaces a later one of the controller. It reports whether the state has changed.
+// setFenced passes a change of the fencing state to Standing.SetFenced, and reports whether there
+// was a change.
+//
+// unansweredSince is zero if the state comes from a heartbeat response. If it comes from another
+// broker, unansweredSince is the start of the heartbeat outage. The state is ignored if that outage
+// has ended, so another broker's report never overrides a later response of the controller.
 func (g *Registration) setFenced(fenced bool, unansweredSince time.Time) bool {
 	c := &g.contact
 	c.mu.Lock()
@@ -174,14 +188,15 @@ func (c *contact) unansweredSince() time.Time {
 	return c.asking
 }
 
-// confirm notes that a heartbeat that began at a time has found the broker in service.
+// confirm records the start time of a heartbeat that has found the broker unfenced.
 func (c *contact) confirm(began time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.confirmed = began
 }
 
-// InService returns an error unless the active controller has said within the last session that this broker is not fenced.
+// InService returns an error unless the active controller has confirmed within the last session
+// timeout that this broker is not fenced.
 func (g *Registration) InService() error {
 	v := g.live.Load()
 	limit := max(v.Millis("broker.session.timeout.ms"), 2*v.Millis("broker.heartbeat.interval.ms"))

@@ -16,19 +16,23 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// This file gathers the facts of a start, and does what Decide says.
+// This file gathers the facts of a start, and acts on the verdicts of Decide.
 
 const (
-	// listenForCallers is how long a node listens before it begins a cluster by itself.
+	// listenForCallers is how long a sole voter waits for requests from an existing cluster before
+	// it creates a new cluster.
 	listenForCallers = raft.ListenForCallers
-	// surveyAgain is how often a node that waits for its cluster looks whether a disk was mounted meanwhile.
+	// surveyAgain is how often a waiting node reads its directories again, in case a disk was
+	// mounted meanwhile.
 	surveyAgain = 2 * time.Second
-	// A waiting node is woken by answers and by batches. But a batch is applied a moment later, so it also looks by itself: first soon,
-	// and then less and less often.
+	// firstLook and slowestLook bound the polling interval of a waiting node. Responses and batches
+	// wake the node, but a batch is applied a moment after the wake-up, so the node must poll as
+	// well.
 	firstLook, slowestLook = 200 * time.Microsecond, 250 * time.Millisecond
 )
 
-// decide returns when the node may take its next step, or with the reason why it may not. refresh updates the facts.
+// decide evaluates the decision table until the node may take its next step. It returns an error if
+// the start is refused or ctx ends. refresh updates the facts before each evaluation.
 func (m *Member) decide(ctx context.Context, refresh func()) error {
 	nextWarning, lastCase := time.Now().Add(helloPatience), ""
 	defer m.waits.end()
@@ -119,10 +123,12 @@ func (m *Member) joined(clusterID string) {
 	m.updateIdentity(func(who *peer.Identity) { who.NodeID, who.Newcomers = m.id.NodeID, m.plan.Newcomers })
 }
 
-// DirsLocked says that this process has locked its directories. It formats the metadata directory if that is new.
+// DirsLocked must be called after this process has locked its directories. It formats the metadata
+// directory if that is new.
 func (m *Member) DirsLocked() error {
 	m.keeper = newKeeper(m)
-	m.keeper.change(func(memory *Memory) { memory.SecondCluster = false }) // the operator has settled that
+	// The decision has allowed this start, so any conflict with an older cluster is resolved.
+	m.keeper.change(func(memory *Memory) { memory.SecondCluster = false })
 	if m.facts.Settings.ZooKeeper != nil {
 		m.updateIdentity(func(who *peer.Identity) { who.ClusterID = m.id.ClusterID })
 		return nil
@@ -132,14 +138,16 @@ func (m *Member) DirsLocked() error {
 	if err == nil && meta == nil {
 		meta, err = m.formatMetadataDir(dir)
 	}
-	if err == nil && meta.DirectoryID == [16]byte{} { // Apache Kafka before 3.7 wrote none
+	if err == nil && meta.DirectoryID == [16]byte{} { // Apache Kafka before 3.7 wrote no directory id.
 		meta.DirectoryID = ident.NewUUID()
 		err = logfile.FormatAs(m.o.Disk, dir, m.id.ClusterID, m.id.NodeID, meta.DirectoryID)
 	}
 	if err != nil {
 		return ExplainDir(err, "metadata.log.dir")
 	}
-	// Others may take a new cluster id only now. Otherwise a kill could leave them with an id that no controller has.
+	// Announce the cluster id only now that it is on disk. Other nodes adopt the id from Hello
+	// responses. If this node were killed between announcing and storing the id, it would generate
+	// another id at its next start, and leave those nodes with an id that no controller has.
 	m.updateIdentity(func(who *peer.Identity) { who.ClusterID, who.DirectoryID = m.id.ClusterID, meta.DirectoryID })
 	m.keeper.useMetadataDir(dir, meta.DirectoryID)
 	if m.plan.OldVoters != nil {
@@ -165,9 +173,10 @@ func (m *Member) formatMetadataDir(dir string) (*logfile.MetaProperties, error) 
 	return logfile.ReadMetaProperties(m.o.Disk, dir)
 }
 
-// formatUnusedDirs formats the other entries of log.dirs at the first start of a node that is only a controller. It does not use them,
-// but Apache Kafka refuses a node that has one without meta.properties. If the metadata log is not in log.dirs, that setting may be
-// the default, which other nodes on the machine share.
+// formatUnusedDirs formats the other entries of log.dirs at the first start of a dedicated
+// controller. gregor does not use them, but Apache Kafka would refuse to start with an unformatted
+// entry. Nothing is formatted if the metadata log is outside log.dirs, because log.dirs may then be
+// the default path, which other nodes on the machine share.
 func (m *Member) formatUnusedDirs() {
 	v := m.o.Live.Load()
 	if v.Roles().Broker || m.facts.Disks.withPast() != nil || len(v.Directories()) > len(v.LogDirs()) {
@@ -183,12 +192,15 @@ func (m *Member) formatUnusedDirs() {
 	}
 }
 
-// AwaitMetadata waits until a broker has the current metadata, and compares it with what the directories have seen. When it returns
-// without an error, the broker may open its logs as Plan says. A node that is only a controller does not wait. image returns the
-// metadata that the node has applied.
+// AwaitMetadata waits until a broker has the current metadata, and compares that metadata with the
+// node state. If it returns nil, the broker may open its logs according to Plan. A dedicated
+// controller does not wait. image returns the metadata that the node has applied.
 func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image) error {
 	m.keeper.image = image
-	target := int64(-1) // the first high watermark that a leader told; a busy log would outrun a later one
+	// target is the lowest high watermark that a leader has reported. The node's own copy of the
+	// log proves nothing, because it may be arbitrarily old. The target never rises, because the
+	// node might never catch up with a busy log.
+	target := int64(-1)
 	err := m.decide(ctx, func() {
 		if committed := (*m.journal.Load()).Status().LeaderCommitted; committed < target || target < 0 {
 			target = committed
@@ -207,12 +219,16 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	if m.plan.ForgetHistory {
 		m.history.forget()
 	}
+	// The node state follows the metadata only from here on. A refused start must leave the
+	// evidence in place, so that the next start is refused too.
 	m.keeper.accept(newSituation(m.facts), m.plan)
 	m.facts.Metadata, m.facts.MetadataCopy = nil, nil
 	if !m.facts.Settings.Roles.Broker {
 		m.keeper.start()
 		m.watchFounding()
-		if m.facts.HadLeader && !m.facts.Disks.memory().hasPast() { // a broker does this before it registers
+		// Record at once that this controller has joined a cluster. A broker does so before it
+		// registers.
+		if m.facts.HadLeader && !m.facts.Disks.memory().hasPast() {
 			m.keeper.write()
 		}
 	}
@@ -220,8 +236,9 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	return nil
 }
 
-// readMetadataCopyIfNeeded reads the broker's copy of the metadata if ZooKeeper is older. Only the directory with the newest memory
-// was written to until the last stop.
+// readMetadataCopyIfNeeded reads the broker's copy of the metadata if the metadata in ZooKeeper is
+// stale. It uses only directories with the newest node state, because the others have missed writes
+// before the last stop.
 func (m *Member) readMetadataCopyIfNeeded() {
 	s := newSituation(m.facts)
 	if s.Settings.ZooKeeper == nil || s.MetadataCopy != nil || s.whyOlder() == "" {
@@ -238,7 +255,8 @@ func (m *Member) readMetadataCopyIfNeeded() {
 	}
 }
 
-// watchControllers goes on asking the other controllers in the background, so that an ordinary restart need not wait for them.
+// watchControllers keeps checking the identities of the other controllers in the background, so
+// that an ordinary restart need not wait for their responses.
 func (m *Member) watchControllers() {
 	facts := m.facts
 	m.peers.keepOnly(newSituation(facts).controllers())
@@ -262,15 +280,16 @@ func (m *Member) watchControllers() {
 	})
 }
 
-// LogsOpened says that a broker has opened its log directories. From now on they remember what it sees.
+// LogsOpened must be called after a broker has opened its log directories. It starts to write the
+// node state to them.
 func (m *Member) LogsOpened(dirs *logdirs.Dirs) {
 	m.keeper.logDirs = dirs.Dirs
 	m.keeper.start()
 	m.watchFounding()
 }
 
-// LeaveDirs writes what the directories must remember. The caller must have closed the Member and the metadata log, and must not have
-// unlocked the directories.
+// LeaveDirs writes the final node state. The caller must have closed the Member and the metadata
+// log, and must still hold the locks of the directories.
 func (m *Member) LeaveDirs() {
 	if m.keeper != nil {
 		m.keeper.close()

@@ -14,26 +14,28 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Disks is what the directories of a node hold: those of log.dirs in their order, and then metadata.log.dir if it is another one.
+// Disks describes the directories of a node: the entries of log.dirs in order, followed by
+// metadata.log.dir if it is separate.
 type Disks []Directory
 
-// Directory is what one directory holds. One that does not exist is empty.
+// Directory describes the content of one directory. A directory that does not exist is described as
+// empty.
 type Directory struct {
 	Path        string
-	ForLogs     bool  // it is one of log.dirs, and the node is a broker
+	ForLogs     bool  // the directory is in log.dirs, and the node is a broker
 	ForMetadata bool  // the settings put the metadata log here
-	Err         error // why it cannot be read; the fields below are then empty
+	Err         error // why the directory is unreadable; if set, the fields below are empty
 
-	Meta      *logfile.MetaProperties // nil if there is none
-	Memory    *Memory                 // nil if there is none, or if it is damaged
+	Meta      *logfile.MetaProperties // nil if meta.properties is missing
+	Memory    *Memory                 // nil if the file is missing or damaged
 	MemoryErr error
 
-	Topics      []string // of its partitions, sorted; without those that are deleted or set aside
+	Topics      []string // the sorted topics with a partition here that is not deleted or set aside
 	MetadataLog metalog.Summary
 
-	CleanStop      bool  // it has the marker of a clean shutdown
-	CleanStopEpoch int64 // the broker epoch in that marker; 0 or less if there is none
-	LockedBy       int   // the process that its lock file names; 0 if none
+	CleanStop      bool  // the directory has the clean shutdown marker
+	CleanStopEpoch int64 // the broker epoch in the clean shutdown marker; 0 or less if absent
+	LockedBy       int   // the process id in the lock file, or 0
 }
 
 // SurveyDisks reads the directories of a node. It takes no lock, and creates and changes nothing.
@@ -57,8 +59,9 @@ func SurveyDisks(fsys vfs.FS, v *config.Values) Disks {
 	return disks
 }
 
-// changed returns a log directory whose meta.properties is not the one of the survey, or "". The node may have formatted the metadata
-// directory since, and metadataID is the id that this has now.
+// changed returns a log directory whose meta.properties has changed since the survey, or "". The
+// node itself may have formatted the metadata directory since, so that directory is compared with
+// metadataID instead.
 func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
 	for _, d := range disks {
 		if !d.ForLogs || d.Err != nil {
@@ -78,7 +81,8 @@ func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
 	return ""
 }
 
-// with returns the directory after one more step of the survey. After an error nothing of what was read counts.
+// with applies read to a copy of d, and returns the copy. After an error it discards everything
+// that was read, and sets Err.
 func (d Directory) with(fsys vfs.FS, read func(*Directory, vfs.FS) error) Directory {
 	if d.Err != nil {
 		return d
@@ -112,8 +116,9 @@ func (d *Directory) readMetadataLog(fsys vfs.FS, seen journal.Mark) (err error) 
 	return err
 }
 
-// topicsIn returns the topics that have a partition in a directory. Somebody else's directory may be named like a partition, so at
-// least one of them must have a segment or a topic id, or be empty as after a power failure.
+// topicsIn returns the topics that have a partition in dir. An unrelated directory may be named
+// like a partition. So topicsIn returns nil unless at least one candidate contains a segment or a
+// topic id, or is empty, as it can be after a power failure.
 func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) {
 	isPartition := false
 	for _, e := range entries {
@@ -136,7 +141,7 @@ func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) 
 	return slices.Compact(topics)
 }
 
-// first returns the first directory of which something holds, or nil.
+// first returns the first directory for which holds returns true, or nil.
 func (disks Disks) first(holds func(d *Directory) bool) *Directory {
 	for i := range disks {
 		if holds(&disks[i]) {
@@ -146,7 +151,8 @@ func (disks Disks) first(holds func(d *Directory) bool) *Directory {
 	return nil
 }
 
-// memory returns the newest memory of the directories, or an empty one. The caller must not change it.
+// memory returns the newest node state of the directories, or an empty state if there is none. The
+// caller must not modify it.
 func (disks Disks) memory() *Memory {
 	newest := &Memory{Sequence: -1}
 	for _, d := range disks {

@@ -11,21 +11,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// unauthenticatedConn is a connection to the greeter. Its client may have to log in before it gets an answer.
+// unauthenticatedConn is the login state of a connection to the startup server. On a SASL listener,
+// the client must log in before Hello is answered.
 type unauthenticatedConn struct {
-	rules     *login.Listener // nil: no login
+	rules     *login.Listener // nil if the listener has no SASL
 	mechanism string
 	exchange  sasl.Server
-	user      string // "": not logged in
+	user      string // "" until the client has logged in
 	refused   bool
-	certified string // the principal of its certificate, or ""
+	certified string // the principal of the client's certificate, or ""
 	isDoctor  bool
-	report    func(mechanism, user string, err error) // see greeterLogins.report
+	report    func(mechanism, user string, err error) // records the result of a login
 }
 
 func (c *unauthenticatedConn) mayAsk() bool { return c.rules == nil || c.user != "" }
 
-// principal returns who the client is. It must have logged in, if its listener asks for that.
+// principal returns the client's principal. It is valid only if mayAsk returns true.
 func (c *unauthenticatedConn) principal() string {
 	if c.user != "" {
 		return "User:" + c.user
@@ -33,7 +34,8 @@ func (c *unauthenticatedConn) principal() string {
 	return cmp.Or(c.certified, "User:ANONYMOUS")
 }
 
-// logIn answers SaslHandshake and SaslAuthenticate. It returns nil for other requests, and for all that follow a login that failed.
+// logIn answers SaslHandshake and SaslAuthenticate. It returns nil for other requests, and for
+// every request after a failed login.
 func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Response {
 	if c.rules == nil || c.refused {
 		return nil
@@ -67,7 +69,9 @@ func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Resp
 			return nil
 		}
 		resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
-		reported := c.exchange.Terms().Problem != nil // a token is found invalid one message before the refusal
+		// An invalid token is detected one message before the login is refused. Report it only
+		// once.
+		reported := c.exchange.Terms().Problem != nil
 		answer, user, err := c.exchange.Next(req.SASLAuthBytes)
 		if problem := cmp.Or(c.exchange.Terms().Problem, err); problem != nil && !reported {
 			c.report(c.mechanism, c.exchange.Claimed(), problem)

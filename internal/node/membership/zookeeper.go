@@ -12,9 +12,10 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// JoinZooKeeper connects to ZooKeeper, and waits for it if necessary. It creates nothing there unless the decision allows it. It gets
-// the cluster id from there, and the node id if neither the configuration nor a directory has one. The caller must close the client,
-// also if there is an error beside it.
+// JoinZooKeeper connects to ZooKeeper, and waits for it if necessary. It creates no znode unless
+// Decide allows the start. It obtains the cluster id from ZooKeeper, and also the node id if
+// neither the configuration nor a directory has one. The caller must close a non-nil client, even
+// if there is an error.
 func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, error) {
 	o.BeginAnew = m.BeginAnew()
 	o.Check = func(found zk.Cluster) error {
@@ -31,7 +32,8 @@ func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, e
 	if err != nil {
 		return zoo, fmt.Errorf("cannot get the cluster id from ZooKeeper: %w", err)
 	}
-	if err := o.Check(zk.Cluster{ID: found, HasLog: true}); err != nil { // another broker may have been faster
+	// Decide again, because another broker may have created the cluster first, with a different id.
+	if err := o.Check(zk.Cluster{ID: found, HasLog: true}); err != nil {
 		return zoo, err
 	}
 	v := m.o.Live.Load()

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/network/web"
 )
 
-// consoleAddressKey is the setting that has the console's address.
+// consoleAddressKey returns the name of the setting that contains the console's address.
 func consoleAddressKey(v *config.Values) string {
 	if v.String(consoleKey) != "" {
 		return consoleKey
@@ -57,7 +57,9 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 
 func isInsecure(v *config.Values) bool { return v.String("web.console") == "insecure" }
 
-// openToEverybody warns, and returns the console's check of host names. Its port may have none, because scrapers use any name.
+// openToEverybody warns that the console has no login, and returns a check of the Host header for
+// the console. The port itself may accept any host name, because metrics scrapers use arbitrary
+// names.
 func (h *Listener) openToEverybody(v *config.Values, address *url.URL) func(*http.Request) bool {
 	h.o.Problems.Set(health.DoubtfulSetting, "web.console", "it is insecure, so everybody who reaches "+address.String()+" can use the console without a login")
 	h.o.Logger.Warn("the console has no login: everybody who reaches it can read, change and delete what User:ANONYMOUS can; "+
@@ -69,7 +71,9 @@ func (h *Listener) openToEverybody(v *config.Values, address *url.URL) func(*htt
 	return func(r *http.Request) bool { return web.AllowsHost(hosts, r) }
 }
 
-// consoleMechanisms returns how the console at an address checks passwords at a listener; nil if it has no login.
+// consoleMechanisms returns the SASL mechanisms with which the console checks passwords at listener
+// l, or nil if the console has no login. It returns an error if the console would be unsafe at
+// address.
 func consoleMechanisms(v *config.Values, address *url.URL, l config.Listener) ([]string, error) {
 	key, mode := consoleAddressKey(v), v.String("web.console")
 	local := config.IsLoopback(address.Hostname())

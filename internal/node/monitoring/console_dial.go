@@ -14,15 +14,16 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// consoleListener chooses the listener of which the console is a client.
+// consoleListener chooses the broker listener that the console connects to.
 func (h *Listener) consoleListener(v *config.Values) (config.Listener, error) {
 	name := v.String("web.console.listener.name")
 	l, err := h.advertisedListener(name)
 	if err != nil || name != "" || !isInsecure(v) {
 		return l, err
 	}
-	// Containers advertise published ports to clients, and cannot reach each other there. If both listeners are PLAINTEXT, a visitor is
-	// the same User:ANONYMOUS at the one between brokers.
+	// Prefer the inter-broker listener. In containers, the client listener advertises published
+	// ports, at which the brokers cannot reach each other. If both listeners are PLAINTEXT, a
+	// visitor is User:ANONYMOUS on both, and gains no rights.
 	between, err := h.advertisedListener(h.o.Listeners.Configured.InterBroker)
 	if err == nil && l.Protocol == "PLAINTEXT" && between.Protocol == "PLAINTEXT" {
 		return between, nil
@@ -30,8 +31,8 @@ func (h *Listener) consoleListener(v *config.Values) (config.Listener, error) {
 	return l, nil
 }
 
-// advertisedListener finds an advertised listener by its name. Without a name it is the first for clients: the one between brokers is
-// chosen only if there is no other.
+// advertisedListener returns the advertised listener with the given name. For an empty name it
+// returns the first client listener, or the inter-broker listener if there is no other.
 func (h *Listener) advertisedListener(name string) (config.Listener, error) {
 	var names []string
 	all := slices.DeleteFunc(slices.Clone(h.o.Listeners.Configured.Broker), func(l config.Listener) bool { return h.o.Listeners.Addr(l.Name) == "" })
@@ -47,11 +48,11 @@ func (h *Listener) advertisedListener(name string) (config.Listener, error) {
 	return config.Listener{}, fmt.Errorf("web.console.listener.name=%s is not an advertised listener of this broker; use %s", name, strings.Join(names, " or "))
 }
 
-// consoleDialer connects to the brokers at a listener.
+// consoleDialer returns the dialer with which the console connects to listener l of the brokers.
 func (h *Listener) consoleDialer(v *config.Values, l config.Listener) (peer.Dialer, error) {
 	dial := h.dialOwnSocket(l)
 	if v.HasAuthorizer() && !isInsecure(v) {
-		dial = peer.DialTCP // ACLs may name the address that the console comes from
+		dial = peer.DialTCP // Use the advertised address, because ACLs may depend on the source address.
 	}
 	if !listeners.UsesTLS(l) {
 		return dial, nil
@@ -67,7 +68,8 @@ func (h *Listener) consoleDialer(v *config.Values, l config.Listener) (peer.Dial
 	return listeners.WithTLS(dial, client), nil
 }
 
-// consoleTLS trusts what the listener trusts, but has no key store: with the broker's certificate every visitor would be the broker.
+// consoleTLS returns a TLS client with the listener's trust store, but without its key store. With
+// the broker's certificate, every visitor would have the broker's permissions.
 func (h *Listener) consoleTLS(l config.Listener) (*tls.Client, error) {
 	settings := listeners.TLSSettings(h.o.Live.Load, l)
 	return tls.NewClient(func(key string) (string, bool) {
@@ -78,13 +80,14 @@ func (h *Listener) consoleTLS(l config.Listener) (*tls.Client, error) {
 	})
 }
 
-// dialOwnSocket reaches this broker at the socket of a listener. Its advertised address may be a port that a container publishes,
-// which leads nowhere from inside.
+// dialOwnSocket returns a dialer that reaches the local broker at the bound address of l instead of
+// the advertised address. The advertised address may be a published container port, which is
+// unreachable from inside the container.
 func (h *Listener) dialOwnSocket(l config.Listener) peer.Dialer {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		for _, bound := range h.o.Listeners.Broker() {
 			if bound.Name == l.Name && addr == h.o.Listeners.Addr(l.Name) {
-				return peer.DialTCP(ctx, bound.Socket.Addr().String()) // Go takes an unspecified address for this machine
+				return peer.DialTCP(ctx, bound.Socket.Addr().String()) // Go dials a wildcard address locally.
 			}
 		}
 		return peer.DialTCP(ctx, addr)

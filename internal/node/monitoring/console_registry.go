@@ -45,15 +45,18 @@ func (h *Listener) consoleRegistry(v *config.Values) (*console.Registry, error) 
 	if h.parts.RegistrySocketURL == "" {
 		return nil, nil
 	}
-	// The URL has the address of a socket that this process holds, so neither DNS nor the network can lead elsewhere, and the certificate
-	// has nothing to prove. The console shows none itself: a registry that requires one refuses it, like any other client.
+	// Skipping verification is safe: the URL contains the numeric address of a socket that this
+	// process holds, so neither DNS nor the network can redirect the connection. The console
+	// presents no client certificate, so a registry that requires one refuses the console like any
+	// other client.
 	transport.TLSClientConfig = &cryptotls.Config{InsecureSkipVerify: true}
 	return &console.Registry{Options: client.Options{URLs: []string{h.parts.RegistrySocketURL}, Transport: transport}, Own: true}, nil
 }
 
 const registryDialTimeout = 10 * time.Second
 
-// checkRegistrySettings refuses a protection that would have no effect.
+// checkRegistrySettings validates the console's settings for a schema registry. It refuses security
+// settings that would have no effect.
 func checkRegistrySettings(v *config.Values) error {
 	for name := range v.Extra() {
 		if strings.HasPrefix(name, registryPrefix) {
@@ -79,7 +82,8 @@ func checkRegistrySettings(v *config.Values) error {
 	return nil
 }
 
-// otherRegistry uses only its own settings, and so never the broker's key store.
+// otherRegistry configures the client for an external schema registry. It uses only the
+// web.console.schema.registry.* settings, and never the broker's key store.
 func otherRegistry(v *config.Values, transport *http.Transport) (*console.Registry, error) {
 	trust, err := tls.NewClient(func(key string) (string, bool) {
 		if strings.HasPrefix(key, "ssl.") {
@@ -91,7 +95,7 @@ func otherRegistry(v *config.Values, transport *http.Transport) (*console.Regist
 		return nil, fmt.Errorf("%sssl.*: %w", registryPrefix, err)
 	}
 	transport.DialTLSContext = func(ctx context.Context, _, addr string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, registryDialTimeout) // a dial outlives its request
+		ctx, cancel := context.WithTimeout(ctx, registryDialTimeout) // net/http lets a dial outlive its request.
 		defer cancel()
 		return listeners.WithTLS(peer.DialTCP, trust)(ctx, addr)
 	}

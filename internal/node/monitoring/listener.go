@@ -26,7 +26,7 @@ type Options struct {
 	Listeners *listeners.Set
 	Health    func() error // why the node has failed, or nil
 	Problems  *health.Board
-	Audit     *audit.Log // nil: off
+	Audit     *audit.Log // nil if the audit log is off
 	Logs      *logging.Logs
 	Logger    *slog.Logger
 }
@@ -36,18 +36,21 @@ type Parts struct {
 	NodeID     int32
 	Controller *controller.Controller
 	Probes     controlplane.Probes
-	Broker     *collect.Broker // nil if the node is not a broker; Start sets its Send
+	Broker     *collect.Broker // nil if the node is not a broker; Start fills in Broker.Send
 	Brokers    interbroker.Dialer
-	SetAside   func() (directories int, bytes int64) // counts what is kept on the disks but not served
-	// RegistrySocketURL has the numeric address at which this broker's schema registry listens; "" if it has none.
+	SetAside   func() (directories int, bytes int64) // returns the amount of data that is kept but not served
+	// RegistrySocketURL is the URL of this broker's schema registry with its bound, numeric
+	// address. It is "" if the registry is off.
 	RegistrySocketURL string
-	// InService returns an error unless the active controller has lately confirmed the broker; nil if the node is not a broker.
+	// InService returns an error unless the active controller has recently confirmed that the
+	// broker is unfenced. The field is nil if the node is not a broker.
 	InService func() error
-	// MetadataDisk is as in collect.Parts.
+	// MetadataDisk returns the disk space of a separate metadata directory. See collect.Parts.
 	MetadataDisk func() (collect.Disk, bool)
 }
 
-// Listener is the HTTP listener of a node. Without web.listener and web.console.listener it only answers Ready.
+// Listener is the HTTP listener of a node. Without web.listener and web.console.listener it opens
+// no port, but its Ready method still works.
 type Listener struct {
 	o   Options
 	web *web.Server // nil without web.listener
@@ -56,11 +59,11 @@ type Listener struct {
 	consoleWeb *web.Server // nil without web.console.listener
 	consoleURL string
 
-	running   atomic.Bool // the fields below can be used for requests
+	running   atomic.Bool // true while requests may use the fields below
 	parts     Parts
 	collector *collect.Collector
-	links     *interbroker.Links // for the metrics of other brokers
-	caughtUp  atomic.Bool        // see Ready
+	links     *interbroker.Links // used to ask other brokers for end offsets
+	caughtUp  atomic.Bool        // true once the replicas have caught up after the start
 }
 
 // New returns a Listener that is not open yet.
@@ -94,12 +97,13 @@ func (h *Listener) Open(ctx context.Context) (err error) {
 	return err
 }
 
-// servers returns the ports that are open.
+// servers returns the HTTP servers that are open.
 func (h *Listener) servers() []*web.Server {
 	return slices.DeleteFunc([]*web.Server{h.web, h.consoleWeb}, func(s *web.Server) bool { return s == nil })
 }
 
-// Start adds what needs a running node.
+// Start enables the endpoints that need a running node: readiness, the full metrics, and the
+// console.
 func (h *Listener) Start(ctx context.Context, parts Parts) error {
 	h.parts = parts
 	if len(h.servers()) == 0 {
@@ -130,7 +134,7 @@ func (h *Listener) Start(ctx context.Context, parts Parts) error {
 // URL returns the address of web.listener, or "".
 func (h *Listener) URL() string { return h.url }
 
-// Drain makes the node not ready, and returns when no request uses its parts any more.
+// Drain makes the readiness check fail, and waits until no HTTP request uses the node's parts.
 func (h *Listener) Drain() {
 	h.running.Store(false)
 	for _, server := range h.servers() {

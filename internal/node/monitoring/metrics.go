@@ -8,7 +8,7 @@ import (
 	"gregor/internal/node/monitoring/collect"
 )
 
-// openMetrics tells the collector where the parts of this node are.
+// openMetrics creates the metrics collector, and subscribes it to the metadata.
 func (h *Listener) openMetrics(ctx context.Context) error {
 	if h.isBroker() {
 		h.links = h.parts.Brokers.Links("metrics", h.o.Logs.Part("broker"))
@@ -31,7 +31,8 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 }
 
 func (h *Listener) scrape(ctx context.Context, page *metrics.Page) {
-	collect.Problems(page, h.o.Problems) // first, because it renews what Parts.SetAside returns
+	// Collect the problems first, because that refreshes the result of Parts.SetAside.
+	collect.Problems(page, h.o.Problems)
 	collect.Certificates(page, h.o.Listeners.Security.Certificates.Certificates())
 	if h.running.Load() {
 		h.collector.Collect(ctx, page)

@@ -14,7 +14,8 @@ const (
 	consoleKey  = "web.console.listener"
 )
 
-// openPort opens the address in one of those settings, and serves it with these options. It also returns the address that it has got.
+// openPort starts an HTTP server at the address in the setting key. It returns the server and its
+// actual URL.
 func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (server *web.Server, address string, err error) {
 	port, err := h.o.Listeners.PrepareHTTP(key, config.WebListener)
 	if err != nil {

@@ -8,11 +8,15 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Ready returns why this node should get no traffic. After a start that includes replicas that have not caught up, so a rolling
-// restart waits for them. A replica that falls behind later does not take the node from its clients. Nor does an identity
-// provider that fails later, or a change at run time to one without keys, which would reach all nodes at once.
+// Ready returns an error if this node should receive no traffic.
 //
-// With restart it also returns why no node of the cluster should be stopped now.
+// After a start, the node is not ready until its replicas have caught up and it has the keys of its
+// identity providers, so a rolling restart waits for both. Neither is checked again later. A
+// replica that falls behind is no reason to take the node from its clients, and a failed or changed
+// identity provider would affect all nodes at once.
+//
+// If restart is set, Ready also returns an error if it is unsafe to stop any node of the cluster
+// now.
 func (h *Listener) Ready(restart bool) error {
 	if !h.running.Load() {
 		return errors.New("the node is starting or stopping")
@@ -28,7 +32,8 @@ func (h *Listener) Ready(restart bool) error {
 	case (restart || !h.isBroker()) && h.parts.Controller.Status().Stall != nil:
 		return errors.New("the disk of the metadata log is full, or does not answer")
 	}
-	if h.isBroker() { // the metadata of this node may stand still
+	// The image may be stale, so also check the responses to the broker's heartbeats.
+	if h.isBroker() {
 		if err := h.parts.InService(); err != nil {
 			return err
 		}
@@ -57,7 +62,8 @@ func (h *Listener) Ready(restart bool) error {
 	return err
 }
 
-// firstBehind names a replica that counts and is not in sync. Those that a reassignment adds never count.
+// firstBehind returns an error that names the first out-of-sync replica for which counts returns
+// true. It ignores replicas that a reassignment is adding.
 func firstBehind(image *metadata.Image, counts func(p *metadata.Partition, broker int32) bool) error {
 	for t := range image.Topics() {
 		for index, p := range t.Partitions {

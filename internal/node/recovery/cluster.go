@@ -8,10 +8,11 @@ import (
 	"gregor/internal/node/recovery/rebuild"
 )
 
-// chooseCluster finds the cluster that is recovered, and drops the sources of other clusters.
+// chooseCluster determines the cluster to recover, and drops the sources of other clusters.
 //
-// A node that starts with an empty disk may begin a new cluster, so sources of two clusters are common. The one to recover is the
-// one that has topics. If several have, nothing may be mixed or replaced, and the operator must choose.
+// A node that starts with an empty disk may create a new cluster, so sources of two clusters are
+// common. chooseCluster picks the cluster that has topics. If several clusters have topics, any
+// choice would lose data, so it returns an error and the operator must choose.
 func (r *recovery) chooseCluster() error {
 	var withTopics, others []claim
 	for _, d := range r.Directories {
@@ -57,7 +58,7 @@ func errOtherKind(d *rebuild.Directory) error {
 	return fmt.Errorf("%s belongs to a node that uses controllers, but the properties file has zookeeper.connect; correct the file, or leave the directory out", d.Path)
 }
 
-// claim is the cluster that a source names; "" if it names none.
+// claim is the cluster id that a source records. The id is "" if the source records none.
 type claim struct{ source, clusterID string }
 
 func agree(claims []claim) (string, error) {

@@ -1,20 +1,21 @@
-// Package recovery does what no node may decide by itself: `gregor recover`. Each Prepare function only reads, and returns a Plan
-// that says what it has found, what it would do and what would be lost. Only Plan.Execute changes anything.
+// Package recovery implements `gregor recover`: the repairs that may lose data, and that a node
+// therefore never makes by itself.
 //
-// All files are reached through a vfs.FS and all nodes through a dialer, so a simulation can call it. Package rebuild decides what
-// the metadata becomes. See docs/recovery.md and docs/decisions/0027-recovery.md.
+// [Prepare] rebuilds lost metadata, or accepts an older copy of a broker's directory.
+// [PrepareElections] gives leaders to partitions whose in-sync replicas are gone. [PrepareRemoval]
+// deletes data that was set aside, which means kept on disk but not served. Each of these functions
+// only reads, and returns a [Plan] that lists the findings, the steps, and what would be lost. Only
+// [Plan.Execute] changes anything.
 //
-//	plan.go       a plan, and how it is printed
-//	prepare.go    the options, and which recovery a node needs
-//	sources.go    reading log directories, metadata logs and snapshots
-//	export.go     all of that in one file, for another machine
-//	shared.go     the readers that gregor migrate to-controllers uses too
-//	cluster.go    which cluster the sources belong to
-//	peers.go      nodes that still run
-//	quorum.go     new metadata on a controller
-//	zookeeper.go  new metadata in ZooKeeper
-//	oldercopy.go  accepting an older copy of a broker's directory
-//	elections.go  leaders for partitions whose replicas are gone; elections_store.go: what the remote store has of them;
-//	              elections_trash.go: the transactions that an election aborts
-//	setaside.go   removing what was set aside
+// A source is a log directory, a metadata log, a broker's snapshot of the metadata, or an export,
+// which packs these into one file for another machine. Package rebuild computes the new metadata
+// from the sources. Replacing the metadata follows these rules:
+//
+//   - Sources of different clusters are never mixed.
+//   - The recovery is refused while a reachable node runs that may have newer metadata.
+//   - The old metadata is set aside before it is replaced.
+//   - The replacement is one atomic step, so an interrupted recovery can be repeated.
+//
+// All files are accessed through a vfs.FS and all nodes through a dialer, so a simulation can run a
+// recovery. See docs/recovery.md and docs/decisions/0027-recovery.md.
 package recovery

@@ -36,12 +36,12 @@ func AskOver(dial peer.Dialer) Ask {
 	}
 }
 
-// ElectionOptions say which partitions get a leader, and how the cluster is reached.
+// ElectionOptions select the partitions that get a leader, and describe how to reach the cluster.
 type ElectionOptions struct {
-	Bootstrap []string // addresses of brokers; the first that answers counts
+	Bootstrap []string // broker addresses; the first broker that responds is used
 	Ask       Ask
-	Topic     string // "": all
-	Partition *int32 // nil: all
+	Topic     string // "" selects all topics
+	Partition *int32 // nil selects all partitions
 }
 
 // logState is what is known of a replica's log.
@@ -49,20 +49,20 @@ type logState int
 
 const (
 	brokerDown    logState = iota
-	logUnreadable          // its directory is offline
-	logLost                // its disk or its directory is gone
-	logUnknown             // its broker runs, but is of a version that does not tell
+	logUnreadable          // the log directory is offline
+	logLost                // the disk or the log directory is gone
+	logUnknown             // the broker runs a version that does not report its logs
 	logPresent
 )
 
 type replica struct {
 	broker int32
 	state  logState
-	epoch  int32 // of its last record; -1 if it has none
+	epoch  int32 // the leader epoch of the last record, or -1 if the log is empty
 	end    int64
-	store  storeCopy // as its broker knows it
+	store  storeCopy // the end of the remote segments, according to this replica's broker
 
-	uncommitted int64 // so many offsets before end are above its high watermark
+	uncommitted int64 // the number of offsets between the high watermark and end
 	cleanSince  int32 // all elections after this leader epoch were clean
 }
 
@@ -91,7 +91,8 @@ type leaderless struct {
 
 func (p *leaderless) String() string { return fmt.Sprintf("%s-%d", p.topic, p.id) }
 
-// winner returns the replica that the controller elects in an unclean election, or nil; see electLive there.
+// winner predicts which replica the controller chooses in an unclean election, or returns nil. It
+// mirrors electLive in package controller.
 func (p *leaderless) winner() *replica {
 	var best *replica
 	for i, r := range p.replicas {
@@ -119,8 +120,9 @@ func (p *leaderless) first(state logState) *replica {
 	return nil
 }
 
-// PrepareElections plans an unclean election for each partition that has no leader. Like Prepare it changes nothing, and always
-// returns a plan. Error: ErrNotNeeded if all have one.
+// PrepareElections plans an unclean election for each partition that has no leader. Like Prepare it
+// changes nothing, and always returns a plan. The error wraps ErrNotNeeded if all selected
+// partitions have a leader.
 func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 	plan := &Plan{}
 	via, cluster, err := o.metadata(ctx)
@@ -200,7 +202,8 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 	return partitions, nil
 }
 
-// askForLogs asks a running broker where its replicas of the partitions end, and their copies in the remote store.
+// askForLogs asks a running broker for the end offsets of its replicas of the partitions, both
+// locally and in the remote store.
 func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
 	err := o.listOffsets(ctx, b, partitions, request.Latest, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
 		switch answer.ErrorCode {
@@ -226,11 +229,12 @@ func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponse
 	return o.askForCopies(ctx, b, partitions)
 }
 
-// listOffsets asks a broker about those of the partitions of which it has replicas, and calls take with each answer.
+// listOffsets sends ListOffsets to a broker for the partitions that it has a replica of, and calls
+// take with each result.
 func (o ElectionOptions) listOffsets(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless, timestamp int64,
 	take func(*leaderless, *replica, kmsg.ListOffsetsResponseTopicPartition),
 ) error {
-	const debuggingReplica = -2 // such a client may ask a replica that does not lead
+	const debuggingReplica = -2 // With this replica id, non-leaders respond too.
 	asked := map[ident.TopicPartition]*leaderless{}
 	for _, p := range partitions {
 		if p.replicaOn(b.NodeID) != nil {
@@ -304,8 +308,9 @@ func describeElection(plan *Plan, p *leaderless) bool {
 	return true
 }
 
-// describeDivergence adds the loss of the records that absent replicas may have in the place of the winner's. Even its committed records
-// are the same on all replicas only if no unclean election came after them.
+// describeDivergence warns that unavailable replicas may have different records at offsets that the
+// winner w has too. That can affect w's uncommitted records, and also its committed records if an
+// unclean election may have followed them.
 func describeDivergence(plan *Plan, p *leaderless, w *replica) {
 	if w.end > 0 && max(w.epoch, 0) < w.cleanSince {
 		add(&plan.Losses, "%s: any records that were written after the last one of broker %d, even below offset %d. "+

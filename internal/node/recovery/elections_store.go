@@ -19,18 +19,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The remote store counts as a replica. The elected broker compares its log with it, so this file only says what to expect.
+// After an unclean election, the new leader compares its log with the remote store, and continues
+// after the remote records if they are newer. This file only predicts and reports the result.
 
 // storeState is what the brokers know of a partition's remote segments.
 type storeState int
 
 const (
-	noStore      storeState = iota // or the brokers are of a version that does not use it
+	noStore      storeState = iota // the topic is not tiered, or the broker's version does not compare
 	storeUnknown                   // __remote_log_metadata is not available
 	storeKnown
 )
 
-// storeCopy is the newest record in the store.
+// storeCopy describes where the remote segments of a partition end.
 type storeCopy struct {
 	state storeState
 	epoch int32
@@ -45,7 +46,7 @@ const (
 	shownPartitions = 10
 )
 
-// askForCopies asks a running broker what the store has of its replicas.
+// askForCopies asks a running broker where the remote segments of its replicas end.
 func (o ElectionOptions) askForCopies(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
 	return o.listOffsets(ctx, b, partitions, request.LatestTiered, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
 		switch answer.ErrorCode {
@@ -57,7 +58,7 @@ func (o ElectionOptions) askForCopies(ctx context.Context, b kmsg.MetadataRespon
 	})
 }
 
-// store returns what the winner of the election knows of the store.
+// store returns the end of the remote segments, according to the broker that will win the election.
 func (p *leaderless) store() storeCopy {
 	if w := p.winner(); w != nil {
 		return w.store
@@ -79,7 +80,8 @@ func (r *replica) isBehindStore() bool {
 	return r.store.end > 0 && (r.end == 0 || replica{epoch: r.store.epoch, end: r.store.end}.hasMoreThan(*r))
 }
 
-// describeContinuation adds the step and the loss of a partition whose store may have more than its winner, and reports whether it has.
+// describeContinuation adds a step and a loss to the plan if the remote store may have newer
+// records than the winner w. It reports whether it has added them.
 func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string) bool {
 	s := w.store
 	switch {
@@ -97,7 +99,8 @@ func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string)
 	return true
 }
 
-// warnOfCutTransactions cannot name them, because only the elected broker reads the last segment.
+// warnOfCutTransactions warns that transactions may be cut off where the remote records end. It
+// cannot list them, because only the elected broker reads the last segment.
 func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.store().state == storeUnknown || p.winner().isBehindStore() }) {
 		add(&plan.Losses, "The end of each transaction that is open where the remote records end. A committed one stays committed, so consumers "+
@@ -105,7 +108,8 @@ func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 	}
 }
 
-// adviseOnCatalog adds the next step after a loss in __remote_log_metadata, which also proves who owns the store.
+// adviseOnCatalog advises the operator to claim the remote store again if __remote_log_metadata may
+// lose records. That topic also proves which cluster owns the store.
 func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
 	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.topic == ident.RemoteLogTopic }) {
 		add(&plan.Next, "%s may have lost records. If the brokers report remote_cluster_behind, they copy nothing until you claim the store again. Begin with %s",
@@ -113,8 +117,9 @@ func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
 	}
 }
 
-// awaitContinuations says where the partitions with a store go on, or that they still wait for it. It fails if one of them has less
-// than the plan has promised.
+// awaitContinuations waits for the new leaders of tiered partitions, and prints the offset at which
+// each partition continues, or that it still waits for the remote store. It returns an error if a
+// partition has fewer records than the plan has promised.
 func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.MetadataResponseBroker, elected []*leaderless, w io.Writer) error {
 	var short []string
 	waiting := slices.DeleteFunc(slices.Clone(elected), func(p *leaderless) bool { return p.store().state == noStore })
@@ -123,7 +128,8 @@ func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.
 	for len(waiting) > 0 && clock.Sleep(ctx, storePoll) {
 		for _, b := range brokers {
 			serves := map[*leaderless]bool{}
-			// Only a leader that serves tells its start. A broker that does not answer is asked again.
+			// Only a leader that serves returns its start offset. After an error, the next round
+			// asks the broker again.
 			_ = o.listOffsets(ctx, b, waiting, request.Earliest, func(p *leaderless, _ *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
 				serves[p] = answer.ErrorCode == 0
 				if serves[p] && !reportContinuation(w, p, answer) {
@@ -144,7 +150,8 @@ func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.
 	return nil
 }
 
-// reportContinuation prints what a leader has answered to the question for its start, and reports whether that is as planned.
+// reportContinuation prints where a new leader continues, according to its ListOffsets response,
+// and reports whether that matches the plan.
 func reportContinuation(w io.Writer, p *leaderless, answer kmsg.ListOffsetsResponseTopicPartition) (isAsPlanned bool) {
 	var c log.Continuation
 	text, _ := tagged.Value(&answer.UnknownTags, log.ContinuationTag)

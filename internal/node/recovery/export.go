@@ -17,13 +17,15 @@ import (
 	"gregor/internal/node/recovery/rebuild"
 )
 
-// exportHead begins an export. The number is raised if older versions must not read the file.
+// exportHead is the first line of an export. Raise its number if older releases must not read the
+// file.
 const (
 	exportName = "gregor recover export "
 	exportHead = exportName + "1\n"
 )
 
-// maxExportedMarks keeps an export small. Older batches only tell histories apart that parted long ago.
+// maxExportedMarks limits how many batches an export lists for each log. Older batches would only
+// distinguish logs that diverged long ago.
 const maxExportedMarks = 100_000
 
 // maxExportBytes is enough for millions of partitions.
@@ -45,8 +47,9 @@ type exportedCopy struct {
 	Records [][]byte     `json:"records"`
 }
 
-// Export returns what Prepare would read from the directories of a stopped node: its copies of the metadata, its memory and the list
-// of its partitions, without their records. The metadata has the credentials of the users.
+// Export encodes everything that Prepare would read from the directories of a stopped node: its
+// copies of the metadata, its node state, and the list of its partitions, without their records.
+// The result is confidential, because the metadata contains the users' credentials.
 func Export(o Options) ([]byte, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
@@ -69,12 +72,14 @@ func Export(o Options) ([]byte, error) {
 	return slices.Concat([]byte(exportHead), text, checksumOf(text)), err
 }
 
-// checksumOf returns the last line of an export. Without it a changed byte could give a partition another id, or an ACL another user.
+// checksumOf returns the last line of an export, which is the checksum of text. Without a checksum,
+// a changed byte could give a partition another id, or an ACL another user.
 func checksumOf(text []byte) []byte {
 	return fmt.Appendf(nil, "\n%08x\n", crc32.ChecksumIEEE(text))
 }
 
-// ExportTo writes the result of Export to a new file that only its owner may read, and says what it has.
+// ExportTo writes the result of Export to a new file that only its owner may read, and prints a
+// summary to w.
 func ExportTo(o Options, path string, w io.Writer) error {
 	data, err := Export(o)
 	if err != nil {
@@ -113,7 +118,7 @@ func (s *sources) readFile(path string) error {
 	}
 	defer f.Close()
 	head := make([]byte, len(exportName))
-	_, _ = f.ReadAt(head, 0) // a shorter file is no export
+	_, _ = f.ReadAt(head, 0) // A short read fails the comparison below.
 	if string(head) != exportName {
 		if snapshot, err := metalog.ReadSnapshotFile(s.fs, path); err != nil || snapshot.LastOffset < 0 || isInMetadataLog(path) {
 			return fmt.Errorf("--from %s: this is neither a file of --export nor a gregor-metadata.checkpoint; for a metadata log, name its directory", path)
@@ -131,7 +136,8 @@ func (s *sources) readFile(path string) error {
 	return s.readExport(path, data)
 }
 
-// isInMetadataLog reports whether a file is named like the snapshots of a log, whose headers do not have their offsets.
+// isInMetadataLog reports whether a file is named like a snapshot in a metadata log. Such a file
+// cannot be used alone, because its header lacks the offset.
 func isInMetadataLog(path string) bool {
 	var end, epoch int64
 	n, _ := fmt.Sscanf(filepath.Base(path), "%020d-%010d.checkpoint", &end, &epoch)
@@ -180,7 +186,9 @@ func (s *sources) readExport(path string, data []byte) error {
 		c.Path += " in " + path
 		s.Copies = append(s.Copies, c.Copy)
 	}
-	for name, t := range e.Internal { // a controller's file often lacks the settings of the brokers
+	// Adopt the exporting node's settings for internal topics, because a controller's properties
+	// often lack them.
+	for name, t := range e.Internal {
 		if t.Partitions > rebuild.MaxMissingPartitions {
 			return damaged("an internal topic has too many partitions")
 		}

@@ -17,8 +17,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// prepareOlderCopy plans to accept directories that were replaced by an older copy of themselves, and reports whether there are any.
-// current is the metadata in ZooKeeper, or the node's own log, which the start that was refused has brought up to date.
+// prepareOlderCopy plans to accept directories that were replaced by an older copy of themselves,
+// and reports whether it has made a plan. current is the metadata in ZooKeeper, or the node's own
+// metadata log, which the refused start has brought up to date.
 func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	if current == nil || len(r.From) > 0 || !r.Config.Roles().Broker || !current.Covers(r.own) {
 		return false
@@ -35,7 +36,8 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 		only = append(only, losses...)
 		tiered = append(tiered, logs...)
 	}
-	if len(only) == 0 { // the broker starts without the operator's decision
+	// If all partitions have other replicas, the broker starts without the operator's consent.
+	if len(only) == 0 {
 		return false
 	}
 	add(&r.plan.Steps, "Let the next start of broker %d serve this copy. Replicas that other brokers have too are filled from there.", r.nodeID)
@@ -45,8 +47,12 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	add(&r.plan.Next, "Start this node: %s", r.startCommand())
 	r.plan.execute = func(context.Context, io.Writer) error {
 		return r.locked("", func() error {
+			// Mark the tiered logs before the copy is accepted. After a crash in between, the
+			// broker still refuses to start, so it never serves a log without comparing it with the
+			// remote store.
 			for _, dir := range tiered {
-				// A log that was being moved or deleted has another name, and is not served.
+				// The directory is missing if the log was being moved or deleted. Such a log is not
+				// served.
 				if err := log.MarkOlderCopy(r.FS, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return err
 				}
@@ -57,8 +63,8 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	return true
 }
 
-// onlyReplicas says for each partition that has no replica outside a directory what is left of it. It also returns the paths of the
-// tiered logs among them.
+// onlyReplicas describes the loss for each partition whose only replica is in d. It also returns
+// the paths of the tiered logs among these partitions.
 func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (losses, tiered []string) {
 	for t := range current.Image.Topics() {
 		hasTopic := slices.ContainsFunc(d.Replicas, func(l rebuild.Replica) bool { return l.Topic == t.Name })

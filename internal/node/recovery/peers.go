@@ -29,14 +29,14 @@ const (
 // errUnreachable wraps the errors of connections that were not opened at all.
 var errUnreachable = errors.New("cannot connect")
 
-// question is a node to ask, and its answer.
+// question is a node that the recovery contacts, together with the node's response.
 type question struct {
-	id   int32 // noNodeID if it is not known
+	id   int32 // the node id, or noNodeID if it is unknown
 	addr string
 	dial peer.Dialer
 
 	who    peer.Identity
-	leader int32 // of the quorum, as far as the node tells; noNodeID otherwise
+	leader int32 // the quorum leader according to the node, or noNodeID
 	err    error
 }
 
@@ -47,10 +47,13 @@ func (q *question) String() string {
 	return fmt.Sprintf("node %d at %s", q.id, q.addr)
 }
 
-// checkPeers refuses the recovery if a controller runs that has a metadata log, or a broker that has seen more than the best copy.
+// checkPeers refuses the recovery if a running controller has a metadata log, or a running broker
+// has seen newer metadata than best.
 //
-// Such a controller may lead, or have a longer log than the sources, or be elected with the votes of others that come back. Which of
-// these holds cannot be known while it runs. Once it is stopped, its directory is one more source.
+// Such a controller may be the leader, have a longer log than the sources, or be elected when other
+// voters return. The recovery would then lose committed changes, or create a second leader. None of
+// this can be ruled out while the controller runs. Once it is stopped, its directory can be added
+// as a source.
 func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best *metadata.Image) error {
 	set, err := r.listeners()
 	if err != nil {
@@ -90,8 +93,9 @@ func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best
 	return nil
 }
 
-// checkBrokers refuses a recovery of ZooKeeper while a broker runs that is not registered there. Either it uses another ZooKeeper or
-// another path, which has the true metadata, or it still serves by the metadata that was lost.
+// checkBrokers refuses a recovery of ZooKeeper while a broker of the cluster runs without being
+// registered there. Either that broker uses another ZooKeeper or path, which has the real metadata,
+// or it still serves clients according to the lost metadata.
 func (r *recovery) checkBrokers(ctx context.Context, best *metadata.Image) error {
 	set, err := r.listeners()
 	if err != nil {
@@ -110,7 +114,7 @@ func (r *recovery) checkBrokers(ctx context.Context, best *metadata.Image) error
 	return nil
 }
 
-// listeners returns how this node calls others. It opens none.
+// listeners returns the node's listener configuration, for its dialers. It opens no port.
 func (r *recovery) listeners() (*listeners.Set, error) {
 	return listeners.New(listeners.Options{Live: config.NewLive(r.Config), Disk: r.FS, Dial: r.dialMarked, Logger: slog.New(slog.DiscardHandler)})
 }
@@ -143,8 +147,9 @@ func (r *recovery) judgeController(q *question) error {
 	return nil
 }
 
-// isSilence reports whether an error shows no node at an address. A proxy in front of a stopped node accepts and closes. What
-// accepts and then says nothing may be a leader that is paused or overloaded.
+// isSilence reports whether err shows that no node runs at an address. That includes a closed
+// connection, because a proxy in front of a stopped node accepts and closes. It excludes a timeout
+// after connecting, which may come from a paused or overloaded leader.
 func isSilence(err error) bool {
 	for _, silence := range []error{errUnreachable, peer.ErrPeerClosed, io.EOF} {
 		if errors.Is(err, silence) {
@@ -204,7 +209,7 @@ func (q *question) ask(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
-	if c.IsApacheController() { // it does not know Hello
+	if c.IsApacheController() { // Apache Kafka does not support Hello.
 		cluster, err := request.DescribeCluster(ctx, request.Func(c.Do), request.ClusterOptions{Controllers: true}, request.CodeOnly)
 		if cluster != nil {
 			q.who, q.leader = peer.Identity{ClusterID: cluster.ClusterID, HasLog: true}, cluster.ControllerID

@@ -27,7 +27,8 @@ type Plan struct {
 	execute func(ctx context.Context, w io.Writer) error
 }
 
-// Print writes what was found, what Execute does, and what is lost by it. The plan of a refusal has only the first.
+// Print writes the findings, the steps and the losses. For a refused recovery it writes only the
+// findings.
 func (p *Plan) Print(w io.Writer) {
 	printSection(w, "Found", p.Found)
 	if p.execute == nil {
@@ -40,7 +41,7 @@ func (p *Plan) Print(w io.Writer) {
 	printSection(w, "What would be lost", p.Losses)
 }
 
-// Execute does what the plan says, and writes what the operator has to do next.
+// Execute carries out the plan, and prints the operator's next steps.
 func (p *Plan) Execute(ctx context.Context, w io.Writer) error {
 	if p.execute == nil {
 		return errors.New("this recovery was refused")
@@ -67,7 +68,8 @@ func printSection(w io.Writer, title string, items []string) {
 	fmt.Fprintln(w)
 }
 
-// printable escapes what is no text. Clients choose the names of users and groups, and must not write to the operator's terminal.
+// printable escapes unprintable characters. Clients choose the names of users and groups, and must
+// not be able to send control sequences to the operator's terminal.
 func printable(text string) string {
 	var b strings.Builder
 	for _, r := range text {
@@ -80,7 +82,7 @@ func printable(text string) string {
 	return b.String()
 }
 
-// printableError is an error that may quote a source.
+// printableError escapes the text of an error, which may contain names from a source.
 type printableError struct{ error }
 
 func (e printableError) Error() string { return printable(e.error.Error()) }

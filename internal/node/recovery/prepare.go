@@ -26,21 +26,23 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Options say on which node a recovery runs, and from what.
+// Options specify the node on which a recovery runs, and its sources.
 type Options struct {
 	Config       *config.Values
-	ConfigFile   string // for the commands in the output; "": FILE
-	HasOverrides bool   // Config has settings that are not in that file
-	// From are log directories of other nodes, metadata logs, snapshot files of brokers on ZooKeeper, and results of Export.
-	From           []string
-	Prefer         string // see rebuild.Settings
+	ConfigFile   string // the path to show in suggested commands; the default is "FILE"
+	HasOverrides bool   // Config contains settings that are not in ConfigFile
+	// From lists additional sources: log directories of other nodes, metadata logs, snapshot files
+	// of brokers on ZooKeeper, and results of Export.
+	From []string
+	// Prefer and the following flags are passed on to [rebuild.Settings].
+	Prefer         string
 	WithStrays     bool
 	StopRetention  bool
 	StopCompaction bool
 
-	FS   vfs.FS           // nil: that of the operating system
-	Dial peer.Dialer      // without TLS and login; nil: TCP
-	Now  func() time.Time // nil: time.Now
+	FS   vfs.FS           // the default is the operating system's file system
+	Dial peer.Dialer      // connects without TLS and SASL; the default is plain TCP
+	Now  func() time.Time // the default is time.Now
 }
 
 func (o *Options) setDefaults() (err error) {
@@ -58,7 +60,8 @@ func (o *Options) setDefaults() (err error) {
 	return err
 }
 
-// startCommand returns the command that starts the node with the settings that the recovery has used. Their values may be secret.
+// startCommand returns the command that starts the node with the settings that the recovery has
+// used. It does not repeat the overrides, because their values may be secret.
 func (o *Options) startCommand() string {
 	command := "gregor server-start " + o.ConfigFile
 	if o.HasOverrides {
@@ -73,12 +76,15 @@ type recovery struct {
 	*sources
 	plan      *Plan
 	clusterID string
-	foreign   []*rebuild.Directory // own directories of a cluster that this node began when its disk was empty
-	unchanged string               // see fingerprint
+	// foreign lists this node's directories that belong to another cluster, which the node created
+	// by mistake when its disk was empty.
+	foreign   []*rebuild.Directory
+	unchanged string // the result of fingerprint before the directories were read
 }
 
-// Prepare plans the recovery of a stopped node, and changes nothing. It always returns a plan. With an error, that has only what was
-// found so far. Errors: ErrNotNeeded, ErrRunning, and others that say why the sources cannot be used.
+// Prepare plans the recovery of a stopped node, and changes nothing. It always returns a plan,
+// which after an error contains only the findings so far. The error wraps ErrNotNeeded or
+// ErrRunning, or explains why the sources cannot be used.
 func Prepare(ctx context.Context, o Options) (*Plan, error) {
 	r := &recovery{Options: o, plan: &Plan{}}
 	err := r.prepare(ctx)
@@ -95,6 +101,8 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 	if err := r.setDefaults(); err != nil {
 		return err
 	}
+	// Take the fingerprint before reading, so that locked also detects a node that ran during the
+	// read.
 	r.unchanged = r.fingerprint()
 	if r.sources, err = readOwn(r.FS, r.Config); err != nil {
 		return err
@@ -118,7 +126,7 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 	return r.prepareQuorum(ctx)
 }
 
-// rebuild decides what the metadata becomes.
+// rebuild computes the new metadata from the sources, and adds its description to the plan.
 func (r *recovery) rebuild(first []metadata.Versioned) (*rebuild.Result, error) {
 	result, err := rebuild.Metadata(r.Evidence, rebuild.Settings{
 		ClusterID: r.clusterID, NodeID: r.nodeID, NowMs: r.Now().UnixMilli(), First: first, Internal: r.internal,
@@ -129,7 +137,8 @@ func (r *recovery) rebuild(first []metadata.Versioned) (*rebuild.Result, error) 
 		return nil, err
 	}
 	r.plan.Found, r.plan.Steps, r.plan.Losses = result.Found, result.Changes, result.Losses
-	// A controller has no partitions, so finding none says nothing before a broker's directory has been looked at.
+	// A dedicated controller has no partitions. So an empty result is credible only if the sources
+	// include a broker's directory.
 	hasSeenBroker := r.Config.Roles().Broker || len(r.Directories)+len(r.Empty) > len(r.own)
 	if result.Chosen == nil && result.Image.NumTopics() == 0 && !hasSeenBroker {
 		return nil, errNoSource
@@ -141,8 +150,9 @@ var errNoSource = errors.New("no metadata and no partition was found. Mount this
 
 const exportAdvice = "On another machine, `gregor recover --config FILE --export OUT` writes a file for --from"
 
-// notNeeded is the refusal if the sources know no more than the metadata that would be replaced. A recovery would make brokers
-// accept that metadata, also those that rightly wait for a newer one.
+// notNeeded returns the error for a recovery whose sources add nothing to the existing metadata.
+// Such a recovery would be harmful: by raising the offsets, it would make brokers accept stale
+// metadata that they rightly refuse now.
 func notNeeded(where string, result *rebuild.Result) error {
 	unseen := ""
 	if len(result.Unseen) > 0 {
@@ -164,15 +174,15 @@ func asidePath(dir string) string {
 
 const asideReason = "gregor recover has replaced this metadata"
 
-// addLastSteps adds what the operator does when the nodes run again.
+// addLastSteps adds the operator's tasks for the time when the nodes run again.
 func (r *recovery) addLastSteps() {
 	add(&r.plan.Next, "A partition waits until all its brokers have started. If one never will, or a disk is gone for good, run: gregor recover --bootstrap-server HOST:PORT")
 	add(&r.plan.Next, "Check topics, settings, ACLs, users and quotas, and restore what is listed as lost.")
 	add(&r.plan.Next, "When all is well, remove on each node what was set aside: %s", logfile.RemoveSetAsideCommand)
 }
 
-// locked calls change while this process holds the locks of the node's directories. It refuses if a node has used them since
-// they were read. Directories that do not exist stay so, except for create.
+// locked calls change while this process holds the locks of the node's directories. It creates the
+// directory create, unless that is "", and skips other directories that have no lock file.
 func (r *recovery) locked(create string, change func() error) error {
 	if create != "" {
 		if err := makeDir(r.FS, create); err != nil {
@@ -182,7 +192,7 @@ func (r *recovery) locked(create string, change func() error) error {
 	var locks []io.Closer
 	defer func() {
 		for _, lock := range locks {
-			_ = lock.Close() // nothing that counts was written to it
+			_ = lock.Close() // The lock file contains no data that could be lost.
 		}
 	}()
 	for _, dir := range r.Config.Directories() {
@@ -195,6 +205,9 @@ func (r *recovery) locked(create string, change func() error) error {
 		}
 		locks = append(locks, lock)
 	}
+	// The plan was made without locks. A node that has run since then may have committed metadata
+	// that the plan would overwrite. Under the locks no node can start, so this check stays valid
+	// until change returns.
 	if r.fingerprint() != r.unchanged {
 		return fmt.Errorf("%w: this node's directories have changed since they were read; stop it, and run the command again", ErrRunning)
 	}

@@ -57,22 +57,24 @@ func (r *recovery) prepareQuorum(ctx context.Context) error {
 	return nil
 }
 
-// firstRecords returns the records that kafka-storage format has left for a new cluster, or the usual ones.
+// firstRecords returns the initial records that kafka-storage format has left for a new cluster, or
+// else the defaults.
 func (r *recovery) firstRecords(dir string) ([]metadata.Versioned, error) {
 	values, err := metalog.FirstRecords(r.FS, dir)
 	if err != nil || len(values) == 0 {
-		return controller.BootstrapRecords(), nil // damage is reported with the log
+		return controller.BootstrapRecords(), nil // Reading the metadata log reports any damage.
 	}
 	return controller.BootstrapFrom(values)
 }
 
-// ownVoter returns this node as a voter. isFormatted says that the metadata directory has its meta.properties and keeps it.
+// ownVoter describes this node as a voter. isFormatted is true if the metadata directory already
+// has the right meta.properties.
 func (r *recovery) ownVoter(dir string) (self journal.Voter, isFormatted bool) {
 	self = journal.Voter{ID: r.nodeID, DirectoryID: ident.NewUUID()}
 	for _, d := range r.own {
 		if d.Path == dir && !d.ID.IsZero() && !slices.Contains(r.foreign, d) {
 			self.DirectoryID = d.ID
-			meta, _ := logfile.ReadMetaProperties(r.FS, dir) // it was read before
+			meta, _ := logfile.ReadMetaProperties(r.FS, dir) // readOwn has reported any error.
 			isFormatted = meta != nil && meta.DirectoryID == d.ID && meta.ClusterID == r.clusterID
 		}
 	}
@@ -97,8 +99,9 @@ func (r *recovery) configuredVoters() (voters []journal.Voter) {
 	return voters
 }
 
-// formerVoters returns the other voters that the quorum had last. The log knows them best; directories remember them for a log that
-// does not name them. The addresses in the settings go first, because the operator can correct those.
+// formerVoters returns the other voters of the last quorum. They come from the chosen log if it
+// names voters, and otherwise from the newest node state. Addresses in the settings take
+// precedence, because the operator can correct them.
 func (r *recovery) formerVoters(chosen *rebuild.Copy) []journal.Voter {
 	var known []journal.Voter
 	if chosen != nil && namesVoters(chosen) {
@@ -210,13 +213,12 @@ func (r *recovery) describeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatt
 	r.addLastSteps()
 }
 
-// isLogOf reports whether a copy was found in a directory of a node.
+// isLogOf reports whether c was found in a directory of the given node.
 func (r *recovery) isLogOf(c *rebuild.Copy, nodeID int32) bool {
 	return slices.ContainsFunc(r.Directories, func(d *rebuild.Directory) bool { return d.ID == c.Directory && d.NodeID == nodeID })
 }
 
-// writeQuorum writes meta.properties last. Before that a new directory lacks the id that its log names as the voter, so the node
-// cannot lead, and the next recovery takes that log as a source.
+// writeQuorum replaces the metadata log in dir.
 func (r *recovery) writeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted bool) error {
 	if err := r.leaveOtherCluster(); err != nil {
 		return err
@@ -227,11 +229,16 @@ func (r *recovery) writeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted 
 	if isFormatted {
 		return nil
 	}
+	// Write meta.properties last. In the opposite order, a crash would leave a formatted directory
+	// without a log, in which the node could create an empty cluster. In this order, a crash leaves
+	// a directory without the id that its log names as the voter. So the node cannot lead, and the
+	// next recovery uses that log as a source.
 	return logfile.FormatAs(r.FS, dir, r.clusterID, r.nodeID, rebuilt.Voter.DirectoryID)
 }
 
-// leaveOtherCluster makes the directories of a cluster without topics empty ones. Its metadata may still have users and ACLs, so it
-// is set aside, with a meta.properties that keeps it from being taken for this cluster's.
+// leaveOtherCluster resets this node's directories that belong to another cluster, which has no
+// topics. That cluster's metadata log may still contain users and ACLs, so it is set aside, with a
+// meta.properties that keeps it from being mistaken for a log of the recovered cluster.
 func (r *recovery) leaveOtherCluster() error {
 	for _, d := range r.foreign {
 		if logDir := filepath.Join(d.Path, metalog.TopicDir); exists(r.FS, logDir) {
@@ -245,7 +252,9 @@ func (r *recovery) leaveOtherCluster() error {
 				return err
 			}
 		}
-		// The marker has a broker epoch of the other cluster. meta.properties goes last: until then all is known to be that cluster's.
+		// The clean shutdown marker must go too, because it has a broker epoch of the other
+		// cluster. meta.properties is removed last, and the syncs enforce that order on disk. So
+		// after a crash, any remaining file is still known to belong to the other cluster.
 		for _, name := range []string{membership.MetadataCopyFile, ".kafka_cleanshutdown", membership.MemoryFile, "meta.properties"} {
 			if err := r.FS.SyncDir(d.Path); err != nil {
 				return err

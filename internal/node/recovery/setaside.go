@@ -20,8 +20,8 @@ import (
 type aside struct {
 	logfile.SetAside
 	dir  string
-	copy *rebuild.Copy // of a metadata log of this cluster
-	err  error         // why that log cannot be read
+	copy *rebuild.Copy // the content, if this is a metadata log of this cluster
+	err  error         // why the metadata log cannot be read
 }
 
 func (a aside) path() string { return filepath.Join(a.dir, a.Name) }
@@ -29,12 +29,13 @@ func (a aside) path() string { return filepath.Join(a.dir, a.Name) }
 // removal is the state of one call of PrepareRemoval.
 type removal struct {
 	sources
-	current *rebuild.Copy // this node's metadata; nil if it has none that is whole and as new as what it has seen
+	current *rebuild.Copy // this node's metadata; nil if it is missing, damaged or stale
 	all     []aside
 }
 
-// PrepareRemoval plans to remove what a node has set aside, except for what the cluster may still need. The node may run. Like Prepare
-// it always returns a plan. Error: ErrNotNeeded if nothing is set aside.
+// PrepareRemoval plans to remove the data that a node has set aside, except for data that the
+// cluster may still need. The node may be running. Like Prepare it always returns a plan. The error
+// wraps ErrNotNeeded if nothing is set aside.
 func PrepareRemoval(o Options) (*Plan, error) {
 	p := &Plan{}
 	if err := o.setDefaults(); err != nil {
@@ -99,7 +100,8 @@ func (r *removal) readDirectories(o Options) error {
 			r.readSnapshot(file, d)
 		}
 	}
-	// The memories were read first, so the log of a running node is at least as new.
+	// Read the metadata log after the node states, so that the log of a running node cannot appear
+	// older than its state.
 	if !o.Config.OnZooKeeper() {
 		c, err := loadMetadataLog(r.fs, filepath.Join(o.Config.MetadataDir(), metalog.TopicDir), rebuild.Replaced, "")
 		if err == nil && c.Covers(r.own) {
@@ -128,7 +130,7 @@ func contentOf(a aside) string {
 	return fmt.Sprintf("%s-%d, offsets %d to %d", a.Topic, a.Partition, a.StartOffset, a.EndOffset-1)
 }
 
-// whyNeeded says why a directory must stay, or returns "".
+// whyNeeded returns the reason why a set-aside directory must be kept, or "" if it may be removed.
 func (r *removal) whyNeeded(a aside) string {
 	const giveUp = "; to give it up, delete the directory by hand"
 	const byHand = "to serve it again, see --with-stray-logs of gregor recover" + giveUp
@@ -178,8 +180,9 @@ func (r *removal) whyNeeded(a aside) string {
 	return ""
 }
 
-// isFromBeforeRecovery reports whether a stray log has taken no part in its partition since a recovery raised the leader epoch. A
-// replica that is moved away has been copied first. One that a recovery has left out has not.
+// isFromBeforeRecovery reports whether a stray log was last written before a recovery raised its
+// partition's leader epoch. A reassignment copies a replica before it removes it, but a replica
+// that a recovery has left out may have the only copy of some records.
 func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
 	in, err := logfile.Inspect(r.fs, a.path())
 	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+metalog.RecoveryEpochGap <= int64(p.LeaderEpoch)

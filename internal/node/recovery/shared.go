@@ -10,12 +10,14 @@ import (
 	"gregor/internal/node/recovery/rebuild"
 )
 
-// Identify returns what meta.properties and the memory of a directory say, without its replicas. The node may run.
+// Identify reads meta.properties and the node state of a directory, but not its replicas. The node
+// may be running.
 func Identify(fsys vfs.FS, path string) (*rebuild.Directory, error) {
 	return (&sources{fs: fsys}).identify(path)
 }
 
-// RunningBrokers returns the registered brokers that answer as members of a cluster when a node with the settings v calls them.
+// RunningBrokers contacts the brokers that are registered in image, and returns the ids of the
+// brokers that respond as members of the cluster. It connects with the security settings in v.
 func RunningBrokers(ctx context.Context, v *config.Values, dial peer.Dialer, clusterID string, image *metadata.Image) (ids []int32, err error) {
 	r := &recovery{Options: Options{Config: v, FS: vfs.OS{}, Dial: dial}, sources: &sources{nodeID: noNodeID}}
 	set, err := r.listeners()

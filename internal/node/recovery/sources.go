@@ -23,16 +23,17 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// sources reads directories and files, and has what they say. It changes nothing.
+// sources reads directories and files, and accumulates their content as evidence. It changes
+// nothing on disk.
 type sources struct {
 	rebuild.Evidence
 	fs     vfs.FS
-	nodeID int32                // of this node; noNodeID if nothing tells
-	own    []*rebuild.Directory // this node's, without those that no node has used
-	read   map[string]bool      // paths
+	nodeID int32                // the id of this node, or noNodeID if it is unknown
+	own    []*rebuild.Directory // this node's directories, except for unused directories
+	read   map[string]bool      // the paths that have been read
 	notes  []string
 
-	// From the settings of this node and of exports.
+	// The following fields come from the settings of this node and of the nodes that wrote exports.
 	internal                  map[string]rebuild.InternalTopic
 	authorizer, allowEveryone bool
 }
@@ -84,7 +85,7 @@ func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
 		s.own = append(s.own, d)
 	}
 	if s.nodeID == noNodeID && v.IsAlone() {
-		s.nodeID = 1 // as in a start
+		s.nodeID = 1 // A single node starts with the same default.
 		if q, _ := v.Quorum(); len(q.Voters) == 1 {
 			s.nodeID = q.Voters[0].ID
 		}
@@ -142,7 +143,8 @@ func isMetadataLog(path string, entries []fs.DirEntry) bool {
 	return strings.HasPrefix(filepath.Base(path), metalog.TopicDir) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "quorum-state" })
 }
 
-// around returns what is known of the log directory that a path is in; nothing if it is in none.
+// around identifies the log directory that contains path. The result has no ids if the parent of
+// path is not a log directory.
 func (s *sources) around(path string) *rebuild.Directory {
 	d, err := s.identify(filepath.Dir(path))
 	if err != nil {
@@ -195,7 +197,7 @@ func (s *sources) readLogDir(path string, logKind rebuild.Kind) (*rebuild.Direct
 	return d, nil
 }
 
-// identify reads meta.properties and the memory of a directory.
+// identify reads meta.properties and the node state of a directory.
 func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	d := &rebuild.Directory{Path: path, NodeID: noNodeID}
 	meta, err := logfile.ReadMetaProperties(s.fs, path)
@@ -220,7 +222,9 @@ func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	}
 	d.ClusterID, d.NodeID, d.ZooKeeper = cmp.Or(meta.ClusterID, d.ClusterID), max(meta.NodeID, d.NodeID), meta.Version == 0
 	d.ID = cmp.Or(meta.DirectoryID, d.ID)
-	if d.ID.IsZero() { // the epochs of Apache Kafka on ZooKeeper are no offsets
+	// A directory without an id comes from Apache Kafka on ZooKeeper, whose broker epochs are not
+	// offsets.
+	if d.ID.IsZero() {
 		return d, nil
 	}
 	epoch, _, err := logfile.ReadCleanShutdown(s.fs, path)
@@ -232,7 +236,7 @@ func remember(d *rebuild.Directory, m *membership.Memory) {
 	d.ClusterID, d.NodeID, d.ID, d.ZooKeeper = m.ClusterID, m.NodeID, metadata.UUID(m.DirectoryID), m.ZooKeeper
 	d.Seen, d.NextProducerID, d.BrokerEpoch = m.Seen, m.NextProducerID, m.Registration.BrokerEpoch
 	for _, known := range m.Directories {
-		if known.BrokerEpoch == m.Registration.BrokerEpoch { // the others were gone before the last start
+		if known.BrokerEpoch == m.Registration.BrokerEpoch { // Skip directories that were gone before the last start.
 			d.Siblings = append(d.Siblings, rebuild.Sibling{ID: metadata.UUID(known.ID), Path: known.Path})
 		}
 	}
@@ -300,7 +304,8 @@ func (s *sources) readSetAside(d *rebuild.Directory) error {
 	return err
 }
 
-// readMetadataLog reads a metadata log in the directory d. One that was set aside may say that it is of another cluster.
+// readMetadataLog reads a metadata log that is in the log directory d. A set-aside log may have its
+// own meta.properties, which then determines its cluster.
 func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Directory) error {
 	if s.read[path] {
 		return nil
@@ -315,7 +320,9 @@ func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Dir
 		return err
 	}
 	c.Directory = d.ID
-	if d.Seen.IsZero() && c.IsCommitted && kind != rebuild.SetAsideLog { // an older version keeps no memory, but has acted on this log
+	// Older releases write no node state. But the node has applied this committed log, so the last
+	// batch serves the same purpose.
+	if d.Seen.IsZero() && c.IsCommitted && kind != rebuild.SetAsideLog {
 		d.Seen = c.LastData()
 	}
 	s.Copies = append(s.Copies, c)
@@ -339,12 +346,13 @@ func loadMetadataLog(fsys vfs.FS, path string, kind rebuild.Kind, clusterID stri
 	return c, nil
 }
 
-// errNotUnderstood refuses a copy with intact records that this version cannot apply. Going on would drop them and all later ones.
+// errNotUnderstood returns the error for a copy with intact records that this version cannot apply.
+// Continuing would drop these records and all later records.
 func errNotUnderstood(path string, cause error) error {
 	return fmt.Errorf("%s has records that this version cannot apply: %w. Use the version that wrote them; or, to go on without this copy, move it to another place", path, cause)
 }
 
-// readSnapshot reads a broker's copy of the metadata in ZooKeeper.
+// readSnapshot reads the local copy of the metadata that a broker on ZooKeeper keeps.
 func (s *sources) readSnapshot(path string, d *rebuild.Directory) {
 	s.read[path] = true
 	loader := rebuild.NewLoader(path, rebuild.SnapshotFile, d.ClusterID)

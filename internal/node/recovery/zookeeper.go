@@ -17,7 +17,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// maxGeneratedIDs limits how often the counter of generated broker ids is raised. A higher id was not generated.
+// maxGeneratedIDs limits how far a recovery raises ZooKeeper's counter of generated broker ids. A
+// higher id is assumed to have been set by hand.
 const maxGeneratedIDs = 10_000
 
 // prepareZooKeeper plans a new metadata log in ZooKeeper.
@@ -29,7 +30,7 @@ func (r *recovery) prepareZooKeeper(ctx context.Context) error {
 	}
 	switch move := stored.Move; {
 	case move == nil:
-	case move.Returning: // the voters that it waits for may be lost for good
+	case move.Returning: // Allow the recovery, because the rollback may wait for voters that are lost.
 		old.Damage = append(old.Damage, "the rollback from the controllers has not ended, so their last changes may be missing")
 	default:
 		return fmt.Errorf("%s: %w", where, move.Err())
@@ -100,7 +101,7 @@ func (r *recovery) readZooKeeper(ctx context.Context, where string) (zk.Stored, 
 	return stored, c, nil
 }
 
-// generatedIDs returns how many broker ids ZooKeeper has generated at least.
+// generatedIDs returns a lower bound for the number of broker ids that ZooKeeper has generated.
 func (r *recovery) generatedIDs(result *rebuild.Result) (count int32) {
 	ids := slices.Clone(result.Unseen)
 	for _, d := range r.Directories {
@@ -136,6 +137,8 @@ func (r *recovery) writeZooKeeper(ctx context.Context, dir string, stored zk.Sto
 		return err
 	}
 	defer z.Close()
+	// Save the old metadata durably before it is replaced, so that a recovery from the wrong
+	// sources can be repeated with the old metadata as a source.
 	if !old.IsEmpty() {
 		if err := r.saveAside(dir, old); err != nil {
 			return fmt.Errorf("cannot set the old metadata aside: %w. ZooKeeper is unchanged", err)
@@ -147,7 +150,9 @@ func (r *recovery) writeZooKeeper(ctx context.Context, dir string, stored zk.Sto
 	return z.Replace(ctx, stored, rebuilt)
 }
 
-// saveAside stores a copy as a metadata log that has only a snapshot. Until it is complete it is named like a deleted partition.
+// saveAside stores c in dir as a set-aside metadata log that consists of one snapshot. Until the
+// log is complete it is named like a deleted partition, so that a crash leaves no partial source
+// behind.
 func (r *recovery) saveAside(dir string, c *rebuild.Copy) error {
 	aside := asidePath(dir)
 	part := strings.TrimSuffix(aside, "-stray") + "-delete"

@@ -86,7 +86,7 @@ func ownBatchBytes(image *metadata.Image, topic string) int {
 	if !found {
 		return 0
 	}
-	bytes, _ := strconv.Atoi(strings.TrimSpace(own)) // the controller has checked it
+	bytes, _ := strconv.Atoi(strings.TrimSpace(own)) // The controller has validated the value.
 	return bytes
 }
 

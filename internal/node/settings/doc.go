@@ -1,15 +1,10 @@
-// Package settings converts Kafka's settings to the forms that the parts of a broker use, and keeps them current when they are
-// changed at run time.
+// Package settings converts Kafka's settings into the options of a broker's parts, and keeps these
+// options current when settings change at run time.
 //
-//	dynamic.go         settings that change at run time, and the order in which logs get them
-//	references.go      those of them whose provider has no value yet
-//	cached.go          a conversion that is repeated only after a change
-//	topic.go           topics and the log cleaner
-//	tiered.go          the parts of tiered storage
-//	replication.go     followers, throttles and the replica selector
-//	coordinators.go    the coordinators of groups, transactions and share state
-//	groups.go          what consumer, share and streams groups know of the cluster
-//	group_settings.go  the settings of one such group
-//	singlenode.go      the defaults of a single node
-//	withouteffect.go   warnings about settings that are stored but have no effect
+// An outdated or half-applied setting must never delete records. So a log gets its topic's
+// overrides and the broker's defaults from the same image ([ReplicaPublisher]), and [Dynamic]
+// suspends retention and compaction while one of their settings cannot be applied.
+//
+// A reference is a value such as ${file:PATH:KEY} that a config provider resolves. References that
+// cannot be resolved are retried in the background.
 package settings

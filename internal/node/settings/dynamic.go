@@ -23,18 +23,18 @@ type Dynamic struct {
 	live *config.Live
 	log  *slog.Logger
 
-	applied      map[string]string // cleanupSettings of the last image whose settings were valid
-	cleanupStale atomic.Bool       // the metadata has other cleanupSettings than those in force
-	invalid      health.Board      // has a problem while the last image is not applied
+	applied      map[string]string // the result of cleanupSettings for the last valid image
+	cleanupStale atomic.Bool       // the cleanup settings in the metadata are not in force
+	invalid      health.Board      // holds a problem while the last image's settings cannot be applied
 
 	mu           sync.Mutex        // guards the fields below, and keeps updates in order
-	cluster, own map[string]string // of the last image whose settings were valid
-	reported     map[string]bool   // the unresolved references that are in the log
+	cluster, own map[string]string // the cluster-wide and per-broker settings of the last valid image
+	reported     map[string]bool   // the unresolved references that have been logged
 	retry        *time.Timer       // nil until a reference is unresolved
 	closed       bool
 }
 
-// NewDynamic returns a Dynamic that changes live.
+// NewDynamic returns a Dynamic that applies the dynamic settings of a node to live.
 func NewDynamic(node int32, live *config.Live, log *slog.Logger) *Dynamic {
 	return &Dynamic{node: node, live: live, log: log}
 }
@@ -50,6 +50,8 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	defer p.mu.Unlock()
 	if err := p.live.Update(cluster, own); err != nil {
 		p.log.Error("cannot apply the changed configuration; the previous one stays in force", "error", err.Error())
+		// The rejected settings may include a longer retention. The previous retention would then
+		// delete records that the operator wants to keep, so suspend the cleanup.
 		p.cleanupStale.Store(!maps.Equal(wanted, p.applied))
 		if p.cleanupStale.Load() {
 			p.log.Error("retention and compaction are suspended, because their changed defaults are not in force; correct the invalid setting with kafka-configs")
@@ -91,7 +93,8 @@ func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replic
 	if err == nil && topic == ident.RemoteLogTopic {
 		keepForGood(c.Log)
 	}
-	// A coordinator loads its partition from the disk, and must not depend on the store. Kafka, too, ignores the setting here.
+	// Never tier the topic of a coordinator, which must be able to load its state without the
+	// remote store. Kafka also ignores the setting for these topics.
 	if err == nil && c.Log.Tiering.Enabled && hasCoordinator(p.live.Load(), topic) {
 		c.Log.Tiering = log.Tiering{}
 	}
@@ -134,8 +137,9 @@ func changesBrokerConfig(delta *metadata.Delta, node int32) bool {
 // new default as soon as Dynamic has applied it, that topic would have the short retention for a moment. In this order
 // the overrides and the defaults of a log always come from the same image.
 type ReplicaPublisher struct {
-	NodeID   int32
-	Replicas interface { // a [replica.Manager]
+	NodeID int32
+	// Replicas is a [replica.Manager], except in tests.
+	Replicas interface {
 		metadata.Publisher
 		Reconfigure()
 	}

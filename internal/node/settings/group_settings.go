@@ -66,7 +66,8 @@ func shareSettings(broker, v *config.Values, deadLetters bool) *share.Settings {
 		DeadLetterPrefix: broker.String("errors.deadletterqueue.topic.name.prefix"),
 		DeadLetterCreate: broker.Bool("errors.deadletterqueue.auto.create.topics.enable"),
 
-		// A broker closes the connection of a larger request, which looks like an outage. 1 KB is for the rest of the request.
+		// A broker closes the connection if a request exceeds socket.request.max.bytes, which would
+		// look like an outage. Leave 1 KB for the rest of the request.
 		DeadLetterMaxBytes: broker.Int("socket.request.max.bytes") - 1024,
 	}
 }

@@ -17,8 +17,9 @@ import (
 	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
-// Groups has the topics, features and settings that consumer, share and streams groups depend on. It follows the metadata, and gets
-// each image before the coordinators do. A change costs as much as the topics and groups that it names.
+// Groups provides the topics, features and settings that consumer, share and streams groups depend
+// on. It must receive each image before the coordinators do. The cost of an update is proportional
+// to the number of topics and groups that have changed.
 type Groups struct {
 	live *config.Live
 	log  *slog.Logger
@@ -32,7 +33,8 @@ type groupView struct {
 	broker   *config.Values
 	defaults ofGroup
 	own      *iradix.Tree[any] // an ofGroup for each group with settings of its own
-	// offsetsBatchBytes is ownBatchBytes of __consumer_offsets. It is kept here because every commit needs it.
+	// offsetsBatchBytes caches max.message.bytes of __consumer_offsets, because every offset commit
+	// needs it. It is 0 if the topic does not set it.
 	offsetsBatchBytes int
 }
 
@@ -51,7 +53,9 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 	view := *c.now.Load()
 	// The version is stored with resolved regular expressions, and Kafka compares it with offsets of the metadata log.
 	version := max(image.Offset(), view.TopicsVersion+1)
-	skips := delta.Base().Offset() != view.image.Offset() // the first delta begins with an empty image, and names nothing that is gone
+	// The first delta starts from an empty image, so it omits what was deleted since NewGroups.
+	// Everything must be read again in that case.
+	skips := delta.Base().Offset() != view.image.Offset()
 	view.image = image
 	if skips || view.broker != c.live.Load() || len(delta.Features()) > 0 {
 		c.readAll(&view)
@@ -109,7 +113,9 @@ func changedTopics(delta *metadata.Delta) (names []string) {
 // ChangesTrash reports whether a topic enters or leaves the trash.
 func ChangesTrash(delta *metadata.Delta) bool {
 	for td := range delta.Topics() {
-		if td.Created() && td.New.Comeback != nil { // this node may have loaded a snapshot without the trash
+		// A restored topic has left the trash, even if this node loaded a snapshot and never saw
+		// the topic there.
+		if td.Created() && td.New.Comeback != nil {
 			return true
 		}
 	}
@@ -144,7 +150,8 @@ func (view *groupView) of(group string) ofGroup {
 	return view.defaults
 }
 
-// readAll reads the features and the broker's settings, and then all groups, because their defaults and bounds come from these.
+// readAll reads the features and the broker's settings. It then reads all groups again, because
+// their defaults and bounds depend on the broker's settings.
 func (c *Groups) readAll(view *groupView) {
 	v := c.live.Load()
 	features := view.image.Features()

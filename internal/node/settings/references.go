@@ -7,11 +7,13 @@ import (
 	"gregor/internal/config"
 )
 
-// retryInterval is how often references are read again while one cannot be resolved. The operator may have no listener left through
-// which to set it again.
+// retryInterval is how often unresolved references to config providers are retried. The retry must
+// be automatic, because the failure may have blocked every listener through which the operator
+// could change the setting.
 const retryInterval = 2 * time.Second
 
-// watchReferences logs the references that cannot be resolved, each cause once, and has them read again. The caller holds mu.
+// watchReferences logs each unresolved reference once for each cause, and schedules a retry. The
+// caller must hold mu.
 func (p *Dynamic) watchReferences() {
 	unresolved := p.live.Load().Unresolved()
 	reported := map[string]bool{}
@@ -46,13 +48,15 @@ func (p *Dynamic) resolveAgain() {
 	if p.closed || len(p.reported) == 0 {
 		return
 	}
-	// After an error the unresolved settings stay as they are, and so does the attempt. Suspended cleanup waits for the next change
-	// in the metadata, because only a publisher can give the logs their settings in the right order.
+	// After an error the settings stay unresolved, and watchReferences schedules another retry.
+	// Even after a success, suspended cleanup resumes only with the next change of the broker's
+	// settings, because only a publisher can give the logs their settings in the right order.
 	_ = p.live.Update(p.cluster, p.own)
 	p.watchReferences()
 }
 
-// cleanupUnresolved reports whether a setting that may keep records has no value.
+// cleanupUnresolved reports whether a retention or compaction setting has no value, because its
+// reference cannot be resolved.
 func (p *Dynamic) cleanupUnresolved() bool {
 	return slices.ContainsFunc(p.live.Load().Unresolved(), func(u config.Unresolved) bool { return !u.InForce && decidesCleanup(u.Key) })
 }

@@ -12,8 +12,9 @@ import (
 	"gregor/internal/tiered/tasks"
 )
 
-// RemoteLogTopic returns the shape of a new __remote_log_metadata. Unless the plugin's settings say otherwise, it has no more
-// replicas than __consumer_offsets, so that a small cluster needs no further setting.
+// RemoteLogTopic returns the partition count, replication factor and minimum ISR for creating
+// __remote_log_metadata. By default the topic has no more replicas than __consumer_offsets, so that
+// a small cluster needs no further setting.
 func RemoteLogTopic(broker, plugins *config.Values) feed.Options {
 	const replicasKey = "rlmm.config.remote.log.metadata.topic.replication.factor"
 	replicas := plugins.Int(replicasKey)
@@ -27,7 +28,7 @@ func RemoteLogTopic(broker, plugins *config.Values) feed.Options {
 	}
 }
 
-// TieredTasks returns the settings of the copier and the expirer.
+// TieredTasks returns the settings of the tasks that copy and delete remote segments.
 func TieredTasks(live *config.Live, plugins *config.Values) tasks.Options {
 	v := live.Load()
 	var uploadLimit int64
@@ -82,13 +83,15 @@ func RemoteReads(live *config.Live) reader.Options {
 	}
 }
 
-// indexCacheBytes returns the limit of the indexes of remote segments. Kafka's setting is about files, and its default is too much
-// for memory, so it can only lower the reader's own limit.
+// indexCacheBytes returns the memory limit for cached indexes of remote segments. Kafka's setting
+// limits a cache on disk, and its default is too large for memory, so the setting can only lower
+// the reader's default.
 func indexCacheBytes(v *config.Values) int64 {
 	return min(reader.DefaultIndexCacheBytes, v.Int64("remote.log.index.file.cache.total.size.bytes"))
 }
 
-// zeroIfUnlimited turns Kafka's value for a rate without a limit into that of the parts.
+// zeroIfUnlimited converts Kafka's value for an unlimited rate, math.MaxInt64, to 0, which tiered
+// storage uses for that.
 func zeroIfUnlimited(rate int64) int64 {
 	if rate == math.MaxInt64 {
 		return 0

@@ -83,8 +83,9 @@ func tiering(v *config.Values) log.Tiering {
 	}
 }
 
-// keepForGood changes the settings of __remote_log_metadata, whatever the topic says. Brokers delete local segments on the word of
-// its records, so these must outlast a power failure, and must never be removed.
+// keepForGood overrides the settings of __remote_log_metadata, so that its records are synced at
+// once and never expire. Brokers delete a local segment once this topic lists its remote copy, so
+// losing a record would lose the segment.
 func keepForGood(c *log.Config) {
 	c.FlushMessages = 1
 	c.RetentionMs = -1

@@ -21,7 +21,7 @@ var configScopes = map[metadata.ConfigKind]config.Scope{
 
 // Publish implements metadata.Publisher.
 func (p WithoutEffect) Publish(delta *metadata.Delta, image *metadata.Image) {
-	keys := map[string]map[string]bool{} // by warning text
+	keys := map[string]map[string]bool{} // the names of the settings, grouped by warning text
 	for resource := range delta.Configs() {
 		scope, ok := configScopes[resource.Kind]
 		if !ok {

@@ -29,18 +29,20 @@ func usedByApache(disk vfs.FS, dirs []string) bool {
 	})
 }
 
-// releasedByApache returns an error while a directory is locked. clean says that all have the marker of a clean shutdown,
-// which Apache Kafka writes before it unlocks them.
+// releasedByApache returns an error while a directory is locked. clean is true if all directories
+// have the clean shutdown marker, which Apache Kafka writes before it unlocks them.
 func releasedByApache(disk vfs.FS, dirs []string) (clean bool, err error) {
 	clean = true
 	for _, dir := range dirs {
 		path := filepath.Join(dir, ".lock")
-		if _, err := disk.Stat(path); !errors.Is(err, fs.ErrNotExist) { // Apache Kafka deletes it when it unlocks
+		if _, err := disk.Stat(path); !errors.Is(err, fs.ErrNotExist) { // Apache Kafka deletes the file when it unlocks.
 			lock, err := disk.Lock(path)
 			if err != nil {
 				return false, err
 			}
-			if err := errors.Join(lock.Close(), emptyFile(disk, path)); err != nil && !errors.Is(err, fs.ErrNotExist) { // see usedByApache
+			// Empty the lock file again, because usedByApache recognizes Kafka's directories by an
+			// empty lock file.
+			if err := errors.Join(lock.Close(), emptyFile(disk, path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return false, err
 			}
 		}
@@ -50,7 +52,7 @@ func releasedByApache(disk vfs.FS, dirs []string) (clean bool, err error) {
 	return clean, nil
 }
 
-// emptyFile cuts an existing file to nothing.
+// emptyFile truncates an existing file to zero bytes.
 func emptyFile(disk vfs.FS, path string) error {
 	f, err := disk.Reopen(path)
 	if err != nil {
@@ -59,8 +61,8 @@ func emptyFile(disk vfs.FS, path string) error {
 	return errors.Join(f.Truncate(0), f.Close())
 }
 
-// CheckDirs returns why this user cannot start a broker on the log directories of a broker of Apache Kafka on
-// ZooKeeper. That broker may be running. It changes nothing.
+// CheckDirs returns the reasons why the current user could not start gregor on the log directories
+// of an Apache Kafka broker on ZooKeeper. It changes nothing, so that broker may be running.
 func CheckDirs(disk vfs.FS, v *config.Values, clusterID string) (problems []error) {
 	if id, err := membership.Identify(disk, v); err != nil {
 		return []error{err}
@@ -91,7 +93,8 @@ func CheckDirs(disk vfs.FS, v *config.Values, clusterID string) (problems []erro
 	return problems
 }
 
-// checkRecordFormat looks at the first batch of each segment of a partition. Formats only rise within a log.
+// checkRecordFormat returns an error if a partition has records in a format before v2. Checking the
+// first batch of each segment is enough, because the format never decreases within a log.
 func checkRecordFormat(disk vfs.FS, dir string) error {
 	entries, err := disk.ReadDir(dir)
 	for _, e := range entries {
@@ -100,11 +103,11 @@ func checkRecordFormat(disk vfs.FS, dir string) error {
 		}
 		f, err := disk.Open(filepath.Join(dir, e.Name()))
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // retention
+			continue // Retention has just deleted the segment.
 		} else if err != nil {
 			return err
 		}
-		var start [17]byte // up to the magic byte; zeros in a preallocated segment
+		var start [17]byte // the batch header up to the magic byte; all zeros in a preallocated segment
 		_, err = f.ReadAt(start[:], 0)
 		_ = f.Close()
 		if err != nil && !errors.Is(err, io.EOF) {

@@ -17,7 +17,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// How often a standby looks at ZooKeeper. During the freeze the time adds to the pause of the clients.
+// The intervals at which a standby polls ZooKeeper. It polls faster during the freeze, because each
+// delay then prolongs the outage for clients.
 const (
 	standbyInterval       = 200 * time.Millisecond
 	frozenStandbyInterval = 25 * time.Millisecond
@@ -28,14 +29,15 @@ type Options struct {
 	Config    *config.Values
 	Disk      vfs.FS
 	ID        membership.Identity
-	Listeners *listeners.Set // not open yet
+	Listeners *listeners.Set // must not be open yet
 	ZooKeeper zk.Options
 	Logger    *slog.Logger
 }
 
 // Standby is a broker that takes part in a migration.
 type Standby struct {
-	// Incarnation is the one that the migration has registered for this process, or zero if it had ended before.
+	// Incarnation is the incarnation id that the migration has registered for this process. It is
+	// zero if the migration had ended before the process started.
 	Incarnation metadata.UUID
 
 	o         Options
@@ -43,7 +45,8 @@ type Standby struct {
 	listening bool
 }
 
-// Needed reports whether the directories of a broker may be those of Apache Kafka on ZooKeeper.
+// Needed reports whether Apache Kafka on ZooKeeper may have been the last to use a broker's
+// directories.
 func Needed(disk vfs.FS, v *config.Values) bool {
 	return v.OnZooKeeper() && usedByApache(disk, v.LogDirs())
 }
@@ -77,7 +80,7 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 	case err != nil:
 		return err
 	case st.Phase == zk.PhaseDone, st.ClusterID != s.o.ID.ClusterID:
-		return nil // the usual start refuses another cluster
+		return nil // The normal start takes over, and refuses a wrong cluster id.
 	case st.Phase == zk.PhaseNone:
 		return fmt.Errorf("%w: to take it over, run gregor migrate zookeeper first", zk.ErrForeign)
 	}
@@ -96,7 +99,7 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 		case st.Phase == zk.PhaseDone:
 			s.Incarnation = self.Incarnation
 			return nil
-		case self.Released != 0 && self.Released != st.Step: // Apache Kafka's broker may be started again
+		case self.Released != 0 && self.Released != st.Step: // The freeze was canceled, so Kafka may need the ports again.
 			s.o.Listeners.CloseBroker()
 			s.listening, self.Released, self.Endpoints = false, 0, nil
 			continue

@@ -1,20 +1,18 @@
-// Package tocontrollers moves a stopped cluster from ZooKeeper to a quorum of controllers, and back: `gregor migrate to-controllers`.
+// Package tocontrollers moves a stopped cluster from ZooKeeper to a quorum of controllers, and
+// back: `gregor migrate to-controllers`.
 //
-// Both kinds of cluster have the same metadata log. So the move hands one log on, with its offsets, epochs, registrations and ISRs, and
-// for the partitions it is an ordinary restart. Their files are not touched.
+// Both kinds of cluster use the same metadata log. So the move transfers that log with its offsets,
+// epochs, registrations and ISRs. For the partitions it is an ordinary restart, and their files are
+// not touched.
 //
-// At most one side can write that log. The head in ZooKeeper says whether ZooKeeper may (zk.Move), and the version in the
-// meta.properties of a node says on which side it can start. The command keeps no other state: each run plans the steps that are
-// left. So it can be killed at any time, and can run on several machines at once. See docs/decisions/0035-from-zookeeper-to-controllers.md.
+// The invariant is that at most one side, ZooKeeper or the quorum, can write the log. Two switches
+// enforce it. While the log's head in ZooKeeper contains a [zk.Move], ZooKeeper is "closed", and no
+// broker starts on it. And the version in a node's meta.properties determines on which side that
+// node can start. A voter is "seeded" when it has received the log from ZooKeeper, and has
+// "returned" when a rollback has collected its log. planForward and planRollback explain the order
+// of the steps.
 //
-//	plan.go            the options, a plan, and its execution
-//	survey.go          what ZooKeeper has, and who runs
-//	node.go            the files and directories of one broker
-//	owner_*.go         whether this user owns them
-//	forward.go         the steps to the controllers
-//	voters.go          which brokers become voters
-//	settings.go        the properties of a node after the move
-//	settings_check.go  whether they will work, and protect as much as the old ones
-//	rollback.go        the steps back
-//	rollback_logs.go   the metadata logs that go back
+// The command keeps no other state: each run plans the remaining steps. So it can be killed at any
+// time, and can run on several machines at once. See
+// docs/decisions/0035-from-zookeeper-to-controllers.md.
 package tocontrollers

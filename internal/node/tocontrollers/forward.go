@@ -19,12 +19,15 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// planForward plans the move. Its order makes it safe:
+// planForward plans the move to controllers. The order of the steps makes it safe to interrupt:
 //
-//  1. The new properties files are written. They have no effect, because the directories still belong to ZooKeeper.
-//  2. The log in ZooKeeper is closed. From now on every machine reads the same metadata and the same voters there.
-//  3. A voter gets that metadata, and ZooKeeper notes it.
-//  4. The directories are switched. Only now the node can start.
+//  1. Write the new properties files. They have no effect yet, because the directories are still
+//     marked for ZooKeeper.
+//  2. Close the log in ZooKeeper. The log can no longer change, so every machine reads the same
+//     metadata and the same voters. A voter that was seeded earlier could miss a change.
+//  3. Seed each voter with that metadata, and record that in ZooKeeper.
+//  4. Switch the node's directories. Only now can the node start. So every voter that may have
+//     voted is recorded as seeded, which a rollback relies on.
 func (s *survey) planForward(ctx context.Context) error {
 	move := s.stored.Move
 	if move != nil && move.Returning {
@@ -59,7 +62,9 @@ func (s *survey) planForward(ctx context.Context) error {
 	}
 	for _, n := range s.plan.changed {
 		_, votes := quorum.find(n.id)
-		// A voter is seeded once. If its log is gone after that, it may have voted, and must join as every voter with an empty disk does.
+		// Never seed a voter twice. If its log is gone after the first time, it may have voted and
+		// acknowledged changes. With a fresh seed it would vote as if it had forgotten nothing. It
+		// must instead catch up first, like any voter with an empty disk.
 		if votes && !slices.Contains(move.Seeded, n.id) {
 			s.plan.step(func(ctx context.Context) error { return s.seed(ctx, n, quorum) },
 				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), metalog.TopicDir))
@@ -70,7 +75,8 @@ func (s *survey) planForward(ctx context.Context) error {
 	return nil
 }
 
-// quorum returns the voters. The first machine chooses them for all.
+// quorum returns the voters of the new quorum. The first run of the command chooses them, and later
+// runs read them from ZooKeeper.
 func (s *survey) quorum() (voters, error) {
 	move := s.stored.Move
 	if move != nil && s.o.Voters == "" {
@@ -83,7 +89,8 @@ func (s *survey) quorum() (voters, error) {
 	return chosen, err
 }
 
-// checkNode looks at the directories of a broker, and notes whether they must be changed.
+// checkNode checks that a broker's directories can be moved, and records in the plan whether they
+// must be changed.
 func (s *survey) checkNode(n *node, quorum voters) error {
 	move := s.stored.Move
 	_, votes := quorum.find(n.id)
@@ -98,7 +105,7 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 		return err
 	}
 	if !n.isWholly(onZooKeeper) {
-		return nil // an earlier run has checked it
+		return nil // An interrupted run has already checked this node.
 	}
 	if slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return d.ID.IsZero() }) {
 		return fmt.Errorf("the directories of broker %d are still those of Apache Kafka; run gregor on them first", n.id)
@@ -111,7 +118,9 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 	}
 	if move != nil {
 		s.describeMissingDirectory(n)
-		return nil // the broker can no longer start on ZooKeeper, as the next errors ask; its start with controllers finds the same
+		// Skip the remaining checks. Their advice is to start the broker on ZooKeeper, which is
+		// closed now, and the start with controllers detects the same problems.
+		return nil
 	}
 	if dir := n.missingDirectory(); dir != "" {
 		return fmt.Errorf("broker %d had %s at its last start, but log.dirs in %s lacks it; add it, or start the broker once without it", n.id, dir, n.file)
@@ -139,7 +148,8 @@ func (s *survey) checkMetadataDir(n *node) error {
 	return nil
 }
 
-// planNewFile never replaces a file. Once the node has moved, the file is the operator's.
+// planNewFile plans to write the node's properties file for controllers. It never replaces an
+// existing file. After the node has moved, the operator may have edited the file.
 func (s *survey) planNewFile(n *node, quorum voters) error {
 	text, err := n.newText(quorum)
 	if err == nil && !n.isWholly(onControllers) {
@@ -152,7 +162,7 @@ func (s *survey) planNewFile(n *node, quorum voters) error {
 	if err == nil && string(existing) != text && !n.isWholly(onControllers) {
 		return fmt.Errorf("%s exists, and is not what this move would write; delete or rename it", n.newFile)
 	}
-	written, _ := properties.Parse(existing) // a start reports a mistake in it
+	written, _ := properties.Parse(existing) // The node reports syntax errors when it starts.
 	if named := written["controller.quorum.voters"]; named != "" && named != quorum.String() {
 		s.plan.found("%s names other voters. If it is from an earlier move, rename it, and run this command again.", n.newFile)
 	}
@@ -170,6 +180,7 @@ func (s *survey) planNewFile(n *node, quorum voters) error {
 	return nil
 }
 
+// seed copies the metadata from ZooKeeper into the metadata directory of a voter.
 func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
 	dir := n.settings.MetadataDir()
 	isSeparate := !slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return filepath.Clean(d.Path) == filepath.Clean(dir) })
@@ -183,19 +194,25 @@ func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
 	if err := metalog.Seed(s.o.FS, dir, snapshotOf(s.metadata), s.stored.Epoch, quorum.ids()); err != nil {
 		return err
 	}
+	// Record the seed only after it is on disk. After a crash in between, the next run seeds the
+	// voter again, which is safe because the voter cannot start before its directories are
+	// switched.
 	move := *s.stored.Move
 	move.Seeded = append(slices.Clone(move.Seeded), n.id)
 	return s.zooKeeper.WriteMove(ctx, &s.stored, zk.MoveStep{Move: &move})
 }
 
-// leaveZooKeeper switches the directories. A broker that does not vote fetches the metadata log at its start.
+// leaveZooKeeper marks the node's directories for use with controllers. A non-voting broker needs
+// no seed, because it fetches the metadata log at its start.
 func (s *survey) leaveZooKeeper(n *node, votes bool) error {
 	if !votes && n.isWholly(onZooKeeper) {
 		if err := metalog.SetAside(s.o.FS, n.settings.MetadataDir(), "it is from before the move from ZooKeeper"); err != nil {
 			return err
 		}
 	}
-	for _, d := range n.dirs { // nothing would update this copy any more, and it has the credentials of the users
+	// Remove the broker's copy of the metadata. It would never be updated again, and contains the
+	// users' credentials.
+	for _, d := range n.dirs {
 		if err := s.o.FS.Remove(filepath.Join(d.Path, membership.MetadataCopyFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -211,7 +228,8 @@ func (s *survey) describeQuorum(quorum voters) {
 	}
 }
 
-// describeSilentVoters names the voters that may be gone for good. That shows only while the other brokers run.
+// describeSilentVoters warns of chosen voters that are not running, and so may be gone for good. It
+// can detect them only while other brokers run.
 func (s *survey) describeSilentVoters(quorum voters) {
 	silent := slices.DeleteFunc(quorum.ids(), func(id int32) bool { return slices.Contains(s.plan.Running, fmt.Sprint(id)) })
 	if len(silent) > 0 && len(s.plan.Running) > 0 {

@@ -20,19 +20,19 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// maxFileBytes is far more than a properties file has.
+// maxFileBytes limits the size of a properties file. Real files are far smaller.
 const maxFileBytes = 16 << 20
 
 // node is a broker of this machine.
 type node struct {
 	file, newFile string
-	text          []byte            // of file
+	text          []byte            // the content of file
 	overrides     map[string]string // from the command line
-	written       map[string]string // the file and the overrides, with the placeholders of config.providers
-	settings      *config.Values    // on ZooKeeper
+	written       map[string]string // the file merged with the overrides, with ${...} references unresolved
+	settings      *config.Values    // the parsed settings for ZooKeeper
 
 	id   int32
-	dirs []*rebuild.Directory // of log.dirs
+	dirs []*rebuild.Directory // the directories in log.dirs
 }
 
 func readNode(file string, o Options) (n *node, err error) {
@@ -57,7 +57,7 @@ func readNode(file string, o Options) (n *node, err error) {
 	return n, nil
 }
 
-// parseSettings reads properties as a start does.
+// parseSettings parses properties in the same way as the start of a node.
 func parseSettings(written map[string]string, java jvm.Options) (*config.Values, error) {
 	props := maps.Clone(written)
 	config.AddJava(props, java)
@@ -65,7 +65,8 @@ func parseSettings(written map[string]string, java jvm.Options) (*config.Values,
 	return v, err
 }
 
-// readDirectories refuses unless all directories of log.dirs are those of one broker.
+// readDirectories identifies the directories in log.dirs. It returns an error unless they all
+// belong to the same broker.
 func (n *node) readDirectories(fsys vfs.FS) error {
 	id, hasID := n.settings.NodeID()
 	n.dirs = nil
@@ -92,7 +93,8 @@ func (n *node) readDirectories(fsys vfs.FS) error {
 	return nil
 }
 
-// checkOwner refuses another user than the broker's, such as root, because the broker could not write to the new files.
+// checkOwner returns an error if the command runs as a different user than the broker, such as
+// root. The broker could not write to files that this user creates.
 func checkOwner(fsys vfs.FS, dir string) error {
 	path := logfile.LockPath(dir)
 	if info, err := fsys.Stat(path); err == nil {
@@ -115,7 +117,8 @@ func (n *node) missingDirectory() string {
 	return ""
 }
 
-// side is where the metadata of a directory's node is. Its value is the version in meta.properties.
+// side is the kind of cluster that a directory is marked for. Its value is the version in
+// meta.properties.
 type side int
 
 const (
@@ -123,23 +126,26 @@ const (
 	onControllers
 )
 
-// isWholly reports whether all directories are on one side. Only then the node can start there.
+// isWholly reports whether all directories of the node are marked for s. The node can start on that
+// side only if they are.
 func (n *node) isWholly(s side) bool {
 	return !slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return d.ZooKeeper != (s == onZooKeeper) })
 }
 
-// switchTo puts all directories on one side, durably. It writes meta.properties last, because that file decides.
+// switchTo durably marks all directories for s. In each directory it writes meta.properties last,
+// because that file determines the side. After a crash the node has directories of both sides, or
+// only of the old side, so it cannot start on the new side until the switch is repeated.
 func (n *node) switchTo(fsys vfs.FS, s side) error {
 	for _, d := range n.dirs {
 		memory, err := membership.ReadMemory(fsys, d.Path)
 		if memory != nil && memory.ZooKeeper != (s == onZooKeeper) {
 			memory.ZooKeeper = s == onZooKeeper
-			if s == onControllers { // they would be those of an earlier quorum
+			if s == onControllers { // Forget the voters of any earlier quorum.
 				memory.Voter, memory.Voters, memory.VotersEpoch = false, nil, 0
 			}
 			err = membership.WriteMemory(fsys, d.Path, memory)
 		}
-		if err != nil && !errors.Is(err, membership.ErrDamagedMemory) { // a node starts without a damaged memory
+		if err != nil && !errors.Is(err, membership.ErrDamagedMemory) { // A node ignores a damaged state file.
 			return err
 		}
 		meta := logfile.MetaProperties{Version: int(s), ClusterID: d.ClusterID, NodeID: n.id, DirectoryID: d.ID}
@@ -150,7 +156,8 @@ func (n *node) switchTo(fsys vfs.FS, s side) error {
 	return nil
 }
 
-// writeNewFile creates the file completely or not at all. Only this user may read it, because it may have passwords.
+// writeNewFile atomically creates the new properties file. Only the current user may read it,
+// because it may contain passwords.
 func (n *node) writeNewFile(fsys vfs.FS, text string) error {
 	tmp := n.newFile + vfs.TmpSuffix
 	_ = os.Remove(tmp) // of an interrupted run; if it stays, the next line fails

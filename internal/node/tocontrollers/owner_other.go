@@ -7,10 +7,12 @@ import (
 	"os"
 )
 
-// otherOwner finds none, because new files get the permissions of their directory here.
+// otherOwner always returns false, because on these systems new files inherit the permissions of
+// their directory.
 func otherOwner(fs.FileInfo) (uid int, isOther bool) { return 0, false }
 
-// checkWritable finds only a missing directory. Other errors come from the first step, before the cluster is changed.
+// checkWritable only checks that dir exists. Missing permissions fail the first step of the move,
+// before the cluster is changed.
 func checkWritable(dir string) error {
 	_, err := os.Stat(dir)
 	return err

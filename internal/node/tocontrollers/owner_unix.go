@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// otherOwner returns the user who owns a file, unless this process runs as that user.
+// otherOwner returns the owner of a file, and whether that is another user than this process runs
+// as.
 func otherOwner(info fs.FileInfo) (uid int, isOther bool) {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {

@@ -17,15 +17,15 @@ import (
 
 // Options say which brokers move, and how.
 type Options struct {
-	Files     []string // the properties with which the brokers of this machine run on ZooKeeper; at least one
-	Overrides []string // key=value, for each of the files
+	Files     []string // the ZooKeeper-mode properties files of this machine's brokers; at least one
+	Overrides []string // key=value pairs that apply to all Files
 	Java      jvm.Options
-	OutputDir string // for the new properties files; "": beside the old ones
-	Voters    string // ids, or a value of controller.quorum.voters; "": see defaultVoters
+	OutputDir string // where the new properties files go; by default beside the old files
+	Voters    string // broker ids, or a value for controller.quorum.voters; "" uses defaultVoters
 	Rollback  bool
 
-	FS   vfs.FS      // of the log directories
-	Dial peer.Dialer // without TLS and login
+	FS   vfs.FS      // the file system of the log directories
+	Dial peer.Dialer // connects without TLS and SASL
 }
 
 // Plan is what is left to do for the brokers of this machine. Each of its texts is one or more full sentences.
@@ -35,7 +35,7 @@ type Plan struct {
 	Next    []string // what the operator does afterwards
 	Running []string // the ids of the brokers that must be stopped first
 
-	changed []*node // whose directories the steps change
+	changed []*node // the nodes whose directories the steps change
 }
 
 // Step is a change that can be repeated after a crash.
@@ -61,7 +61,7 @@ type Migration struct {
 	o         Options
 	nodes     []*node
 	zooKeeper *zk.Rebuilder
-	locks     map[string]vfs.Lock // by directory
+	locks     map[string]vfs.Lock // the locks that this run holds, by directory
 }
 
 // Open reads the properties files, and connects to ZooKeeper. It changes nothing. The caller must call Close.
@@ -84,15 +84,16 @@ func Open(ctx context.Context, o Options) (*Migration, error) {
 	return m, nil
 }
 
-// Close unlocks the directories, and ends the session.
+// Close unlocks the directories, and ends the ZooKeeper session.
 func (m *Migration) Close() {
 	for _, lock := range m.locks {
-		_ = lock.Close() // nothing that counts was written to it
+		_ = lock.Close() // The lock file contains no data that could be lost.
 	}
 	m.zooKeeper.Close()
 }
 
-// Plan checks the cluster, and changes nothing. The brokers may run.
+// Plan checks the cluster and returns the remaining steps. It changes nothing, so the brokers may
+// be running.
 func (m *Migration) Plan(ctx context.Context) (*Plan, error) {
 	s, err := m.survey(ctx)
 	if err != nil {
@@ -106,10 +107,12 @@ func (m *Migration) Plan(ctx context.Context) (*Plan, error) {
 	return s.plan, err
 }
 
-// maxPlans limits how often a run begins again because the command on another machine was faster.
+// maxPlans limits how often Execute plans again because a run on another machine has changed
+// ZooKeeper first.
 const maxPlans = 100
 
-// Execute does what is left to do, and calls done after each step. It returns the plan that it has finished.
+// Execute carries out the remaining steps, and calls done after each step. It returns the plan that
+// it has finished.
 func (m *Migration) Execute(ctx context.Context, done func(Step)) (*Plan, error) {
 	for range maxPlans {
 		p, err := m.Plan(ctx)
@@ -123,7 +126,8 @@ func (m *Migration) Execute(ctx context.Context, done func(Step)) (*Plan, error)
 	return nil, zk.ErrChanged
 }
 
-// errPlannedWithoutLocks asks for a new plan, because a node may have run between the reading of its directories and their lock.
+// errPlannedWithoutLocks makes Execute plan again, now under the locks. A node may have run after
+// its directories were read and before they were locked.
 var errPlannedWithoutLocks = errors.New("the directories were read before they were locked")
 
 func (m *Migration) execute(ctx context.Context, p *Plan, done func(Step)) error {

@@ -14,16 +14,19 @@ import (
 	"gregor/internal/node/recovery/rebuild"
 )
 
-// planRollback plans the way back. If the controllers have run, the metadata in ZooKeeper is outdated: its ISRs would elect replicas that
-// lack records, and its ACLs would let in who was locked out since. So the rollback is an election of Raft that ZooKeeper wins:
+// planRollback plans the return to ZooKeeper. If the controllers have run, the metadata in
+// ZooKeeper is outdated: its ISRs would elect replicas that lack records, and its ACLs would admit
+// users whose access was revoked. So the rollback works like a Raft election that ZooKeeper wins:
 //
-//  1. ZooKeeper notes the rollback, so no further voter is seeded.
-//  2. A node's directories are switched. It can no longer vote, or acknowledge a change.
-//  3. Its log replaces that in ZooKeeper if it is newer, and the node counts as returned.
-//  4. When most voters have returned, ZooKeeper is opened.
+//  1. Record the rollback in ZooKeeper, so that no further voter is seeded.
+//  2. Switch a node's directories. The node can no longer vote or acknowledge a change, so its log
+//     is final.
+//  3. Copy the node's log to ZooKeeper if it is newer, and count the node as returned.
+//  4. Open ZooKeeper when a majority of the voters have returned.
 //
-// A committed change is on a majority, and so on one of the returned voters. The newest of their logs has it, as in every election. The
-// other voters are too few to commit another one.
+// A committed change is stored on a majority, and so on at least one returned voter. As in every
+// election, the newest of their logs contains it. The remaining voters are too few to commit
+// another change.
 func (s *survey) planRollback(ctx context.Context) error {
 	logs, err := s.readLogs()
 	if err != nil {
@@ -49,6 +52,8 @@ func (s *survey) planRollback(ctx context.Context) error {
 			}
 			s.plan.step(s.write(step), text, l.node.id)
 		}
+		// Set the log aside only after ZooKeeper has its content, so that an interrupted run finds
+		// it again.
 		s.planSetAside(l)
 	}
 	if err := s.checkCanEnd(move, newest); err != nil {
@@ -68,7 +73,8 @@ func (s *survey) planRollback(ctx context.Context) error {
 	return s.needAllStopped(ctx, newest.Image)
 }
 
-// awaitedVoters returns the voters of which more must return before ZooKeeper is opened; none if enough have.
+// awaitedVoters returns the voters that the rollback is still waiting for. The result is empty if
+// enough voters have returned to open ZooKeeper.
 func awaitedVoters(move zk.Move) []int32 {
 	notReturned := func(ids []int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(move.Returned, id) })
@@ -78,22 +84,26 @@ func awaitedVoters(move zk.Move) []int32 {
 	case 2*len(notReturned(quorum)) < len(quorum):
 		return nil
 	case len(move.Quorum) == 0:
-		// No log so far is newer than the seed. The first leader must be a seeded voter, so there was none if that holds for all of them.
+		// No returned log is newer than the seed. The first leader can only be a seeded voter. So
+		// once all seeded voters have returned unchanged logs, the quorum never had a leader, and
+		// no majority is needed.
 		return notReturned(move.Seeded)
 	}
 	return notReturned(quorum)
 }
 
-// quorumOf returns the voters according to the newest log that ZooKeeper has got.
+// quorumOf returns the voters according to the newest log that was copied to ZooKeeper, or else the
+// initial voters.
 func quorumOf(move zk.Move) []int32 {
 	if len(move.Quorum) > 0 {
 		return move.Quorum
 	}
-	first, _ := config.ParseVoters(strings.Split(move.Voters, ",")) // this command has written them
+	first, _ := config.ParseVoters(strings.Split(move.Voters, ",")) // This command wrote the list, so it is valid.
 	return voters(first).ids()
 }
 
-// checkCanEnd refuses to begin a rollback that would wait for ever, or end with less than a node of this machine has seen.
+// checkCanEnd refuses a rollback that could never collect a majority, or that would end with older
+// metadata than a node of this machine has seen.
 func (s *survey) checkCanEnd(move zk.Move, newest *rebuild.Copy) error {
 	quorum := quorumOf(move)
 	noBrokers := slices.DeleteFunc(slices.Clone(quorum), func(id int32) bool { return newest.Image.Broker(id) != nil })
@@ -108,7 +118,8 @@ func (s *survey) checkCanEnd(move zk.Move, newest *rebuild.Copy) error {
 	return nil
 }
 
-// planLateReturn is for the nodes that are left when ZooKeeper is open again. Whatever else their logs have was never committed.
+// planLateReturn plans the rollback of nodes that return after ZooKeeper was opened again.
+// ZooKeeper already has all committed changes, so their logs are only set aside.
 func (s *survey) planLateReturn(logs []nodeLog) error {
 	for _, l := range logs {
 		if err := s.checkNotOlder(l.node); err != nil {

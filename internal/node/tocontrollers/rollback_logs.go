@@ -18,12 +18,12 @@ import (
 // nodeLog is the metadata log of a node that returns to ZooKeeper.
 type nodeLog struct {
 	node   *node
-	dir    string        // its metadata.log.dir; "" if it has no log
-	copy   *rebuild.Copy // nil if it has no log, or one that lacks something
+	dir    string        // the node's metadata directory; "" if the node has no log
+	copy   *rebuild.Copy // the content of the log; nil if it is missing, damaged or stale
 	stored metalog.Stored
 }
 
-// readLogs returns the logs of the nodes that have not returned completely.
+// readLogs reads the metadata logs of the local nodes whose rollback is not complete.
 func (s *survey) readLogs() (logs []nodeLog, err error) {
 	for _, n := range s.nodes {
 		l, err := s.readLog(n)
@@ -77,7 +77,8 @@ func (s *survey) readLog(n *node) (nodeLog, error) {
 	return nodeLog{node: n}, nil
 }
 
-// metadataDirs returns the node's directories in which its log may be: where it ran last, and where the move has put it.
+// metadataDirs returns the directories that may contain the node's metadata log: the directory in
+// the node state, and the directory that the move has seeded.
 func (s *survey) metadataDirs(n *node) (dirs []string) {
 	if memory, _ := membership.ReadMemory(s.o.FS, n.dirs[0].Path); memory != nil { // readDirectories has reported errors
 		for _, known := range memory.Directories {
@@ -92,10 +93,12 @@ func (s *survey) metadataDirs(n *node) (dirs []string) {
 	})
 }
 
-// handOver returns the step that gives ZooKeeper what this log has beyond the newest one so far.
+// handOver returns the step that counts the node as returned, and copies its log to ZooKeeper if
+// the log is newer than newest.
 func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
 	step := zk.MoveStep{Move: &move, Epoch: l.stored.Epoch}
-	// An observer is no voter, and a joining voter may have lost changes that it has acknowledged.
+	// Only a full voter counts toward the majority. An observer does not vote, and a voter that is
+	// still catching up may have lost changes that it had acknowledged.
 	counts := !l.stored.IsCommitted && !l.stored.IsJoining
 	if counts && !slices.Contains(move.Returned, l.node.id) {
 		move.Returned = append(slices.Clone(move.Returned), l.node.id)
@@ -108,8 +111,9 @@ func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
 	return step
 }
 
-// voters returns those under which the log was written last, or known if nothing tells. The log of a static quorum does not name them.
-// Its quorum-state does, but that of an observer is empty or outdated.
+// voters returns the ids of the last voters of the log, or known if they cannot be determined. The
+// log of a static quorum does not name its voters; the file quorum-state does. On an observer that
+// file is empty or outdated, so the node state is used instead.
 func (l nodeLog) voters(known []int32) (ids []int32) {
 	named := l.stored.Voters
 	isStatic := len(named) == 0 || len(named[0].Endpoints) == 0

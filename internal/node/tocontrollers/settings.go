@@ -23,7 +23,8 @@ func isOnlyForZooKeeper(key string) bool {
 	return strings.HasPrefix(key, "zookeeper.") || slices.Contains(others, key)
 }
 
-// newText returns the node's properties file for the time after the move: the old one with its comments, and the changes at its end.
+// newText returns the content of the node's new properties file: the old file with its comments,
+// followed by the changed settings.
 func (n *node) newText(quorum voters) (string, error) {
 	changes, err := n.changes(quorum)
 	if err != nil {
@@ -45,9 +46,10 @@ func (n *node) newText(quorum voters) (string, error) {
 
 // changes returns the settings that the move adds or replaces.
 //
-// On ZooKeeper the brokers reach their controller at one of their own listeners. The controllers' listener is a copy of that one on
-// another port: the same interface, protocol, certificates and logins. So exactly those get in who got in before. Values are copied as
-// they are written, so a password that comes from a provider does not end up in the file.
+// On ZooKeeper, brokers reach the controller on one of the broker listeners. The new controller
+// listener copies that listener's interface, protocol, certificates and logins, so it admits
+// exactly the same clients. Values are copied with their references unresolved, so a password from
+// a config provider does not end up in the file.
 func (n *node) changes(quorum voters) (map[string]string, error) {
 	all, err := n.settings.Listeners()
 	if err != nil {
@@ -65,7 +67,7 @@ func (n *node) changes(quorum voters) (map[string]string, error) {
 	if self, votes := quorum.find(n.id); votes {
 		set["process.roles"] = "broker,controller"
 		set["listeners"] = n.list("listeners")
-		for _, l := range all.Broker { // there may be two, for IPv4 and IPv6
+		for _, l := range all.Broker { // Two listeners may share a name, for IPv4 and IPv6.
 			if l.Name == model.Name {
 				set["listeners"] += "," + config.Listener{Name: name, Host: l.Host, Port: self.Port}.String()
 			}
@@ -85,13 +87,15 @@ func (n *node) changes(quorum voters) (map[string]string, error) {
 	return set, nil
 }
 
-// list returns a setting as it is written, or its default, so that more can be appended after a comma.
+// list returns the unresolved value of a list setting, or its default, without a trailing comma, so
+// that the caller can append entries.
 func (n *node) list(key string) string {
 	effective, _ := n.settings.Text(key)
 	return strings.TrimRight(cmp.Or(n.written[key], effective), ", \t")
 }
 
-// freeListenerName returns a name that no setting uses. On ZooKeeper, CONTROLLER is a usual name for control.plane.listener.name.
+// freeListenerName returns an unused name for the controller listener. CONTROLLER may be taken,
+// because it is a common value of control.plane.listener.name.
 func (n *node) freeListenerName() string {
 	mapped := strings.FieldsFunc(strings.ToUpper(n.settings.String(protocolMapKey)), func(r rune) bool { return strings.ContainsRune(":, \t", r) })
 	keys := slices.Collect(maps.Keys(n.written))
@@ -105,5 +109,5 @@ func (n *node) freeListenerName() string {
 	}
 }
 
-// prefixOf returns how the settings of one listener begin.
+// prefixOf returns the prefix of a listener's own settings.
 func prefixOf(listener string) string { return "listener.name." + strings.ToLower(listener) + "." }

@@ -20,7 +20,8 @@ import (
 	"gregor/internal/network/listeners"
 )
 
-// checkNewSettings does with the text of a new file what a start does, up to the opening of the controller's port.
+// checkNewSettings validates the text of a new properties file as a start would, and checks that
+// the controller's port is free.
 func (s *survey) checkNewSettings(n *node, text string) error {
 	written, err := properties.Parse([]byte(text))
 	if err != nil {
@@ -45,13 +46,14 @@ func (s *survey) checkNewSettings(n *node, text string) error {
 		if err != nil {
 			return fmt.Errorf("its controller cannot listen: %w; free that port, or choose another with --voters ID@HOST:PORT,... before the move begins", err)
 		}
-		_ = port.Close() // nothing was accepted
+		_ = port.Close()
 	}
 	return nil
 }
 
-// checkDynamicListeners refuses listeners that kafka-configs has set. It looks at the brokers of all machines, because nobody can remove
-// such a setting from ZooKeeper once that is closed.
+// checkDynamicListeners returns an error if any broker has dynamically configured listeners, which
+// would hide the controller listener. It checks the brokers of all machines, because the setting
+// cannot be removed once the log in ZooKeeper is closed.
 func checkDynamicListeners(image *metadata.Image) error {
 	for b := range image.Brokers() {
 		for _, key := range []string{"listeners", protocolMapKey} {
@@ -70,8 +72,9 @@ func dynamicSettings(image *metadata.Image, id int32) map[string]string {
 	return dynamic
 }
 
-// checkDynamicSettings refuses what kafka-configs has set in place of the settings that changes copies. The new listener
-// would get the outdated ones of the file, which may trust more.
+// checkDynamicSettings returns an error if dynamic settings override the file's settings for the
+// listener that the controller listener copies. The copy would get the outdated values of the file,
+// which may trust more clients.
 func (n *node) checkDynamicSettings(image *metadata.Image) error {
 	dynamic := dynamicSettings(image, n.id)
 	prefix, static := prefixOf(n.settings.ControllerListener().Name), n.settings.Static()
@@ -93,8 +96,9 @@ func (n *node) checkDynamicSettings(image *metadata.Image) error {
 	return nil
 }
 
-// checkLoginSections refuses a JAAS file in which the two listeners find different users. The new listener would usually fall back to the
-// section KafkaServer, which may be that of the clients.
+// checkLoginSections returns an error if the JAAS file gives the new controller listener other
+// users than the listener that it copies. The new listener would usually fall back to the section
+// KafkaServer, which may contain the clients' users.
 func checkLoginSections(before, after *config.Values) error {
 	if !listeners.UsesSASL(before.ControllerListener()) {
 		return nil
@@ -111,8 +115,9 @@ func checkLoginSections(before, after *config.Values) error {
 	return fmt.Errorf("%s has the logins between the nodes; add a copy of that section with the name %s", where, sectionOf(after))
 }
 
-// checkOldSettings compares the file for ZooKeeper with the one for controllers. A rollback must not drop protection or disks that the
-// operator has added since the move. image is the newest metadata that the node has.
+// checkOldSettings compares the node's properties files for ZooKeeper and for controllers. A
+// rollback must not drop security settings or disks that the operator has added since the move.
+// image is the node's newest metadata.
 func (n *node) checkOldSettings(image *metadata.Image) error {
 	edited, err := config.ReadProperties(n.newFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -135,7 +140,8 @@ func (n *node) checkOldSettings(image *metadata.Image) error {
 	return nil
 }
 
-// differences returns the settings in which a file for controllers differs from one for ZooKeeper, other than by having controllers.
+// differences returns the settings that differ between the file for ZooKeeper and the file for
+// controllers, apart from the changes of the move itself.
 func differences(old, edited map[string]string) (keys []string) {
 	controllers := strings.Split(strings.ToUpper(strings.ReplaceAll(edited["controller.listener.names"], " ", "")), ",")
 	all := maps.Clone(old)
@@ -166,7 +172,8 @@ func isOnlyForControllers(key string, listeners []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// brokersEntries returns the entries NAME:... of a setting or its default, in order and without those of the controllers' listeners.
+// brokersEntries returns the sorted NAME:... entries of a listener setting, or of its default if
+// value is empty. It omits the controller listeners.
 func brokersEntries(key, value string, controllers []string) (entries []string) {
 	if usual := config.Lookup(config.ScopeBroker, key).Default; value == "" && usual != nil {
 		value = *usual

@@ -19,16 +19,18 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// survey is the state from which one plan is made. The steps of that plan keep stored up to date.
+// survey is the state of the cluster from which one plan is made. The steps of the plan update the
+// field stored as they write to ZooKeeper.
 type survey struct {
 	*Migration
 	plan     *Plan
-	where    string // names ZooKeeper in a sentence
+	where    string // "ZooKeeper at ADDRESS", for messages
 	stored   zk.Stored
-	metadata *rebuild.Copy // in ZooKeeper
+	metadata *rebuild.Copy // the metadata in ZooKeeper
 }
 
-// survey reads the directories before ZooKeeper, so that a running broker cannot seem to know more than ZooKeeper.
+// survey reads the directories, and then ZooKeeper. In the opposite order, a running broker could
+// appear to have seen newer metadata than ZooKeeper has.
 func (m *Migration) survey(ctx context.Context) (*survey, error) {
 	for i, n := range m.nodes {
 		if err := n.readDirectories(m.o.FS); err != nil {
@@ -77,12 +79,14 @@ func (s *survey) readZooKeeper(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkNotOlder refuses metadata in ZooKeeper that lacks something that a broker has seen.
+// checkNotOlder returns an error if the broker has seen metadata that ZooKeeper lacks.
 func (s *survey) checkNotOlder(n *node) error {
 	if s.metadata.Covers(n.dirs) {
 		return nil
 	}
-	if dirs := s.metadataDirs(n); len(dirs) > 0 && !n.isWholly(onZooKeeper) { // gregor recover refuses this node's old file
+	// gregor recover would refuse this node's file for ZooKeeper, so advise running it on another
+	// broker.
+	if dirs := s.metadataDirs(n); len(dirs) > 0 && !n.isWholly(onZooKeeper) {
 		return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back. If a rollback has opened ZooKeeper without that metadata, "+
 			"stop all brokers, run gregor recover --config FILE on a broker that has returned, with a copy of %s as --from, and then this command again",
 			n.id, s.where, filepath.Join(dirs[0], metalog.TopicDir))
@@ -90,15 +94,18 @@ func (s *survey) checkNotOlder(n *node) error {
 	return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back, or see gregor recover --config FILE", n.id, s.where)
 }
 
-// describeMissingDirectory does not refuse, because the disk may be broken, and the node may be unable to start once without it.
+// describeMissingDirectory warns if log.dirs lacks a directory of the broker's last start. That is
+// not an error, because the disk may be broken, and at this stage the node may be unable to start
+// once without it.
 func (s *survey) describeMissingDirectory(n *node) {
 	if dir := n.missingDirectory(); dir != "" {
 		s.plan.found("Broker %d had %s at its last start, but log.dirs in %s lacks it. Unless that disk is lost, add it, and run this command again.", n.id, dir, n.file)
 	}
 }
 
-// checkNoOrders refuses while ZooKeeper has orders for its next controller. A move would drop them, such as the removal of a user. A
-// rollback would carry them out long after they were meant.
+// checkNoOrders returns an error if tools have written changes to ZooKeeper that no controller has
+// applied yet, such as the removal of a user. A move would drop these changes, and a rollback would
+// apply them long after they were requested.
 func (s *survey) checkNoOrders(ctx context.Context, advice string) error {
 	paths, err := s.zooKeeper.WaitingOrders(ctx)
 	if err != nil || len(paths) == 0 {
@@ -107,7 +114,8 @@ func (s *survey) checkNoOrders(ctx context.Context, advice string) error {
 	return fmt.Errorf("%s has changes that no controller has applied, in %s; %s", s.where, words.SomeNamed("znode", paths, 3), advice)
 }
 
-// needAllStopped notes the brokers that run. One that has lost its session is not in ZooKeeper, but still answers.
+// needAllStopped adds all running brokers to the plan. It also contacts the brokers directly,
+// because a broker that has lost its session is not registered in ZooKeeper.
 func (s *survey) needAllStopped(ctx context.Context, image *metadata.Image) error {
 	answering, err := recovery.RunningBrokers(ctx, s.nodes[0].settings, s.o.Dial, s.stored.ClusterID, image)
 	for _, id := range answering {
@@ -119,7 +127,8 @@ func (s *survey) needAllStopped(ctx context.Context, image *metadata.Image) erro
 	return err
 }
 
-// willChange notes that the plan changes the directories of a node, which must then be stopped.
+// willChange records that the plan changes the directories of n. If another process has locked
+// them, it lists n as running.
 func (s *survey) willChange(n *node) error {
 	s.plan.changed = append(s.plan.changed, n)
 	for _, d := range n.dirs {
@@ -152,12 +161,13 @@ func (s *survey) otherBrokers(image *metadata.Image) (ids []int32) {
 	return ids
 }
 
-// write returns a step that changes the head in ZooKeeper.
+// write returns a function that writes step to ZooKeeper.
 func (s *survey) write(step zk.MoveStep) func(context.Context) error {
 	return func(ctx context.Context) error { return s.zooKeeper.WriteMove(ctx, &s.stored, step) }
 }
 
-// snapshotOf returns a log as one snapshot. It leaves out the registrations of controllers, which belong to one quorum.
+// snapshotOf returns the content of a log as one snapshot. It omits the registrations of
+// controllers, which are valid only in their own quorum.
 func snapshotOf(c *rebuild.Copy) journal.Snapshot {
 	return journal.Snapshot{LastOffset: c.Image.Offset(), Epoch: c.Image.Epoch(), TimestampMs: c.ChangedMs, Values: func(yield func([]byte, error) bool) {
 		for r := range c.Image.Records() {

@@ -45,8 +45,8 @@ func (vs voters) find(id int32) (config.Voter, bool) {
 	return config.Voter{}, false
 }
 
-// chooseVoters returns the voters for the option --voters, which may be empty. A voter without an address gets one from the
-// listener at which it has been the controller so far.
+// chooseVoters returns the voters for the option --voters, which may be empty. For a voter without
+// an address, it derives the address from the broker's named listener.
 func chooseVoters(option string, image *metadata.Image, listener string) (voters, error) {
 	items := strings.FieldsFunc(option, func(r rune) bool { return r == ',' || r == ' ' })
 	if option == "" {
@@ -90,7 +90,8 @@ func chooseVoters(option string, image *metadata.Image, listener string) (voters
 	return chosen, err
 }
 
-// listenerAt returns the broker that has registered the address of a voter, or nil. While that broker is stopped, the port seems free.
+// listenerAt returns the broker that has registered a listener at v's address, or nil. Trying to
+// bind the port would miss this conflict while the broker is stopped.
 func listenerAt(v config.Voter, image *metadata.Image) *metadata.Broker {
 	for b := range image.Brokers() {
 		for _, e := range b.Endpoints {

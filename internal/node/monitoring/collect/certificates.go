@@ -7,7 +7,8 @@ import (
 	"gregor/internal/base/metrics"
 )
 
-// Certificates writes when the certificates of a process expire. Like Problems it needs no running node.
+// Certificates adds the expiry times of a process's certificates to the page. Like Problems, it
+// needs no running node.
 func Certificates(page *metrics.Page, certificates []tls.Used) {
 	if len(certificates) == 0 {
 		return

@@ -4,7 +4,8 @@ import (
 	"gregor/internal/base/metrics"
 )
 
-// clients has what clients have pushed. Their names are values of labels, so that no client can add to the series of the broker.
+// clients adds the metrics that clients have pushed (KIP-714). Their names become label values, so
+// that a client cannot forge a metric of the broker.
 func (s *scrape) clients() {
 	f := s.Gauge("gregor_client_metric", "The latest value that a client has pushed.")
 	for _, push := range s.Broker.Telemetry.Latest(s.Broker.Telemetry.Clock.MonotonicMs()) {

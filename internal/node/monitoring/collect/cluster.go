@@ -33,7 +33,8 @@ func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	}
 }
 
-// cluster has figures only at the active controller, so that their sum over all nodes is right.
+// cluster adds the cluster-wide metrics. Only the active controller reports nonzero gauges, so that
+// their sum over all nodes is correct.
 func (s *scrape) cluster() {
 	var alive, fenced int64
 	active, image := s.Controller.Active(), s.image

@@ -1,17 +1,12 @@
-// Package collect reads the metrics of a node from its parts. They have the names that Strimzi's rules for the JMX exporter give to Kafka's,
-// and those of kafka_exporter. What neither has begins with gregor_.
+// Package collect reads the metrics of a node from its parts, at the time of a scrape.
 //
-//	requests.go      requests and connections
-//	cluster.go       the controller and the metadata log
-//	partitions.go    topics, partitions and disks
-//	upkeep.go        compaction, the scrub and damage
-//	tiered.go        tiered storage
-//	groups.go        groups and their lag; history.go: lag in seconds
-//	transactions.go  transactions, and partitions in which one hangs
-//	clients.go       what clients push
-//	problems.go      what is wrong with the node; certificates.go: when its certificates expire
-//	audit.go         the audit log
-//	recent.go        averages and quantiles of the last minute
+// The metrics are named as Kafka's metrics are under Strimzi's rules for the JMX exporter, or as in
+// kafka_exporter. All other names begin with gregor_.
+//
+// The cost of a scrape is bounded. Series whose labels come from users, such as topics and groups,
+// count against metrics.max.series, and metrics from a coordinator or leader that responds too
+// slowly are omitted. Rates and ages are derived by comparing scrapes, so calls of
+// [Collector.Collect] must not overlap.
 package collect
 
 import (
@@ -38,20 +33,22 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// Parts are the parts of a node.
+// Parts are the parts of a node that metrics are read from.
 type Parts struct {
 	NodeID             int32
 	MaxSeries          func() int
 	MaxTransactionTime func() time.Duration // transaction.max.timeout.ms
-	MetadataDisk       func() (Disk, bool)  // false if the metadata log is in a log directory of a broker, or in ZooKeeper
-	SetAside           func() (directories int, bytes int64)
-	Controller         *controller.Controller
-	ControllerServer   *server.Server // nil without a controller listener
-	Audit              *audit.Log     // nil: off
-	Broker             *Broker        // nil if the node is no broker
+	// MetadataDisk returns the disk space of the metadata directory. It returns false if the
+	// metadata log is in a broker's log directory, or in ZooKeeper.
+	MetadataDisk     func() (Disk, bool)
+	SetAside         func() (directories int, bytes int64)
+	Controller       *controller.Controller
+	ControllerServer *server.Server // nil without a controller listener
+	Audit            *audit.Log     // nil if the audit log is off
+	Broker           *Broker        // nil if the node is not a broker
 }
 
-// Disk is the space of the file system that has a directory.
+// Disk is the free and total space, in bytes, of the file system that contains Dir.
 type Disk struct {
 	Dir         string
 	Free, Total int64
@@ -83,10 +80,10 @@ type Collector struct {
 	open   openSince
 }
 
-// New returns a collector. It must get the changes of the metadata.
+// New returns a collector. The caller must add it as a publisher of the metadata.
 func New(p Parts) *Collector { return &Collector{Parts: p} }
 
-// scrape is one call of Collect.
+// scrape is the state of one call of Collect.
 type scrape struct {
 	*Collector
 	*metrics.Page
@@ -96,7 +93,8 @@ type scrape struct {
 	exported      exportedPartitions
 }
 
-// admit reports whether there is room for more series whose labels come from users. Totals of the node do not ask.
+// admit reserves room for series under metrics.max.series, and reports whether they fit. Only
+// series with user-defined labels are limited; the totals of the node are always reported.
 func (s *scrape) admit(series int) bool {
 	if series > s.room {
 		s.dropped += series
@@ -106,7 +104,8 @@ func (s *scrape) admit(series int) bool {
 	return true
 }
 
-// Collect fills a page. What comes first has the first claim to metrics.max.series.
+// Collect adds the node's metrics to page. If metrics.max.series is reached, the series that are
+// collected last are dropped.
 func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 	s := &scrape{Collector: c, Page: page, image: c.Controller.Image(), now: time.Now(), room: c.MaxSeries()}
 	c.recent.begin(s.now)

@@ -16,10 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// patience is how long a scrape waits for coordinators, and then for leaders. What they have not said by then is left out.
+// patience is how long a scrape waits for coordinators, and then again for leaders. Metrics that
+// arrive later are omitted.
 const patience = time.Second
 
-// position is how far a group has come in a partition.
+// position is the progress of a group in one partition.
 type position struct {
 	group, topic string
 	ident.TopicIDPartition
@@ -27,7 +28,7 @@ type position struct {
 	done   int64 // records after offset that a share group has finished
 }
 
-// ask returns nil if done is not called in time.
+// ask starts an asynchronous call and waits for its result. It returns nil if ctx ends first.
 func ask[R any](ctx context.Context, start func(done func(*R))) *R {
 	answered := make(chan *R, 1)
 	start(func(r *R) { answered <- r })
@@ -39,7 +40,7 @@ func ask[R any](ctx context.Context, start func(done func(*R))) *R {
 	}
 }
 
-// groups has the groups that this broker coordinates.
+// groups adds the metrics of the groups that this broker coordinates.
 func (s *scrape) groups(ctx context.Context) {
 	rebalances := s.Counter("gregor_group_rebalances_total", "New generations of classic groups, and new epochs of other groups.")
 	addSorted(rebalances, "type", s.Broker.Groups.Rebalances())
@@ -47,7 +48,8 @@ func (s *scrape) groups(ctx context.Context) {
 	s.lags(all, s.endOffsets(ctx, all))
 }
 
-// lags has the offsets and the lag of each position. Those of one group in one topic must follow each other.
+// lags adds the offset and the lag of each position. The positions of one group in one topic must
+// be adjacent in all.
 func (s *scrape) lags(all []position, ends map[ident.TopicIDPartition]int64) {
 	offset := s.Gauge("kafka_consumergroup_current_offset", "The committed offset, or the start offset of a share group.")
 	offsetSum := s.Gauge("kafka_consumergroup_current_offset_sum", "The sum of a group's offsets in a topic.")
@@ -83,10 +85,12 @@ func (s *scrape) lags(all []position, ends map[ident.TopicIDPartition]int64) {
 	}
 }
 
-// weight is what a series counts for metrics.max.series. One with very long labels counts as several, so that the page has a limit too.
+// weight returns how much a series counts against metrics.max.series. A series with very long
+// labels counts several times, so that the size of the page is bounded too.
 func weight(labelBytes int) int { return 1 + labelBytes/256 }
 
-// admitPositions asks for room for all series of a group in a topic. The sums over a part of the partitions would be wrong.
+// admitPositions reserves room for all series of a group in one topic, or for none, because sums
+// over only some partitions would be wrong.
 func (s *scrape) admitPositions(id string, partitions int) bool {
 	const ofTopic, ofPartition = 2, 3
 	return partitions > 0 && s.admit((ofTopic+ofPartition*partitions)*weight(len(id)))
@@ -189,7 +193,7 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 	return all
 }
 
-// endOffsets returns the high watermarks, -1 where they are unknown.
+// endOffsets returns the high watermark of each position's partition, or -1 where it is unknown.
 func (s *scrape) endOffsets(ctx context.Context, all []position) map[ident.TopicIDPartition]int64 {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

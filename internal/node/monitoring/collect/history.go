@@ -5,20 +5,21 @@ import (
 	"slices"
 )
 
-// history has the end offsets of a partition at earlier scrapes, oldest first. It tells when a record arrived without reading it, and
-// whatever its timestamp claims.
+// history contains the end offsets of a partition at earlier scrapes, oldest first. It is used to
+// estimate when a record arrived, without reading the record or trusting its timestamp.
 type history []point
 
 type point struct{ ms, end int64 }
 
 const maxPoints = 32
 
-// with adds a point. When it is full, it drops the one whose neighbours are closest for their age.
+// with returns the history with p appended. A full history drops the point whose neighbors are
+// closest together relative to its age, so older points become sparser.
 func (h history) with(p point) history {
 	switch n := len(h); {
 	case n > 0 && p.end < h[n-1].end: // the log was truncated
 		h = h[:0]
-	case n > 1 && p.end == h[n-2].end: // idle: only the first and the last time matter
+	case n > 1 && p.end == h[n-2].end: // While the partition is idle, keep only the first and the last point.
 		h = h[:n-1]
 	case n == maxPoints:
 		gap := func(i int) float64 { return float64(h[i+1].ms-h[i-1].ms) / float64(p.ms-h[i].ms+1) }
@@ -33,7 +34,8 @@ func (h history) with(p point) history {
 	return append(h, p)
 }
 
-// age estimates for how many seconds the record at an offset has been there. If it is older than the history, that is too little.
+// age estimates how many seconds ago the record at offset arrived. It underestimates the age of
+// records that are older than the history.
 func (h history) age(offset int64) float64 {
 	i := slices.IndexFunc(h, func(p point) bool { return p.end > offset })
 	if i < 0 {

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// replicas returns the replicas of this broker by topic and partition, so that each page leaves out the same ones.
+// replicas returns the replicas of this broker sorted by topic and partition, so that
+// metrics.max.series drops the same replicas in each scrape.
 func (s *scrape) replicas() (all []*replica.Partition) {
 	s.Broker.Replicas.All(func(p *replica.Partition) { all = append(all, p) })
 	slices.SortFunc(all, func(a, b *replica.Partition) int {
@@ -71,7 +72,8 @@ func (e exportedPartitions) add(l metrics.Labels, p *metadata.Partition) {
 	e.preferred.Int(l, one(p.HasPreferredLeader()))
 }
 
-// isUnderReplicated does not count the replicas that a reassignment is still filling.
+// isUnderReplicated reports whether a replica is out of sync. It ignores replicas that a
+// reassignment is still adding.
 func isUnderReplicated(p *metadata.Partition) bool {
 	return len(p.ISR) < len(p.Replicas)-len(p.Adding)
 }
@@ -80,7 +82,8 @@ func partitionLabels(topic string, index int32) metrics.Labels {
 	return metrics.Label("topic", topic).With("partition", number(index))
 }
 
-// leaderlessPartitions lets the active controller report the partitions that have no leader to report them.
+// leaderlessPartitions adds the metrics of partitions without a leader. The active controller
+// reports them in place of the leader.
 func (s *scrape) leaderlessPartitions() {
 	if !s.Controller.Active() || s.image.NumLeaderless() == 0 {
 		return
@@ -94,7 +97,7 @@ func (s *scrape) leaderlessPartitions() {
 	}
 }
 
-// partitions has the size of each replica, and the state of the partitions that this broker leads.
+// partitions adds the size of each replica, and the state of the partitions that this broker leads.
 func (s *scrape) partitions() {
 	size := s.Gauge("kafka_log_log_size", "Bytes of a replica.")
 	led := []*metrics.Family{
@@ -160,7 +163,7 @@ func (s *scrape) partitions() {
 	s.Counter(prefix+"isrexpands_total", "Times that replicas joined an ISR.").Int("", s.expands.Load())
 }
 
-// diskSpace has the log directories, and the directory of the metadata log.
+// diskSpace adds the free and total space of the log directories and the metadata directory.
 func (s *scrape) diskSpace() {
 	free := s.Gauge("gregor_log_dir_free_bytes", "Free space of a log directory's disk.")
 	size := s.Gauge("gregor_log_dir_total_bytes", "Size of a log directory's disk.")
@@ -192,7 +195,8 @@ func (s *scrape) disks() {
 	s.Gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process has written to disks.").Int("", metrics.ProcValue("io", "write_bytes:"))
 }
 
-// setAside has what is kept on the disks but not served. Controllers have it too, for metadata logs.
+// setAside adds the amount of data that is kept on the disks but not served. Controllers report it
+// too, because metadata logs can be set aside.
 func (s *scrape) setAside() {
 	directories, bytes := s.SetAside()
 	s.Gauge("gregor_set_aside_directories", "Directories with records that are kept but not served.").Int("", int64(directories))

@@ -5,7 +5,8 @@ import (
 	"gregor/internal/base/metrics"
 )
 
-// Problems writes what is wrong with a node. It needs no other part, so it also works while the node waits at its start.
+// Problems adds the problems on a node's health board to the page. It needs no other part, so it
+// also works while the node is starting.
 func Problems(page *metrics.Page, board *health.Board) {
 	counts := page.Gauge("gregor_problems", "Problems of this kind that the node has now. gregor doctor says what to do.")
 	ages := page.Gauge("gregor_problem_age_seconds", "How long a problem has lasted; 0 if that is not known. At most 20 of each kind are listed.")

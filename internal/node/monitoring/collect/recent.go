@@ -8,8 +8,9 @@ import (
 	"gregor/internal/base/timing"
 )
 
-// recent turns counters into the rates and averages that Kafka has as gauges. It compares with a scrape of 30 to 60 seconds ago, or with
-// the last one if they are rarer.
+// recent turns counters into the rates and averages that Kafka reports as gauges. It compares the
+// current values with a scrape of 30 to 60 seconds ago, or with the previous scrape if scrapes are
+// less frequent.
 type recent struct{ base, next, now sample }
 
 type sample struct {
@@ -26,7 +27,7 @@ func (r *recent) begin(now time.Time) {
 	}
 }
 
-// growth returns how much a counter has grown.
+// growth records the value of a counter, and returns its increase since the base sample.
 func (r *recent) growth(key string, value float64) float64 {
 	r.now.values[key] = value
 	return max(value-r.base.values[key], 0)

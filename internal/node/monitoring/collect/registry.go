@@ -1,6 +1,6 @@
 package collect
 
-// schemas has the size of the schema registry, if this broker has read it.
+// schemas adds the size of the schema registry, if this broker has loaded the schemas.
 func (s *scrape) schemas() {
 	counts, loaded := s.Broker.Schemas.Counts()
 	if !loaded {

@@ -89,7 +89,7 @@ func (s *scrape) errorCodes(f *metrics.Family, request metrics.Labels, key int) 
 // errorName returns Kafka's name of an error code.
 func errorName(code int16) string {
 	if code == kerr.NotLeaderForPartition.Code {
-		return "NOT_LEADER_OR_FOLLOWER" // kerr has its former name
+		return "NOT_LEADER_OR_FOLLOWER" // kerr still uses the former name.
 	}
 	return kerr.TypedErrorForCode(code).Message
 }

@@ -11,18 +11,19 @@ import (
 	"gregor/internal/tiered/tasks"
 )
 
-// TieredStats are the figures of tiered storage on a broker.
+// TieredStats are the statistics of tiered storage on a broker.
 type TieredStats struct {
 	Tasks  tasks.Stats
 	Reader reader.Stats
 	Feed   feed.Stats
-	// What the remote tier has not served in time: Fetch requests, and partitions of ListOffsets requests.
+	// ExpiredFetches counts the Fetch requests, and ExpiredSearches the partitions of ListOffsets
+	// requests, that timed out waiting for the remote store.
 	ExpiredFetches, ExpiredSearches int64
 }
 
 const remoteLogManager = "kafka_log_remote_remotelogmanager_"
 
-// tiered has the totals of the broker, and the figures of its tiered topics.
+// tiered adds the metrics of tiered storage, for the broker and for each topic.
 func (s *scrape) tiered(stats *TieredStats) {
 	s.tieredTopics(stats)
 	s.Gauge(remoteLogManager+"remotelogmanagertasksavgidle_percent", "The share of the copiers that are idle, from 0 to 1.").Float("", stats.Tasks.CopiersIdle)
@@ -68,7 +69,7 @@ type tieredTopic struct {
 	tasks.Counters
 	reader.TopicStats
 	led    tasks.PartitionStats
-	behind time.Duration // the longest that a partition has had a segment to copy
+	behind time.Duration // the longest time for which a partition has had a segment waiting to be copied
 }
 
 func (t *tieredTopic) add(p *tasks.PartitionStats, now time.Time) {
@@ -145,7 +146,7 @@ func (s *scrape) tieredTopics(stats *TieredStats) {
 	}
 }
 
-// tieredPartitions has the tiered partitions that this broker leads.
+// tieredPartitions adds the metrics of the tiered partitions that this broker leads.
 func (s *scrape) tieredPartitions(stats *TieredStats) {
 	whole := s.Gauge(remoteLogManager+"retentionsizeinpercent", "The size of a log in percent of retention.bytes; 0 without a limit.")
 	local := s.Gauge(remoteLogManager+"localretentionsizeinpercent", "The size of its local part in percent of local.retention.bytes; 0 without a limit.")

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/base/metrics"
 )
 
-// transactions has the transactions that this broker coordinates.
+// transactions adds the metrics of the transactions that this broker coordinates.
 func (s *scrape) transactions(ctx context.Context) {
 	ended := s.Counter("gregor_transactions_total", "Transactions that have ended: committed, aborted by their producer, timed out, or fenced by the next producer.")
 	addSorted(ended, "outcome", s.Broker.Transactions.Ended())
@@ -26,14 +26,14 @@ func (s *scrape) transactions(ctx context.Context) {
 // lateTransactionMargin is how much longer than transaction.max.timeout.ms a transaction must be open to count as late, as in Kafka.
 const lateTransactionMargin = 5 * time.Minute
 
-// stableOffset is the last stable offset of a partition with an open transaction, and the first scrape that has seen it there.
+// stableOffset identifies the last stable offset of a partition with an open transaction.
 type stableOffset struct {
 	partition metrics.Labels
 	offset    int64
 }
 
-// openSince tells for how long an open transaction has held back the last stable offset of a partition. It compares scrapes, because
-// the timestamps in records are whatever their producer claims.
+// openSince measures how long an open transaction has held back the last stable offset of a
+// partition. It compares scrapes, because producers can put any timestamp into their records.
 type openSince struct {
 	last, next map[stableOffset]time.Time
 }
@@ -51,7 +51,7 @@ func (o *openSince) see(at stableOffset, now time.Time) time.Duration {
 	return now.Sub(since)
 }
 
-// endScrape forgets what this scrape has not seen.
+// endScrape forgets the offsets that this scrape has not seen.
 func (o *openSince) endScrape() {
 	o.last = o.next
 	o.next = nil

@@ -2,7 +2,7 @@ package collect
 
 import "gregor/internal/base/metrics"
 
-// compaction has the figures of the cleaner.
+// compaction adds the metrics of the log cleaner.
 func (s *scrape) compaction() {
 	stats := s.Broker.Dirs.CleanerStats()
 	const manager = "kafka_log_logcleanermanager_"
@@ -23,7 +23,7 @@ func (s *scrape) compaction() {
 	s.Counter("gregor_compaction_removed_bytes_total", "Bytes that compaction has freed.").Int("", stats.RemovedBytes)
 }
 
-// scrubbing has the figures of the scrub, and of the damage that it or a reader has found.
+// scrubbing adds the metrics of the scrub, and of the damage that the scrub or a reader has found.
 func (s *scrape) scrubbing() {
 	scrub := s.Broker.Dirs.ScrubStats()
 	s.Counter("gregor_scrub_bytes_total", "Bytes that the scrub has read.").Int("", scrub.Bytes)

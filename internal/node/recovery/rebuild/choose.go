@@ -7,15 +7,16 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// relation is how a copy of the metadata stands to what a directory has seen.
+// relation is the result of comparing a copy of the metadata with the last batch that a directory
+// has seen.
 type relation int
 
 const (
-	unknown   relation = iota // the directory remembers nothing
-	confirmed                 // the copy has the very batch that the directory has seen
-	presumed                  // that batch would be in the copy's snapshot, and nothing contradicts it
-	behind                    // the copy ends before that batch
-	forked                    // the copy is of another history
+	unknown   relation = iota // the directory records no batch
+	confirmed                 // the copy contains the directory's batch
+	presumed                  // the copy's snapshot covers the batch's offset, and nothing contradicts it
+	behind                    // the copy ends before the directory's batch
+	forked                    // the copy has diverged from the log that the directory has seen
 )
 
 func (c *Copy) relationTo(d *Directory) relation {
@@ -30,7 +31,8 @@ func (c *Copy) relationTo(d *Directory) relation {
 	case c.has(seen):
 		return confirmed
 	case image.Offset() < seen.Offset:
-		// In one history a lower offset has no later epoch, and was not written later.
+		// A prefix of the same log cannot have a later epoch or timestamp than the directory's
+		// batch.
 		if image.Epoch() > seen.Epoch || c.LastData().TimestampMs > seen.TimestampMs {
 			return forked
 		}
@@ -41,7 +43,8 @@ func (c *Copy) relationTo(d *Directory) relation {
 	return presumed
 }
 
-// Covers reports whether the copy has all that some directories have seen, as far as they remember.
+// Covers reports whether the copy contains all metadata that the directories are known to have
+// seen.
 func (c *Copy) Covers(dirs []*Directory) bool {
 	return !slices.ContainsFunc(dirs, func(d *Directory) bool {
 		r := c.relationTo(d)
@@ -49,12 +52,13 @@ func (c *Copy) Covers(dirs []*Directory) bool {
 	})
 }
 
-// isConfirmedByAll reports whether each directory with partitions remembers metadata that the copy has.
+// isConfirmedByAll reports whether the copy contains the last seen batch of every directory with
+// partitions.
 func (c *Copy) isConfirmedByAll(e Evidence) bool {
 	return !slices.ContainsFunc(e.Directories, func(d *Directory) bool { return len(d.Replicas) > 0 && c.relationTo(d) != confirmed })
 }
 
-// has reports whether the copy's log has a batch.
+// has reports whether the copy's log contains the batch m.
 func (c *Copy) has(m journal.Mark) bool {
 	i, found := slices.BinarySearchFunc(c.Marks, m.Offset, func(m journal.Mark, offset int64) int { return cmp.Compare(m.Offset, offset) })
 	return found && c.Marks[i].Epoch == m.Epoch && (c.Marks[i].TimestampMs == m.TimestampMs || c.Marks[i].TimestampMs == 0)
@@ -70,7 +74,7 @@ func (c *Copy) LastData() journal.Mark {
 	return journal.Mark{}
 }
 
-// includes reports whether c is known to have all that other has.
+// includes reports whether c is known to contain all records of other.
 func (c *Copy) includes(other *Copy) bool {
 	last := other.LastData()
 	if last.IsZero() || other.Marks[len(other.Marks)-1].Offset < other.Image.Offset() {
@@ -80,12 +84,18 @@ func (c *Copy) includes(other *Copy) bool {
 	return i >= 0 && c.Marks[i] == last
 }
 
-// rank returns the copies that have records, the best first.
+// rank returns the non-empty copies, the best first.
 //
-// The highest offset does not make the best copy. A controller that was restored from a backup, or formatted again, writes
-// records of its own, and may soon be ahead of the true history. But no broker acts on them. So what counts is, in this order:
-// that no broker has seen another history, that no broker has seen more, that the copy knows the topics in the directories, that
-// it is no blank fork, and only then Raft's own order. A copy that another one continues is never the best.
+// The highest offset does not make the best copy. A controller that was restored from a backup, or
+// formatted again, appends records of its own, and may soon be ahead of the real log. But no broker
+// acts on these records. So rank prefers, in this order:
+//
+//  1. a copy that is not a mere prefix of another copy
+//  2. fewer brokers that have seen a different history
+//  3. fewer brokers that have seen later metadata
+//  4. fewer topics in the directories that the copy does not know
+//  5. a copy that is not a blank fork (see isBlankFork)
+//  6. the higher epoch and offset, as in Raft
 func rank(e Evidence) []*Copy {
 	type key struct{ continued, forked, behind, unknownTopics, blank int }
 	keys := map[*Copy]key{}
@@ -114,14 +124,15 @@ func rank(e Evidence) []*Copy {
 	return copies
 }
 
-// isBlankFork reports whether a copy knows of no topic, while some node has seen another history. Voters that were formatted again
-// write such a copy, and nothing else shows that if no directory has a partition.
+// isBlankFork reports whether a copy has no trace of any topic, while some node has seen a
+// different history. Reformatted voters write such a copy. If no directory has a partition, this is
+// the only way to recognize it.
 func (c *Copy) isBlankFork(e Evidence) bool {
 	isBlank := c.Image.NumTopics() == 0 && len(c.Deleted) == 0 && sizeOf(c.Image.Trash()) == 0
 	return isBlank && slices.ContainsFunc(e.Directories, func(d *Directory) bool { return c.relationTo(d) == forked })
 }
 
-// brokersWith counts the nodes with partitions to which a copy stands in a relation.
+// brokersWith counts the nodes that have partitions, and a directory whose relation to c is r.
 func brokersWith(e Evidence, c *Copy, r relation) int {
 	nodes := map[int32]bool{}
 	for _, d := range e.Directories {

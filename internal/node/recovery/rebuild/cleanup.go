@@ -21,7 +21,9 @@ const (
 	endlessLag = "9223372036854775807"
 )
 
-// pinInherited gives a protected topic settings in place of those that it inherits, because the result has no registrations.
+// pinInherited turns the cleanup settings that a protected topic inherits from its brokers into
+// explicit topic settings. The brokers' defaults are known only from their registrations, which a
+// recovery drops.
 func (t *topic) pinInherited(image *metadata.Image) {
 	if !config.IsProtected(t.config) {
 		return
@@ -35,7 +37,8 @@ func (t *topic) pinInherited(image *metadata.Image) {
 	maps.Copy(t.config, t.pins)
 }
 
-// stopCleanups must follow all other changes of settings.
+// stopCleanups turns off retention and compaction for the topics whose settings may be outdated. It
+// must run after all other changes of settings.
 func (b *builder) stopCleanups() {
 	isAnyStopped := false
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
@@ -53,10 +56,13 @@ func (b *builder) stopCleanups() {
 	}
 }
 
-// stopRetention reports whether it has changed a setting.
+// stopRetention makes the topic's retention unlimited where it may be outdated, and reports whether
+// it has changed a setting.
 func (b *builder) stopRetention(t *topic) bool {
 	_, hasPolicy := t.config[policyKey]
-	isPolicyInDoubt := t.inherits(policyKey) && !hasPolicy // it has no pin, and may have kept the topic's own retention from counting
+	// If the inherited policy could not be pinned, it may have been "compact", under which the
+	// topic's own retention had no effect.
+	isPolicyInDoubt := t.inherits(policyKey) && !hasPolicy
 	var keys []string
 	for _, key := range []string{"retention.ms", "retention.bytes"} {
 		if b.StopRetention || isPolicyInDoubt || t.inherits(key) && t.mayHavePolicy("delete") {
@@ -66,20 +72,24 @@ func (b *builder) stopRetention(t *topic) bool {
 	if !b.override(t, keys, "-1") {
 		return false
 	}
-	if isTrue(t.config[copyDisabledKey]) { // then the local retention must be the total one, for which -2 stands
+	// With remote.log.copy.disable, the local retention must equal the total retention, which -2
+	// stands for.
+	if isTrue(t.config[copyDisabledKey]) {
 		b.override(t, []string{"local.retention.ms", "local.retention.bytes"}, "-2")
 	}
 	return true
 }
 
-// stopCompaction reports whether it has changed a setting. It leaves the policy, on which clients such as Kafka Connect insist. The
-// tombstones stay too, because only a compaction removes them.
+// stopCompaction gives the topic an endless compaction lag if its settings may be outdated, and
+// reports whether it has changed a setting. It keeps cleanup.policy, because clients such as Kafka
+// Connect check it. Tombstones are kept too, because only compaction removes them.
 func (b *builder) stopCompaction(t *topic) bool {
 	isInDoubt := b.StopCompaction || slices.ContainsFunc([]string{policyKey, minLagKey, maxLagKey, "delete.retention.ms"}, t.inherits)
 	return isInDoubt && t.mayHavePolicy("compact") && b.override(t, []string{minLagKey, maxLagKey}, endlessLag)
 }
 
-// override gives one or two settings a value, and reports whether that is a change.
+// override sets the given settings of a topic to value, and reports whether any of them has
+// changed.
 func (b *builder) override(t *topic, keys []string, value string) bool {
 	if !slices.ContainsFunc(keys, func(key string) bool { return t.config[key] != value }) {
 		return false
@@ -111,7 +121,8 @@ func (b *builder) describePins(t *topic) {
 
 func (t *topic) inherits(key string) bool { return slices.Contains(t.inherited, key) }
 
-// mayHavePolicy is true for a topic without a policy of its own, because no copy knows the files with which the brokers will start.
+// mayHavePolicy reports whether the topic's cleanup.policy may include policy. That is always so if
+// the topic does not set cleanup.policy, because the brokers may restart with any default.
 func (t *topic) mayHavePolicy(policy string) bool {
 	policies, isSet := t.config[policyKey]
 	return !isSet || strings.Contains(policies, policy)

@@ -1,16 +1,18 @@
-// Package rebuild decides what the metadata of a cluster is after a recovery: from copies of the metadata, and from what log
-// directories hold and remember. It reads no file and no clock. It also describes what it has found, changed and lost.
+// Package rebuild computes the metadata of a cluster after a recovery. [Metadata] is a pure
+// function, which reads no file and no clock. It also describes what it has found, changed and
+// lost.
 //
-//	evidence.go      the input: directories, their replicas, and copies of the metadata
-//	loader.go        a copy from a snapshot and batches
-//	choose.go        which copy is the history that the nodes have seen
-//	rebuild.go       the result
-//	topics.go        topics, partitions and replicas that only directories know
-//	tiered.go        topics whose logs have had tiered storage
-//	trash.go         topics in the trash
-//	transactions.go  logs that may have missed markers
-//	cleanup.go       stops retention and compaction where the settings may be outdated
-//	margins.go       how far offsets, epochs and producer ids jump
-//	losses.go        what the result lacks
-//	words.go         lists, counts and times in sentences
+// Its input is the [Evidence]: copies of the metadata, and log directories with their partitions
+// and their node state. The node state records the last metadata batch that the node has "seen".
+// Two copies are of different histories, or forked, if they have different batches at the same
+// offset.
+//
+// The best copy is the copy that the brokers have acted on, which need not be the longest. It
+// becomes the base, and topics and replicas that only the directories show are added to it. The
+// evidence may be incomplete, so the result is conservative:
+//
+//   - Offsets, epochs and producer ids jump far above all known values, so that none is used twice.
+//   - No partition has a leader, because any ISR may be outdated. The most complete replica is
+//     elected when the brokers have reported their logs.
+//   - A topic whose settings are lost deletes and compacts nothing.
 package rebuild

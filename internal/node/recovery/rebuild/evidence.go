@@ -5,11 +5,11 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Evidence is all that was found of one cluster.
+// Evidence contains everything that a recovery has found of one cluster.
 type Evidence struct {
 	Directories []*Directory
 	Copies      []*Copy
-	Empty       []int32 // nodes whose directories were looked at, and have nothing
+	Empty       []int32 // the nodes whose directories were inspected and are empty
 }
 
 // Directory is a log directory.
@@ -20,7 +20,8 @@ type Directory struct {
 	ID        metadata.UUID `json:"id"`
 	ZooKeeper bool          `json:"zooKeeper"`
 
-	// What it remembers; zero if Apache Kafka or an older version has written it.
+	// The following fields come from the node state, which Apache Kafka and older releases do not
+	// write.
 	Seen           journal.Mark    `json:"seen"`
 	NextProducerID int64           `json:"nextProducerId"`
 	BrokerEpoch    int64           `json:"brokerEpoch"`
@@ -30,7 +31,7 @@ type Directory struct {
 	Replicas []Replica `json:"replicas"`
 }
 
-// Sibling is a directory that a node has used.
+// Sibling is a directory that the same node used at its last start.
 type Sibling struct {
 	ID   metadata.UUID `json:"id"`
 	Path string        `json:"path"`
@@ -40,7 +41,7 @@ type Sibling struct {
 type Replica struct {
 	Topic          string        `json:"topic"`
 	Partition      int32         `json:"partition"`
-	TopicID        metadata.UUID `json:"topicId"` // zero if its file is missing
+	TopicID        metadata.UUID `json:"topicId"` // zero if partition.metadata is missing
 	CreatedMs      int64         `json:"createdMs"`
 	LatestEpoch    int32         `json:"latestEpoch"`
 	EndOffset      int64         `json:"endOffset"`
@@ -48,10 +49,10 @@ type Replica struct {
 	SizeBytes      int64         `json:"sizeBytes"`
 	Stray          bool          `json:"stray"` // set aside, because the metadata did not name it
 
-	Trashed       bool `json:"trashed,omitempty"`       // it is a stray log because its topic was deleted
+	Trashed       bool `json:"trashed,omitempty"`       // the log is stray because its topic was deleted
 	HasOpenTxn    bool `json:"hasOpenTxn,omitempty"`    // a transaction lacks its marker
-	Tiered        bool `json:"tiered,omitempty"`        // its directory says that the topic has had tiered storage
-	StartsEarlier bool `json:"startsEarlier,omitempty"` // its leader epochs begin below its first segment
+	Tiered        bool `json:"tiered,omitempty"`        // the log has had tiered storage
+	StartsEarlier bool `json:"startsEarlier,omitempty"` // the leader epochs begin below the first segment
 }
 
 // Kind says where a copy of the metadata comes from.
@@ -65,7 +66,8 @@ const (
 	OtherLog Kind = "log"
 	// SetAsideLog is a metadata log that a node or an earlier recovery has set aside.
 	SetAsideLog Kind = "set aside"
-	// SnapshotFile is the file that a broker on ZooKeeper writes when more than leaders and epochs has changed.
+	// SnapshotFile is the local copy of a broker on ZooKeeper. It is not rewritten when only
+	// leaders and epochs change.
 	SnapshotFile Kind = "snapshot"
 )
 
@@ -73,23 +75,25 @@ const (
 type Copy struct {
 	Path      string          `json:"path"`
 	Kind      Kind            `json:"kind"`
-	ClusterID string          `json:"clusterId"` // "" if nothing beside it tells
-	Directory metadata.UUID   `json:"directory"` // the log directory that it was found in
+	ClusterID string          `json:"clusterId"` // "" if the cluster is unknown
+	Directory metadata.UUID   `json:"directory"` // the id of the log directory that contains the copy
 	Image     *metadata.Image `json:"-"`
-	ChangedMs int64           `json:"changedMs"` // when its last record was written
+	ChangedMs int64           `json:"changedMs"` // the timestamp of the last record
 
-	// Marks are the batches that its log has, in order. From the offset MarksFrom on none is missing. A control batch has no time.
+	// Marks identify the batches of the log, in order. The list has no gaps from the offset
+	// MarksFrom on. The timestamp of a control batch is zero.
 	Marks       []journal.Mark  `json:"marks"`
 	MarksFrom   int64           `json:"marksFrom"`
-	IsCommitted bool            `json:"isCommitted"` // the whole log is committed, because its node does not vote
-	Deleted     []metadata.UUID `json:"deleted"`     // the topics that those batches delete
+	IsCommitted bool            `json:"isCommitted"` // the log is an observer's, so all of it is committed
+	Deleted     []metadata.UUID `json:"deleted"`     // the topics whose deletion the copy records
 
-	// The highest offset and epoch that its files name. They are above those of the image if the files are damaged.
+	// HighestOffset and HighestEpoch are the highest values that the copy's files mention. If the
+	// files are damaged, the image ends before them.
 	HighestOffset int64 `json:"highestOffset"`
 	HighestEpoch  int32 `json:"highestEpoch"`
 
 	Voters       []journal.Voter `json:"voters"`
-	FormerVoters []journal.Voter `json:"formerVoters"` // that an earlier recovery has left out, and that are not back yet
+	FormerVoters []journal.Voter `json:"formerVoters"` // voters that an earlier recovery removed, and that have not rejoined
 	Damage       []string        `json:"damage"`
 }
 
@@ -115,7 +119,7 @@ func SnapshotOf(at journal.Mark, values [][]byte) journal.Snapshot {
 	}}
 }
 
-// topicsWithLog returns the ids of the topics that have a log of some kind.
+// topicsWithLog returns the ids of the topics that have a replica for which matches returns true.
 func (e Evidence) topicsWithLog(matches func(Replica) bool) map[metadata.UUID]bool {
 	ids := map[metadata.UUID]bool{}
 	for _, d := range e.Directories {

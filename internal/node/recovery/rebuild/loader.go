@@ -8,17 +8,18 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Loader makes a Copy from a snapshot and the batches of a log. It takes what can be applied, and notes why the rest cannot.
+// Loader builds a Copy from a snapshot and the batches of a log. It applies as many batches as it
+// can, and records why it had to stop.
 type Loader struct {
 	copy    Copy
-	records []metadata.Record // of an open transaction, which take effect when it ends (KIP-868)
+	records []metadata.Record // the records of an open transaction, applied when it ends (KIP-868)
 	inTxn   bool
 	delta   *metadata.Delta
 	next    int64 // the offset of the next batch to apply
-	epoch   int32 // of the last one
+	epoch   int32 // the epoch of the last applied batch
 	stopped bool
 
-	runStart, runEnd int64 // the batches since the last gap
+	runStart, runEnd int64 // the offset range of the batches since the last gap
 
 	// Err is set if an intact record is unknown or contradicts the ones before it. The copy must not be used then.
 	Err error
@@ -29,7 +30,7 @@ func NewLoader(path string, kind Kind, clusterID string) *Loader {
 	return &Loader{copy: Copy{Path: path, Kind: kind, ClusterID: clusterID}, delta: metadata.NewDelta(metadata.NewImage(clusterID))}
 }
 
-// Load starts from a snapshot. After an error it may be called with another one.
+// Load initializes the copy from a snapshot. After an error it may be called with another snapshot.
 func (l *Loader) Load(s journal.Snapshot) error {
 	delta := metadata.NewDelta(metadata.NewImage(l.copy.ClusterID))
 	for value, err := range s.Values {
@@ -50,7 +51,8 @@ func (l *Loader) Load(s journal.Snapshot) error {
 	return nil
 }
 
-// Commit takes the next batch. Of those that the snapshot includes it keeps only the marks and the deleted topics.
+// Commit applies the next batch. If the snapshot already covers the batch, Commit records only the
+// batch's mark and the topics that it deletes.
 func (l *Loader) Commit(b journal.Batch) {
 	if l.stopped || l.Err != nil {
 		return
@@ -121,11 +123,12 @@ func (l *Loader) apply(r metadata.Record) error {
 	return nil
 }
 
-// Copy ends the loading. The arguments are what the files say besides their records.
+// Copy returns the loaded copy. The arguments are the highest offset and epoch that the files
+// mention, and the damage that was found in them.
 func (l *Loader) Copy(highestOffset int64, highestEpoch int32, damage []string) *Copy {
 	c := l.copy
 	c.Image = l.delta.Image(l.next-1, l.epoch)
-	c.Deleted = slices.AppendSeq(slices.Clone(c.Deleted), c.Image.DeletedTopics()) // also those from before the snapshot
+	c.Deleted = slices.AppendSeq(slices.Clone(c.Deleted), c.Image.DeletedTopics()) // includes deletions before the snapshot
 	c.HighestOffset, c.HighestEpoch = max(highestOffset, l.next), max(highestEpoch, l.epoch)
 	c.Damage = append(damage, c.Damage...)
 	return &c

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// describeLosses says what the result lacks, the gravest first.
+// describeLosses lists what the new metadata lacks, the most serious losses first.
 func (b *builder) describeLosses() {
 	ofTopics := b.Losses
 	b.Losses = nil
@@ -48,7 +48,7 @@ func (b *builder) withoutACLs() string {
 	return "Only super.users may do anything until you add them again. That also holds for the nodes themselves."
 }
 
-// laterChanges says what follows if the cluster has gone on after the chosen copy.
+// laterChanges describes the losses if the cluster had newer metadata than the chosen copy.
 func (b *builder) laterChanges() {
 	c := b.Chosen
 	evidence, isOlder := b.evidenceOfLater()
@@ -84,14 +84,16 @@ func (b *builder) warnOfCompaction() {
 	}
 }
 
-// evidenceOfLater says what shows that the cluster has gone on after the chosen copy; "" if nothing does. isOlder is false if the
-// copy is a broker's file that is likely to have all that matters.
+// evidenceOfLater describes the evidence that the cluster had newer metadata than the chosen copy,
+// or returns "". isOlder is false if the copy is a broker's snapshot file that probably lacks only
+// changes of leaders.
 func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	c := b.Chosen
 	isBrokersFile := slices.ContainsFunc(b.Directories, func(d *Directory) bool { return c.Kind == SnapshotFile && c.Directory == d.ID && !d.ID.IsZero() })
 	for _, d := range b.Directories {
 		r := c.relationTo(d)
-		// A controller alone may have seen a history that no broker has acted on.
+		// A fork counts only on a node with partitions. A dedicated controller may have seen a
+		// history that no broker has acted on.
 		if r == behind || r == forked && b.hasPartitions(d.NodeID) {
 			evidence = fmt.Sprintf("node %d has seen offset %d (%s)", d.NodeID, d.Seen.Offset, timeOf(d.Seen.TimestampMs))
 			switch {
@@ -123,7 +125,8 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	return "", false
 }
 
-// otherCopies names what copies have that the result lacks, unless they are known to be earlier states of the chosen one.
+// otherCopies lists the content of other copies that the result lacks. It skips copies that are
+// known to be earlier states of the chosen copy.
 func (b *builder) otherCopies() {
 	for _, c := range b.ranked[1:] {
 		if c.Kind == SetAsideLog && !b.lent[c] || b.Chosen.includes(c) {
@@ -182,7 +185,8 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 	return lacking
 }
 
-// missingSources names the brokers and directories that were not given.
+// missingSources lists the brokers and directories that are known to exist, but are not among the
+// sources.
 func (b *builder) missingSources() {
 	const cost = "Topics and replicas that only they know are set aside when they start, and are not served. " +
 		"A topic whose deletion only they know comes back, and a transaction that was open in it may be aborted although it was committed."
@@ -206,7 +210,8 @@ func (b *builder) missingSources() {
 	}
 }
 
-// missingLogs names the partitions of which no log was found, although all their brokers were given, or although they are new.
+// missingLogs lists the partitions for which no log was found, if all their brokers are among the
+// sources, or if the recovery has added the partition.
 func (b *builder) missingLogs() {
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]

@@ -7,15 +7,17 @@ import (
 	"gregor/internal/metadata"
 )
 
-// counter is a number that must never repeat. A recovery raises it in two ways, because it may not have seen the highest one.
+// counter describes a kind of number that must never repeat, such as an epoch. A recovery may not
+// have seen the highest value in use, so it raises the number in two ways.
 //
-// The margin covers nodes that were not given, and records that nobody has any more. The floor covers an earlier recovery that
-// this one does not know of, which has added the same margin to the same number: it grows with the clock, faster than the number
-// does in a cluster. A wrong clock only takes the second protection away.
+// It adds a margin, which covers nodes that are not among the sources, and records that are lost.
+// It also applies a floor, which grows with the wall clock, faster than the number grows in a
+// cluster. The floor covers an unknown earlier recovery from the same backup, which has added the
+// same margin to the same value. A wrong clock defeats only the floor.
 type counter struct {
 	name      string
 	margin    int64
-	perSecond int64 // growth of the floor
+	perSecond int64 // how much the floor grows in a second
 	limit     int64
 }
 
@@ -26,13 +28,15 @@ var (
 	epochs      = counter{name: "epoch", margin: 1e5, perSecond: 1, limit: math.MaxInt32 - 1<<21}
 )
 
-// IsRecovered reports whether metadata has numbers that only a recovery reaches.
+// IsRecovered reports whether the offset and the epoch of an image are so high that it must stem
+// from a recovery.
 func IsRecovered(image *metadata.Image) bool {
 	return image.Offset() >= offsets.margin-1 && int64(image.Epoch()) >= epochs.margin
 }
 
-// above returns a number far above the highest known one. Near the limit the margin shrinks to half of what is left. A hundredth
-// of it must remain: nodes recognize a recovered log by that gap in its epoch, see metalog.RecoveryEpochGap.
+// above returns a number far above highest. Near the limit, the margin shrinks to half of the
+// remaining range. above fails if that is less than a hundredth of the usual margin, because nodes
+// recognize a recovered log by the gap in its epoch: see metalog.RecoveryEpochGap.
 func (c counter) above(highest, nowMs int64) (int64, error) {
 	highest = max(highest, 0)
 	margin := min(c.margin, (c.limit-highest)/2)

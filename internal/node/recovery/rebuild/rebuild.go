@@ -16,24 +16,25 @@ type Settings struct {
 	ClusterID string
 	NodeID    int32
 	NowMs     int64
-	// First are the first records of a new cluster. They count if there is no copy of the metadata.
+	// First are the initial records of a new cluster. They are used if there is no copy of the
+	// metadata.
 	First    []metadata.Versioned
 	Internal map[string]InternalTopic
 
 	Authorizer    bool // authorizer.class.name is set
 	AllowEveryone bool // allow.everyone.if.no.acl.found
 
-	Prefer         string // the path of the copy to take; "": the best
-	WithStrays     bool   // stray logs count like the others
-	StopRetention  bool   // no topic deletes records afterwards
-	StopCompaction bool   // no topic compacts records afterwards
+	Prefer         string // the path of the copy to use; "" selects the best copy
+	WithStrays     bool   // treat stray logs as ordinary replicas
+	StopRetention  bool   // turn off retention for all user topics
+	StopCompaction bool   // turn off compaction for all user topics
 }
 
-// InternalTopic is how brokers create a topic of their own.
+// InternalTopic contains the settings with which brokers create an internal topic.
 type InternalTopic struct {
 	Partitions int32
-	Setting    string // that has the number of partitions
-	IsSet      bool   // the number is not just the default
+	Setting    string // the name of the broker setting for the partition count
+	IsSet      bool   // the partition count is set explicitly
 	Config     map[string]string
 }
 
@@ -41,9 +42,9 @@ type InternalTopic struct {
 type Result struct {
 	Image  *metadata.Image
 	Chosen *Copy // nil if there was no copy
-	// Differs is false if the copy that is replaced is whole, and no source knows more than it.
+	// Differs is false if the existing metadata is intact, and no source adds anything to it.
 	Differs bool
-	Unseen  []int32 // brokers of which no directory was given
+	Unseen  []int32 // the brokers that have no directory among the sources
 
 	Found, Changes, Losses []string
 }
@@ -54,13 +55,14 @@ type builder struct {
 	Settings
 	Result
 	ranked []*Copy
-	base   *metadata.Image
-	lent   map[*Copy]bool // other copies from which a topic was taken
+	base   *metadata.Image // the image of the chosen copy, or of a new cluster
+	lent   map[*Copy]bool  // other copies from which a topic was taken
 	topics map[string]*topic
-	seen   map[int32]bool // nodes of which a directory was given
+	seen   map[int32]bool // the nodes that have a directory among the sources
 }
 
-// Metadata returns the metadata that a cluster can go on with. No broker is registered in it, and no partition has a leader.
+// Metadata computes the metadata with which a cluster can continue. In the result no broker is
+// registered, and no partition has a leader.
 func Metadata(e Evidence, s Settings) (*Result, error) {
 	b := &builder{Evidence: e, Settings: s, ranked: rank(e), topics: map[string]*topic{}, lent: map[*Copy]bool{}}
 	if err := b.chooseBase(); err != nil {
@@ -112,7 +114,8 @@ func (b *builder) lose(format string, args ...any) {
 	b.Losses = append(b.Losses, fmt.Sprintf(format, args...))
 }
 
-// ContentOf counts what an image has.
+// ContentOf summarizes an image as the numbers of its topics, partitions, ACLs, credentials and
+// quotas.
 func ContentOf(image *metadata.Image) string {
 	return strings.Join([]string{
 		words.Count(image.NumTopics(), "topic"), words.Count(image.NumPartitions(), "partition"), words.Count(sizeOf(image.ACLs()), "ACL"),
@@ -120,7 +123,8 @@ func ContentOf(image *metadata.Image) string {
 	}, ", ")
 }
 
-// findUnseen finds the brokers that the metadata names, and of which no directory was given.
+// findUnseen finds the brokers that the metadata names, but that have no directory among the
+// sources.
 func (b *builder) findUnseen() {
 	b.seen = map[int32]bool{b.NodeID: true}
 	for _, d := range b.Directories {
@@ -149,7 +153,7 @@ func (b *builder) findUnseen() {
 	b.Unseen = slices.DeleteFunc(slices.Sorted(maps.Keys(known)), func(id int32) bool { return b.seen[id] })
 }
 
-// Describe says what each source has.
+// Describe returns a summary of each source.
 func Describe(e Evidence) []string {
 	b := &builder{Evidence: e}
 	b.describeSources()
@@ -218,8 +222,11 @@ func (b *builder) nodesWith(c *Copy, r relation) (ids []int32) {
 	return slices.Compact(ids)
 }
 
-// makeImage puts the result together, with all numbers raised.
+// makeImage builds the new image, with raised offsets, epochs and producer ids.
 func (b *builder) makeImage() error {
+	// Raise the numbers above all sources, not only above the chosen copy. Every node must see the
+	// result as newer than its own log, or it would refuse to follow. A reused leader epoch would
+	// hide diverged replicas, and a reused producer id would make new records look like duplicates.
 	h := b.highest()
 	end, err := offsets.above(h.offset, b.NowMs)
 	if err != nil {
@@ -259,7 +266,8 @@ func (b *builder) makeImage() error {
 	return nil
 }
 
-// keptRecords returns the records of the base that stay as they are. Brokers and controllers register again.
+// keptRecords returns the records of the base image that are carried over unchanged. It drops the
+// registrations, because brokers and controllers register again.
 func (b *builder) keptRecords() (records []metadata.Record) {
 	for v := range b.base.Records() {
 		switch r := v.Record.(type) {
@@ -287,13 +295,15 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 		made.Restored, made.Comeback = old.Restored, &metadata.Comeback{FormerName: old.Name, EarlierNames: old.EarlierNames}
 	}
 	if made.Comeback == nil && slices.ContainsFunc(t.partitions, (*metadata.Partition).IsComingBack) {
-		made.Comeback = &metadata.Comeback{FormerName: t.name} // gregor trash lists only such topics
+		made.Comeback = &metadata.Comeback{FormerName: t.name} // gregor trash lists only topics with a Comeback.
 	}
 	records := []metadata.Record{made.Record()}
 	for i, p := range t.partitions {
 		if p.IsComingBack() {
 			p = withEndsLost(p)
-			p.Comeback.TxnLists = nil // the lost metadata may have had a leader that has written markers
+			// Discard the lists of open transactions. In the lost metadata the partition may have
+			// had a leader, which has written markers since.
+			p.Comeback.TxnLists = nil
 			p.Comeback.Unlisted = p.Replicas
 		}
 		r := p.Record(t.id, int32(i))
@@ -327,7 +337,8 @@ type partitionKey struct {
 
 type partitionEpochs struct{ leader, partition int32 }
 
-// highest are the highest numbers of all sources, also of those that are not used otherwise.
+// highest contains the highest offsets, epochs and producer ids of all sources, including the
+// copies that were not chosen.
 type highest struct {
 	offset     int64
 	epoch      int32

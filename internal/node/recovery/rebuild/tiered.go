@@ -15,7 +15,8 @@ const (
 	copyDisabledKey    = "remote.log.copy.disable"
 )
 
-// keepRemoteParts sees to it that no setting gives up records in the remote tier only because later settings are lost.
+// keepRemoteParts adjusts topics whose logs have had tiered storage although their recovered
+// settings do not enable it, so that the outdated settings do not delete remote records.
 func (b *builder) keepRemoteParts() {
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
@@ -24,7 +25,7 @@ func (b *builder) keepRemoteParts() {
 		}
 		b.Differs = true
 		if t.settingsLost && b.topics[ident.RemoteLogTopic] != nil {
-			t.config[tieredKey] = "true" // its retention has no limit, so nothing is deleted
+			t.config[tieredKey] = "true" // Safe, because a topic with lost settings has unlimited retention.
 			b.change("Set %s=true for topic %s, because its logs have had tiered storage.", tieredKey, name)
 			continue
 		}
@@ -34,9 +35,11 @@ func (b *builder) keepRemoteParts() {
 	}
 }
 
-// isTieredUnknown reports whether a log has had tiered storage at a time that the chosen metadata may know nothing of.
+// isTieredUnknown reports whether a log has had tiered storage, and the chosen metadata may be too
+// old to know that.
 func (b *builder) isTieredUnknown(l located) bool {
-	// Apache Kafka leaves no note. Epochs below the first segment are the sign there, though a crash can leave them in any log.
+	// Apache Kafka does not mark tiered logs. The only sign is a leader epoch that begins below the
+	// first segment, although a crash can cause that in any log.
 	ofKafka := l.dir.Seen.IsZero() && l.StartsEarlier && b.topics[ident.RemoteLogTopic] != nil
 	isKnown := b.base.TopicByID(l.TopicID) != nil && b.Chosen.relationTo(l.dir) == confirmed
 	return (l.Tiered || ofKafka) && !isKnown

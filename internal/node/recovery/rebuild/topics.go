@@ -10,7 +10,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// topic is a topic of the result.
+// topic is a topic of the new metadata.
 type topic struct {
 	name       string
 	id         metadata.UUID
@@ -18,9 +18,9 @@ type topic struct {
 	config     map[string]string
 	logs       []located
 
-	settingsLost bool // config has only what keeps the records
+	settingsLost bool // the settings are lost, and config only disables deletion
 
-	// Only a protected topic has these.
+	// The following fields are set only for a topic with deletion protection.
 	inherited []string          // the cleanup settings that the topic lacks in the copy
 	pins      map[string]string // the inherited values that are now in config
 }
@@ -31,10 +31,12 @@ type located struct {
 	dir *Directory
 }
 
-// maxPartitions is more than a topic has. A directory with a higher number is no partition.
+// maxPartitions is an upper bound for partition numbers. A directory with a higher number is not
+// taken for a partition.
 const maxPartitions = 1_000_000
 
-// MaxMissingPartitions limits the partitions that are added without a log, only because a directory has a higher number.
+// MaxMissingPartitions limits how many partitions without a log are added to fill the gaps below
+// the highest partition numbers found.
 const MaxMissingPartitions = 100_000
 
 func topicOf(image *metadata.Image, known *metadata.Topic) *topic {
@@ -44,7 +46,8 @@ func topicOf(image *metadata.Image, known *metadata.Topic) *topic {
 	return t
 }
 
-// mergeTopics adds to the topics of the base what the directories show.
+// mergeTopics combines the topics of the base image with the partitions that were found in the
+// directories.
 func (b *builder) mergeTopics() error {
 	for t := range b.base.Topics() {
 		b.topics[t.Name] = topicOf(b.base, t)
@@ -77,7 +80,8 @@ func (b *builder) mergeTopics() error {
 	return nil
 }
 
-// checkGaps refuses directories whose numbers are far above the others. Such a one is rather a copy with a date in its name.
+// checkGaps refuses a partition directory whose number is far above the other numbers of its topic.
+// Such a directory is probably a manual copy with a date in its name.
 func (b *builder) checkGaps(logs map[string]map[metadata.UUID][]located) error {
 	missing := 0
 	for _, name := range slices.Sorted(maps.Keys(logs)) {
@@ -109,7 +113,8 @@ func (b *builder) nameOf(id metadata.UUID) string {
 	return ""
 }
 
-// usableLogs returns the logs that may be served, by the name and the id of their topics. It says why it leaves the others out.
+// usableLogs returns the logs that may be served, by topic name and topic id. It adds the reasons
+// for omitting other logs to the result.
 func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 	deleted, cameBack := b.deletedTopics(), b.restoredFromTrash()
 	usable := map[string]map[metadata.UUID][]located{}
@@ -121,13 +126,13 @@ func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 				r.Topic = known.Name // the name of a stray directory may be shortened
 			}
 			if known != nil && known.Comeback != nil {
-				r.Topic = known.Name // the broker has missed the restore
+				r.Topic = known.Name // The broker may have missed a restore under a new name.
 			}
 			r.Topic = cmp.Or(cameBack[r.TopicID], r.Topic)
 			l := located{r, d}
 			switch {
 			case r.Partition < 0 || r.Partition >= maxPartitions || metadata.ValidateTopicName(r.Topic) != nil:
-			case b.base.Trashed(r.TopicID) != nil && cameBack[r.TopicID] == "": // it stays there
+			case b.base.Trashed(r.TopicID) != nil && cameBack[r.TopicID] == "": // The topic stays in the trash.
 			case known == nil && deleted[r.TopicID] && cameBack[r.TopicID] == "":
 				ofDeleted = append(ofDeleted, l)
 			case r.Stray && !b.WithStrays && !isPlaced(known, l):
@@ -160,7 +165,7 @@ func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 	return usable
 }
 
-// isPlaced reports whether a topic has a replica where a log is.
+// isPlaced reports whether t assigns the log's partition to the broker that has the log.
 func isPlaced(t *metadata.Topic, l located) bool {
 	return t != nil && int(l.Partition) < len(t.Partitions) && t.Partitions[l.Partition].IsReplica(l.dir.NodeID)
 }
@@ -189,7 +194,8 @@ func whereAre(logs []located) string {
 	return fmt.Sprintf("%s with %s on %s", words.Count(len(logs), "log"), Bytes(bytes), words.Named("broker", slices.Sorted(maps.Keys(brokers))))
 }
 
-// deletedTopics returns the topics that a log deletes, and those that an earlier state of the chosen history has had.
+// deletedTopics returns the topics that are known to be deleted: some copy records the deletion, or
+// an earlier state of the chosen copy has the topic and the base does not.
 func (b *builder) deletedTopics() map[metadata.UUID]bool {
 	deleted := map[metadata.UUID]bool{}
 	for _, c := range b.ranked {
@@ -205,8 +211,9 @@ func (b *builder) deletedTopics() map[metadata.UUID]bool {
 	return deleted
 }
 
-// newestID returns the id of the topic that has had a name last: the one that a broker has served at the latest time. Directories
-// that remember nothing count with the time when the log was created.
+// newestID chooses among several topics with the same name, and returns the id of the topic that a
+// broker has served most recently. For a directory without node state it uses the creation time of
+// the log.
 func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metadata.UUID {
 	var newest metadata.UUID
 	newestMs := int64(-1 << 63)
@@ -216,7 +223,8 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	inBase := newest
 	for _, id := range sortedIDs(logs) {
 		for _, l := range logs[id] {
-			// The base has gone on from what this directory has seen. So another topic of the name in the base is the later one.
+			// If the base contains everything that this directory has seen, and has another topic
+			// of this name, then the base's topic is the newer one.
 			isSuperseded := !inBase.IsZero() && id != inBase && (b.Chosen.relationTo(l.dir) == confirmed || l.Stray)
 			servedMs := l.CreatedMs
 			if !l.Stray && !l.dir.Seen.IsZero() {
@@ -230,7 +238,8 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	return newest
 }
 
-// addTopic adds a topic that the base lacks: as another copy has it, or else without partitions.
+// addTopic adds a topic that the base lacks. It takes the definition from another copy or from the
+// trash if possible. Otherwise it creates empty partitions, which placeReplicas fills.
 func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	b.Differs = true
 	if old := b.topics[name]; old != nil {
@@ -266,11 +275,16 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	t.partitions = make([]*metadata.Partition, count)
 }
 
-// internalPartitions returns the number of partitions of an internal topic, of which found are known. It decides where a group or
-// a transaction is stored, so it must be the old one. The setting is right unless it was changed later, or only the brokers have
-// it. Then the directories show far fewer partitions, and no gaps.
+// internalPartitions estimates the original partition count of an internal topic. found is the
+// count that the directories show. The count must not change, because it determines where a group
+// or a transaction is stored.
+//
+// The setting is right unless it was changed later, or is set only on the brokers. In these cases
+// the directories show far fewer partitions, without gaps.
 func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
-	const near = 10 // so many partitions in a row are hardly all on brokers that were not given
+	// It is unlikely that more than this many consecutive partitions are all on brokers that are
+	// missing from the sources.
+	const near = 10
 	present := map[int32]bool{}
 	for _, l := range logs {
 		present[l.Partition] = true
@@ -285,10 +299,11 @@ func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
 func (b *builder) placeReplicas(t *topic) {
 	isNew := len(t.partitions) == 0 || t.partitions[0] == nil
 	before := len(t.partitions)
-	// The fullest log comes first: it is the preferred leader of a new partition, and counts if a broker has two.
+	// Sort the most complete log of each partition first. It becomes the preferred leader of a new
+	// partition, and wins if a broker has two logs of the partition.
 	slices.SortStableFunc(t.logs, func(x, y located) int {
 		return cmp.Or(cmp.Compare(x.Partition, y.Partition), cmp.Compare(y.LatestEpoch, x.LatestEpoch), cmp.Compare(y.EndOffset, x.EndOffset),
-			cmp.Compare((x.dir.NodeID+x.Partition)%7, (y.dir.NodeID+y.Partition)%7)) // the last spreads the leaders
+			cmp.Compare((x.dir.NodeID+x.Partition)%7, (y.dir.NodeID+y.Partition)%7)) // spreads the leaders
 	})
 	placed := map[[2]int32]bool{}
 	for _, l := range t.logs {
@@ -318,7 +333,7 @@ func (b *builder) place(t *topic, l located, isNew bool) {
 		p = *old
 	}
 	if !isNew && b.base.TopicByID(t.id) != nil && b.Chosen.relationTo(l.dir) == confirmed && !l.Stray {
-		return // the metadata knows all that this directory knows
+		return // The metadata is at least as new as this directory.
 	}
 	dirs := make([]metadata.UUID, len(p.Replicas))
 	for i, id := range p.Replicas {
@@ -333,18 +348,21 @@ func (b *builder) place(t *topic, l located, isNew bool) {
 			b.Differs = true
 			b.change("Add broker %d to the replicas of %s-%d, because %s has its records up to offset %d.", l.dir.NodeID, t.name, l.Partition, l.dir.Path, l.EndOffset)
 		}
-	case l.EndOffset > 0: // an empty log may stand in for one on a disk that is missing
+	case l.EndOffset > 0: // An empty log may only be a replacement for a log on a missing disk.
 		dirs[i] = l.dir.ID
 	}
 	p.Dirs = dirs
 	t.partitions[l.Partition] = &p
 }
 
-// withoutLog returns a partition that no metadata knows and no directory has. Brokers that were not given may have it. If none is
-// known, its replica counts as lost, so that it does not begin again at offset 0 before the operator gives it up.
+// withoutLog returns a partition that neither the metadata nor any directory has. It is assigned to
+// the brokers that are missing from the sources, because they may have it. If there are none, its
+// replica is marked as lost, so that it does not restart at offset 0 without the operator's
+// consent.
 func (b *builder) withoutLog(t *topic) *metadata.Partition {
 	if len(b.Unseen) > 0 {
 		return &metadata.Partition{Leader: metadata.NoLeader, Replicas: b.Unseen, Dirs: make([]metadata.UUID, len(b.Unseen))}
 	}
-	return &metadata.Partition{Leader: metadata.NoLeader, Replicas: []int32{t.logs[0].dir.NodeID}, Dirs: []metadata.UUID{t.id}} // the id of no directory
+	// The topic id matches no directory id, so the broker considers the replica lost.
+	return &metadata.Partition{Leader: metadata.NoLeader, Replicas: []int32{t.logs[0].dir.NodeID}, Dirs: []metadata.UUID{t.id}}
 }

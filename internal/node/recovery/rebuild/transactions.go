@@ -9,14 +9,18 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// A log takes no markers while the metadata lacks its topic, but the coordinators go on. Its leader will abort the open transactions that
-// they cannot show to be running or committed (decision 44). Where the sources show that a log was away, the partition first waits for the operator's consent,
-// like one that comes back from the trash with an unknown result.
+// A log receives no transaction markers while the metadata lacks its topic, but the coordinators
+// keep completing transactions. When the log returns, its leader aborts each open transaction that
+// the coordinators cannot show to be running or committed (decision 44 in docs/decisions). That may
+// abort a committed transaction. So if the sources show that a log was set aside, its partition
+// first waits for the operator's consent, like a partition that is restored from the trash with
+// unknown outcomes.
 
-// raisedEpoch stands for the leader epoch that the recovery will give a partition.
+// raisedEpoch is a placeholder for the leader epoch that the recovery will give a partition.
 const raisedEpoch = -1
 
-// awaitMissedMarkers finds the partitions that may have missed markers without the base knowing it.
+// awaitMissedMarkers makes the partitions that may have missed transaction markers wait for the
+// operator, and adds a warning for them.
 func (b *builder) awaitMissedMarkers() {
 	coordinatorsWentOn := b.coordinatorsWentOn()
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
@@ -30,7 +34,8 @@ func (b *builder) awaitMissedMarkers() {
 	}
 }
 
-// openTransactions says what the leaders will do without waiting for the operator.
+// openTransactions warns of the open transactions that leaders may abort without the operator's
+// consent.
 func (b *builder) openTransactions() {
 	if len(b.topicsWithLog(func(r Replica) bool { return r.HasOpenTxn && !r.Stray })) == 0 {
 		return
@@ -41,11 +46,13 @@ func (b *builder) openTransactions() {
 	}
 }
 
-// markComebacks returns the partitions of a topic that are coming back, and may have open transactions.
+// markComebacks marks the partitions of t that may have missed markers as being restored from the
+// trash. It returns all partitions that are being restored and may have open transactions.
 func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	logs := t.latestLogs()
 	wasAway := func(l located) bool { return l.Trashed || l.Stray && coordinatorsWentOn }
-	wasDeleted := slices.ContainsFunc(logs, func(l located) bool { return l.Trashed }) // other brokers may have missed that
+	// One log in the trash is enough, because the other brokers may have missed the deletion.
+	wasDeleted := slices.ContainsFunc(logs, func(l located) bool { return l.Trashed })
 	anyWasAway := slices.ContainsFunc(logs, wasAway)
 	byPartition := map[int32][]located{}
 	for _, l := range logs {
@@ -71,19 +78,24 @@ func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	return waiting
 }
 
-// coordinatorsWentOn is false if wrong metadata has set all their logs aside too. Then they have ended nothing, and still send the markers.
+// coordinatorsWentOn reports whether the transaction coordinators may have completed transactions
+// while other logs were set aside. That is impossible if all logs of __transaction_state were set
+// aside too, and the coordinators will then still send the markers.
 func (b *builder) coordinatorsWentOn() bool {
 	t := b.topics[ident.TransactionsTopic]
 	return t == nil || len(t.logs) == 0 || slices.ContainsFunc(t.latestLogs(), func(l located) bool { return !l.Stray })
 }
 
-// mayHaveOpenTxn can afford to be wrong about a broker that was not given: a log that lists no open transaction waits for nothing.
+// mayHaveOpenTxn reports whether a partition may have an open transaction. It assumes so if a
+// replica is missing from the sources. A false positive is harmless, because a log without open
+// transactions waits for nothing.
 func (b *builder) mayHaveOpenTxn(p *metadata.Partition, logs []located) bool {
 	return slices.ContainsFunc(logs, func(l located) bool { return l.HasOpenTxn }) ||
 		slices.ContainsFunc(p.Replicas, func(id int32) bool { return !b.seen[id] })
 }
 
-// latestLogs leaves out the logs without which their partitions have gone on. It needs the order that placeReplicas gives them.
+// latestLogs returns the most up-to-date logs of each partition. t.logs must have been sorted by
+// placeReplicas.
 func (t *topic) latestLogs() (latest []located) {
 	var fullest located
 	for i, l := range t.logs {
@@ -92,7 +104,9 @@ func (t *topic) latestLogs() (latest []located) {
 		}
 		hasEpoch := l.LatestEpoch == fullest.LatestEpoch
 		hasEnd := l.EndOffset >= fullest.EndOffset
-		// A leader that has missed a deletion may have more records, or an epoch without records. A restore that writes markers gives both.
+		// A log in the trash is outdated only if another log has both a later epoch and more
+		// records, as after a restore that wrote markers. A leader that merely missed the deletion
+		// has only one of the two.
 		if hasEpoch && hasEnd || l.Trashed && (hasEpoch || hasEnd) {
 			latest = append(latest, l)
 		}
@@ -100,8 +114,9 @@ func (t *topic) latestLogs() (latest []located) {
 	return latest
 }
 
-// withEndsLost is for each partition that is coming back. Even a copy that all brokers confirm may lack the results that were stored in
-// the last moment.
+// withEndsLost returns a copy of a deleted or restored partition whose stored transaction outcomes
+// are marked as incomplete. Even metadata that all brokers confirm may lack the outcomes that were
+// stored in the last moment.
 func withEndsLost(old *metadata.Partition) *metadata.Partition {
 	p := *old
 	p.Comeback = new(*old.Comeback)

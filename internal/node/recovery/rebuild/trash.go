@@ -8,8 +8,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// restoredFromTrash returns the present names of the topics that the base has in the trash, although a log shows a later leader. If they
-// stayed there, they would expire with all that was written since.
+// restoredFromTrash returns the current names of the topics that are in the base's trash, although
+// a log shows that they were restored later. If these topics stayed in the trash, they would
+// expire, along with all records written since the restore.
 func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	names := map[metadata.UUID]string{}
 	for _, d := range b.Directories {
@@ -30,13 +31,15 @@ func (b *builder) showsRestore(r Replica) bool {
 
 func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 	t := &topic{name: name, id: old.ID, config: old.SettingsAs(name)}
-	t.partitions = slices.Clone(old.Partitions) // they stay as they come back, because some may not have had a leader yet
+	// Keep the partitions in their restoring state, because some may not have had a leader yet.
+	t.partitions = slices.Clone(old.Partitions)
 	b.topics[name] = t
 	b.change("Take topic %s (id %s) out of the trash with its settings and replicas, because the directories show that it was restored.", name, old.ID)
 }
 
-// trashRecords returns the trash of the result. If the cluster may have gone on after the base, a topic there may have been restored, and
-// may have been live until now. Such a one is held.
+// trashRecords returns the records for the trash of the new metadata. If the base may be outdated,
+// a topic in its trash may since have been restored and used. Such a topic is held, which means
+// that it does not expire.
 func (b *builder) trashRecords() (records []metadata.Record, err error) {
 	if b.Chosen == nil {
 		return nil, nil
@@ -78,7 +81,8 @@ func (b *builder) hasUnseenReplica(p *metadata.Partition) bool {
 	return slices.ContainsFunc(p.Departures, func(d metadata.Departure) bool { return !d.Unregistered && !b.seen[d.BrokerID] })
 }
 
-// hold also forgets what was known about the logs, and raises the epochs, as for any other topic.
+// hold returns a copy of a topic in the trash that never expires. It also discards the recorded log
+// ends, and raises the epochs as for any other topic.
 func (b *builder) hold(old *metadata.TrashedTopic) (*metadata.TrashedTopic, error) {
 	t := *old
 	t.Held, t.ExpiresMs, t.Partitions = true, math.MaxInt64, nil
