@@ -1,7 +1,9 @@
 package metadata
 
 import (
+	"net"
 	"slices"
+	"strconv"
 
 	"gregor/internal/protocol/logreport"
 )
@@ -29,6 +31,9 @@ type Endpoint struct {
 	Port             uint16
 	SecurityProtocol SecurityProtocol
 }
+
+// Addr returns the address as host:port.
+func (e Endpoint) Addr() string { return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))) }
 
 // VersionRange is the range of levels of a feature that a process supports.
 type VersionRange struct{ Min, Max int16 }

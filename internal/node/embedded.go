@@ -10,7 +10,6 @@ import (
 	"hash"
 
 	"gregor/internal/auth/sasl"
-	"gregor/internal/controller"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -41,8 +40,7 @@ func (n *Node) SetPasswords(ctx context.Context, passwords map[string]string) er
 			})
 		}
 		answered := make(chan kmsg.Response, 1)
-		from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
-		n.plane.Forwarder().Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
+		n.createOwnTopic(ctx, req, func(resp kmsg.Response) { answered <- resp })
 		resp, ok := (<-answered).(*kmsg.AlterUserSCRAMCredentialsResponse)
 		if !ok || len(resp.Results) != len(passwords) {
 			return fmt.Errorf("the active controller did not store the passwords of %d users", len(passwords))

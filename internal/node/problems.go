@@ -15,11 +15,6 @@ func (n *Node) watchParts() {
 	n.problems.Watch(n.audit.ReportProblems)
 }
 
-// watchSettings makes the health board report dynamic settings that cannot be applied.
-func (n *Node) watchSettings() {
-	n.problems.Watch(n.dynamicConfig.ReportProblems)
-}
-
 // watchBroker registers the broker's server and the group settings with the health board.
 func (n *Node) watchBroker() {
 	n.problems.Watch(n.broker.server.Server().ReportProblems)

@@ -17,7 +17,7 @@ import (
 // settings of an image are in force when the other parts receive that image.
 func (n *Node) settingsPublishers() []metadata.Publisher {
 	n.dynamicConfig = settings.NewDynamic(n.NodeID(), n.live, n.logs.Part("config"))
-	n.watchSettings()
+	n.problems.Watch(n.dynamicConfig.ReportProblems)
 	return []metadata.Publisher{n.dynamicConfig, settings.WithoutEffect{Logger: n.logs.Part("config")}}
 }
 

@@ -226,7 +226,7 @@ func (p *parts) closeForwarder() {
 	}
 }
 
-func (p *parts) closeController() error {
+func (p *parts) CloseJournal() error {
 	if p.controller == nil {
 		return nil
 	}

@@ -27,8 +27,6 @@ type quorum struct {
 	broker *broker.Broker             // nil if the node is not a broker
 }
 
-func (q *quorum) alone() bool { return q.o.Member.Alone() }
-
 func (q *quorum) Join(ctx context.Context) error { return q.o.Member.JoinQuorum(ctx) }
 
 func (q *quorum) Open(ctx context.Context) error {
@@ -41,7 +39,7 @@ func (q *quorum) Open(ctx context.Context) error {
 		return err
 	}
 	q.watchStall(q.Stall)
-	if q.alone() {
+	if q.o.Member.Alone() {
 		if err := q.controller.WaitActive(ctx); err != nil {
 			return err
 		}
@@ -114,7 +112,7 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 		FetchTimeout:    v.Millis("controller.quorum.fetch.timeout.ms"),
 		ResponseTimeout: patienceWithLeader(v),
 	}
-	if !q.alone() {
+	if !q.o.Member.Alone() {
 		o.Bootstrap = q.o.Member.Quorum().Bootstrap
 	}
 	for _, voter := range q.o.Member.Quorum().Voters {
@@ -208,7 +206,7 @@ func (q *quorum) BrokerReady(context.Context) {
 func (q *quorum) BrokerStopping(context.Context) {}
 
 func (q *quorum) StopServing(ctx context.Context) error {
-	if q.controller != nil && !q.alone() {
+	if q.controller != nil && !q.o.Member.Alone() {
 		q.resign(ctx)
 	}
 	q.closeForwarder()
@@ -217,8 +215,6 @@ func (q *quorum) StopServing(ctx context.Context) error {
 	}
 	return q.server.Close(ctx)
 }
-
-func (q *quorum) CloseJournal() error { return q.closeController() }
 
 // Leave has nothing to do: the other nodes have seen the connections end.
 func (q *quorum) Leave() {}
@@ -230,7 +226,7 @@ func (q *quorum) Probes() (p Probes) {
 	if q.server != nil {
 		p.ControllerServer = q.server.Server()
 	}
-	if !q.alone() {
+	if !q.o.Member.Alone() {
 		p.SilentVoter = q.silentVoter
 	}
 	return p

@@ -205,7 +205,7 @@ func (z *zooKeeper) CloseJournal() error {
 	if z.mirror != nil {
 		z.mirror.Close()
 	}
-	return z.closeController()
+	return z.parts.CloseJournal()
 }
 
 // Leave ends the ZooKeeper session.

@@ -2,9 +2,7 @@ package controlplane
 
 import (
 	"context"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -128,7 +126,7 @@ func (z *zooKeeper) hasWitnesses(ctx context.Context, limit time.Duration) bool 
 				if !z.client.IsRegistered(ctx, b.ID) {
 					return
 				}
-				who, err := z.o.Member.AskCandidate(ctx, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+				who, err := z.o.Member.AskCandidate(ctx, e.Addr())
 				isWitness := err == nil && who.ClusterID == self.ClusterID && who.NodeID == b.ID && who.CanTakeOver
 				if isWitness && witnesses.Add(1) == minWitnesses {
 					cancel()

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
-	"strconv"
 	"time"
 
 	"gregor/internal/metadata"
@@ -30,7 +28,7 @@ func (d Dialer) Addr(id int32) (string, error) {
 	if !ok {
 		return "", fmt.Errorf("broker %d has no listener %s; inter.broker.listener.name must be the same for all brokers", id, d.Listener)
 	}
-	return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))), nil
+	return e.Addr(), nil
 }
 
 // Connect opens a connection to a broker. purpose is part of the client id. timeout limits each request; 0 is the default.

@@ -125,11 +125,11 @@ func (t *Transactions) goCall(f func()) bool {
 
 // Leader implements txn.Cluster.
 func (t *Transactions) Leader(p ident.TopicPartition) (broker int32, exists bool) {
-	topic := t.image.Load().Topic(p.Topic)
-	if topic == nil || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions) {
+	partition := t.image.Load().Partition(p.Topic, p.Partition)
+	if partition == nil {
 		return metadata.NoLeader, false
 	}
-	return topic.Partitions[p.Partition].Leader, true
+	return partition.Leader, true
 }
 
 // WriteMarkers implements txn.Cluster.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/turn"
 	"gregor/internal/metadata"
 )
 
@@ -26,25 +27,19 @@ type barriers struct {
 	write WriteBarrier
 	calls atomic.Int64
 
-	turn   chan struct{} // guards the following fields
+	mu     turn.Mutex // guards the following fields
 	last   Barrier
 	served int64     // the value of calls when the write of last began
 	due    time.Time // the earliest time for the next write
 }
 
-func newBarriers(write WriteBarrier) *barriers {
-	return &barriers{write: write, turn: make(chan struct{}, 1)}
-}
-
 // next returns a barrier whose write began after the call.
 func (b *barriers) next(ctx context.Context, brokerEpoch int64) (Barrier, error) {
 	call := b.calls.Add(1)
-	select {
-	case b.turn <- struct{}{}:
-		defer func() { <-b.turn }()
-	case <-ctx.Done():
-		return nil, fmt.Errorf("the controller or ZooKeeper has not said where the metadata log ends: %w", ctx.Err())
+	if err := b.mu.Lock(ctx); err != nil {
+		return nil, fmt.Errorf("the controller or ZooKeeper has not said where the metadata log ends: %w", err)
 	}
+	defer b.mu.Unlock()
 	// The last barrier can be shared only if its write began after this call. A barrier that was
 	// already in flight may precede a record that was committed before the call.
 	if b.served >= call {

@@ -20,11 +20,11 @@ func TestCallersShareOnlyABarrierThatBeganAfterTheirCalls(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		began := time.Now()
 		writes := int64(0)
-		b := newBarriers(func(context.Context, int64) (Barrier, error) {
+		b := &barriers{write: func(context.Context, int64) (Barrier, error) {
 			writes++
 			time.Sleep(time.Second)
 			return barrierAt(writes), nil
-		})
+		}}
 		var callers sync.WaitGroup
 		for i := range 10 {
 			callers.Go(func() {
@@ -44,10 +44,10 @@ func TestCallersShareOnlyABarrierThatBeganAfterTheirCalls(t *testing.T) {
 
 func TestCallerGivesUpBehindABarrierThatHangs(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		b := newBarriers(func(ctx context.Context, _ int64) (Barrier, error) {
+		b := &barriers{write: func(ctx context.Context, _ int64) (Barrier, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
-		})
+		}}
 		go func() { _, _ = b.next(t.Context(), 1) }()
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -60,7 +60,7 @@ func TestOnlyABrokerInServiceWithAllMetadataIsCurrent(t *testing.T) {
 			g := &Registration{
 				to: test.to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.DiscardHandler), dirs: none, cordoned: none,
 				image: func() *metadata.Image { return image }, lostZooKeeper: func() bool { return false },
-				barriers: newBarriers(test.to.writeBarrier),
+				barriers: &barriers{write: test.to.writeBarrier},
 			}
 			g.heartbeats()
 			defer g.Close(t.Context())

@@ -1,11 +1,11 @@
 package membership
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"gregor/internal/base/neterr"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
@@ -191,7 +191,7 @@ func (s *situation) statusOf(peers []Peer) string {
 		case !tried:
 			status = "no answer yet"
 		case a.Err != nil:
-			status = rootOf(a.Err).Error()
+			status = neterr.Root(a.Err).Error()
 		case s.mismatch(p) != "":
 			status = s.mismatch(p)
 		case a.ClusterID == "":
@@ -216,18 +216,4 @@ func (s *situation) peersToAsk() []Peer {
 		peers = append(peers, registered)
 	}
 	return peers
-}
-
-// rootOf returns the innermost error, usually that of the operating system.
-func rootOf(err error) error {
-	for {
-		inner := errors.Unwrap(err)
-		if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) > 0 {
-			inner = joined.Unwrap()[len(joined.Unwrap())-1]
-		}
-		if inner == nil {
-			return err
-		}
-		err = inner
-	}
 }

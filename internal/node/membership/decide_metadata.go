@@ -2,9 +2,7 @@ package membership
 
 import (
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
@@ -50,7 +48,7 @@ func (s *situation) registeredAddress() (registered Peer, ok bool) {
 		return registered, false
 	}
 	e, ok := b.Endpoint(s.Settings.BrokerListener)
-	addr := net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	addr := e.Addr()
 	return Peer{ID: s.nodeID, Addr: addr, Broker: true}, ok && addr != s.Settings.BrokerAddr
 }
 

@@ -2,10 +2,9 @@ package membership
 
 import (
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 
+	"gregor/internal/base/neterr"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
 	"gregor/internal/network/peer"
@@ -33,7 +32,7 @@ func addressOf(v journal.Voter, listener string) string {
 		return ""
 	}
 	e := v.Endpoints[max(0, slices.IndexFunc(v.Endpoints, func(e journal.Endpoint) bool { return e.Name == listener }))]
-	return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	return e.Addr()
 }
 
 // isDynamicVoter reports whether the metadata log names this node as a voter.
@@ -223,7 +222,7 @@ func ownAddressUnreachable(s *situation) *Finding {
 	if !ok || !s.ownAddressMustMatch() || s.Answers[own.Addr].Err == nil {
 		return nil
 	}
-	return because("cannot connect to this node at its address in controller.quorum.voters, %s: %v", own, rootOf(s.Answers[own.Addr].Err)).
+	return because("cannot connect to this node at its address in controller.quorum.voters, %s: %v", own, neterr.Root(s.Answers[own.Addr].Err)).
 		advise("correct the address, unless only other machines can use it")
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"gregor/internal/base/turn"
 	"gregor/internal/storage/log/logdirs"
 )
 
@@ -16,7 +17,7 @@ var errDirSilent = errors.New("the disk does not answer")
 // dirWriters writes a file to several directories in parallel, so that a hung disk does not delay
 // the other disks. It maps each directory to a lock that is held during the write. dirWriters is
 // not safe for concurrent use.
-type dirWriters map[string]chan struct{}
+type dirWriters map[string]*turn.Mutex
 
 // writeAll calls write for all directories in parallel, and returns their errors when all writes
 // have finished or ctx has ended. An unfinished write continues in the background. The next write
@@ -30,17 +31,17 @@ func (w dirWriters) writeAll(ctx context.Context, dirs []logdirs.Dir, write func
 	for i, d := range dirs {
 		errs[i] = errDirSilent
 		if w[d.Path] == nil {
-			w[d.Path] = make(chan struct{}, 1)
+			w[d.Path] = new(turn.Mutex)
 		}
 		busy := w[d.Path]
 		go func() {
-			select {
-			case busy <- struct{}{}:
-				if ctx.Err() == nil {
-					results <- result{i, write(d)}
-				}
-				<-busy
-			case <-ctx.Done():
+			if busy.Lock(ctx) != nil {
+				return
+			}
+			defer busy.Unlock()
+			// Once ctx has ended, a later call may already have written newer content.
+			if ctx.Err() == nil {
+				results <- result{i, write(d)}
 			}
 		}()
 	}

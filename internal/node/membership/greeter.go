@@ -42,7 +42,7 @@ type greeter struct {
 
 	accepting sync.WaitGroup
 	talking   sync.WaitGroup
-	listeners []net.Listener
+	listeners []wire.DeadlineListener
 
 	mu     sync.Mutex
 	conns  []*greetedConn // the oldest first
@@ -61,7 +61,7 @@ type greetedConn struct {
 func greet(ports []*listeners.Bound, who func() peer.Identity, called func(string, Caller), logins *greeterLogins, d diagnosis) *greeter {
 	g := &greeter{who: who, called: called, logins: logins, diagnosis: d, shapes: sync.OnceValue(wire.NewShapes)}
 	for _, b := range ports {
-		g.listeners = append(g.listeners, b.Socket)
+		g.listeners = append(g.listeners, wire.DeadlineListener{Listener: b.Socket})
 		g.accepting.Go(func() { g.accept(b) })
 	}
 	return g
@@ -79,11 +79,11 @@ func (g *greeter) stop() listeners.Early {
 	g.mu.Unlock()
 	past := time.Unix(1, 0) // A deadline in the past interrupts Accept and Read.
 	for _, l := range g.listeners {
-		setDeadline(l, past)
+		_ = l.SetDeadline(past)
 	}
 	g.accepting.Wait()
 	for _, l := range g.listeners {
-		setDeadline(l, time.Time{})
+		_ = l.SetDeadline(time.Time{})
 	}
 	g.mu.Lock()
 	for _, c := range g.conns {
@@ -103,12 +103,6 @@ func (g *greeter) stop() listeners.Early {
 	}
 	g.conns = nil
 	return early
-}
-
-func setDeadline(l net.Listener, t time.Time) {
-	if tl, ok := l.(interface{ SetDeadline(time.Time) error }); ok {
-		_ = tl.SetDeadline(t)
-	}
 }
 
 func (g *greeter) accept(b *listeners.Bound) {

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/turn"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
@@ -44,7 +45,7 @@ type keeper struct {
 	started     bool
 
 	urgent  chan struct{} // makes the goroutine skip the delay of rememberAfter
-	writing chan struct{} // held during a write, which may wait for a disk
+	writing turn.Mutex    // held during a write, which may wait for a disk
 	written Memory        // the state of the last write; guarded by writing
 	failing map[string]bool
 	writers dirWriters
@@ -54,14 +55,12 @@ type keeper struct {
 }
 
 func newKeeper(m *Member) *keeper {
-	k := &keeper{m: m, memory: m.facts.Disks.memory().clone(), urgent: make(chan struct{}, 1), writing: make(chan struct{}, 1), failing: map[string]bool{}}
+	k := &keeper{m: m, memory: m.facts.Disks.memory().clone(), urgent: make(chan struct{}, 1), failing: map[string]bool{}}
 	k.writers = dirWriters{}
 	k.memory.ClusterID, k.memory.NodeID, k.memory.ZooKeeper = m.id.ClusterID, m.id.NodeID, m.facts.Settings.ZooKeeper != nil
 	k.memory.ProcessID, k.memory.Stopped, k.memory.OlderCopyAccepted = os.Getpid(), false, false
 	return k
 }
-
-func (k *keeper) useMetadataDir(path string, id ID) { k.metadataDir = logdirs.Dir{Path: path, ID: id} }
 
 // keepOldVoters stores the voters that wrote the metadata log. It must run before Raft overwrites
 // them in quorum-state with a new list, which may never elect a leader. The rest of the file stays
@@ -236,8 +235,8 @@ func (k *keeper) write() (failed []string) {
 
 // writeUntil is like write, but waits for slow directories until ctx ends.
 func (k *keeper) writeUntil(ctx context.Context) (failed []string) {
-	k.writing <- struct{}{}
-	defer func() { <-k.writing }()
+	_ = k.writing.Lock(context.Background()) // Lock fails only if its context ends.
+	defer k.writing.Unlock()
 	dirs := k.dirs()
 	next := k.refresh(dirs)
 	if reflect.DeepEqual(next, k.written) && len(k.failing) == 0 {

@@ -2,14 +2,13 @@ package membership
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/base/jsonfile"
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
@@ -22,7 +21,7 @@ const MemoryFile = "gregor-node.json"
 // file; they skip unknown fields.
 const memoryVersion = 1
 
-// maxMemoryBytes limits how much of the file is read. A valid file is far smaller.
+// maxMemoryBytes limits the size of the file. A valid file is far smaller.
 const maxMemoryBytes = 1 << 20
 
 // ErrDamagedMemory is wrapped if a MemoryFile cannot be parsed. A node ignores such a file, and
@@ -112,19 +111,19 @@ type ID = metadata.TextUUID
 // ErrDamagedMemory if the file is invalid.
 func ReadMemory(fsys vfs.FS, dir string) (*Memory, error) {
 	path := filepath.Join(dir, MemoryFile)
-	text, err := readUpTo(fsys, path, maxMemoryBytes)
+	text, err := vfs.ReadFile(fsys, path, maxMemoryBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
+	}
+	if errors.Is(err, vfs.ErrTooLarge) {
+		return nil, fmt.Errorf("%w: %v", ErrDamagedMemory, err)
 	}
 	if err != nil {
 		return nil, err
 	}
 	m := &Memory{}
-	if err := json.Unmarshal(text, m); err != nil {
+	if err := jsonfile.Decode(text, memoryVersion, m); err != nil {
 		return nil, fmt.Errorf("%w: %s: %v", ErrDamagedMemory, path, err)
-	}
-	if m.Version != memoryVersion {
-		return nil, fmt.Errorf("%w: %s: version %d is unknown", ErrDamagedMemory, path, m.Version)
 	}
 	if m.ClusterID == "" || m.NodeID < 0 || m.Seen.Offset < 0 || m.NextProducerID < 0 {
 		return nil, fmt.Errorf("%w: %s: an id is missing, or a number is negative", ErrDamagedMemory, path)
@@ -137,11 +136,7 @@ func ReadMemory(fsys vfs.FS, dir string) (*Memory, error) {
 func WriteMemory(fsys vfs.FS, dir string, m *Memory) error {
 	stored := *m
 	stored.Version = memoryVersion
-	text, err := json.MarshalIndent(stored, "", "  ")
-	if err != nil {
-		return err
-	}
-	return vfs.ReplaceFile(fsys, filepath.Join(dir, MemoryFile), append(text, '\n'), vfs.Synced)
+	return jsonfile.Write(fsys, filepath.Join(dir, MemoryFile), stored)
 }
 
 // disownMemory overwrites the process id in a MemoryFile with zero, to record that the directory
@@ -149,7 +144,7 @@ func WriteMemory(fsys vfs.FS, dir string, m *Memory) error {
 func disownMemory(fsys vfs.FS, dir string) error {
 	const key = `"processId": `
 	path := filepath.Join(dir, MemoryFile)
-	text, err := readUpTo(fsys, path, maxMemoryBytes)
+	text, err := vfs.ReadFile(fsys, path, maxMemoryBytes)
 	before, after, found := bytes.Cut(text, []byte(key))
 	if err != nil || !found {
 		return err
@@ -190,14 +185,4 @@ func (m *Memory) hasPast() bool {
 func (m *Memory) registeredAs(incarnation ID) bool {
 	isLast := incarnation == m.Registration.Incarnation || incarnation == m.NextIncarnation
 	return !incarnation.IsZero() && (isLast || slices.Contains(m.Unanswered, incarnation))
-}
-
-// readUpTo returns the first bytes of a file.
-func readUpTo(fsys vfs.FS, path string, maxBytes int64) ([]byte, error) {
-	f, err := fsys.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.NewSectionReader(f, 0, maxBytes))
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,12 +46,13 @@ func TestMemoryIsReadAsItWasWritten(t *testing.T) {
 }
 
 func TestDamagedMemoryIsNamedAsSuch(t *testing.T) {
-	for _, text := range []string{"", "{", "{}", `{"version":2,"clusterId":"c"}`, `{"version":1}`, `{"version":1,"clusterId":"c","directoryId":"?"}`} {
+	tooLarge := strings.Repeat("?", maxMemoryBytes+1)
+	for _, text := range []string{"", tooLarge, "{", "{}", `{"version":2,"clusterId":"c"}`, `{"version":1}`, `{"version":1,"clusterId":"c","directoryId":"?"}`} {
 		disk := vfstest.NewMem(time.Now)
 		kit.Must(t, disk.MkdirAll("/a"))
 		kit.Must(t, vfs.WriteFile(disk, "/a/"+MemoryFile, []byte(text), vfs.Unsynced))
 		if m, err := ReadMemory(disk, "/a"); m != nil || !errors.Is(err, ErrDamagedMemory) {
-			t.Errorf("got %+v, %v for %q, want ErrDamagedMemory", m, err, text)
+			t.Errorf("got %+v, %v for %.80q, want ErrDamagedMemory", m, err, text)
 		}
 	}
 }

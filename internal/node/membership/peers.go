@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/health"
 	"gregor/internal/base/wake"
 	"gregor/internal/network/peer"
@@ -101,7 +101,8 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 	}
 	defer p.m.o.Problems.Clear(health.ClockSkew, other.String())
 	skewed := false
-	for wait := helloRetry; ; wait = min(2*wait, helloSlow) {
+	pauses := backoff.Backoff{First: helloRetry, Max: helloSlow}
+	for {
 		asked := p.m.o.Now()
 		who, err := a.hello(ctx, other.Addr)
 		if ctx.Err() != nil {
@@ -119,7 +120,7 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 		default:
 			p.m.history.awaitNoLeader(ctx)
 		}
-		if !clock.Sleep(ctx, wait) {
+		if !pauses.Wait(ctx) {
 			return
 		}
 	}

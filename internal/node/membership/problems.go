@@ -79,7 +79,11 @@ func (w *waiting) answerDoctor() {
 	}
 }
 
-func (w *waiting) leaveListeners() listeners.Early {
+// LeaveBrokerListeners stops the startup server on the broker's listeners. It must be called before
+// the broker's own server accepts connections. It returns the client connections that were accepted
+// in the meantime, which the caller must serve or close.
+func (m *Member) LeaveBrokerListeners() listeners.Early {
+	w := m.waits
 	w.mu.Lock()
 	w.over = true
 	g := w.greeter
@@ -89,11 +93,6 @@ func (w *waiting) leaveListeners() listeners.Early {
 	}
 	return g.stop()
 }
-
-// LeaveBrokerListeners stops the startup server on the broker's listeners. It must be called before
-// the broker's own server accepts connections. It returns the client connections that were accepted
-// in the meantime, which the caller must serve or close.
-func (m *Member) LeaveBrokerListeners() listeners.Early { return m.waits.leaveListeners() }
 
 // greetDoctor starts a startup server on the broker's listeners that answers only gregor doctor.
 func (m *Member) greetDoctor() *greeter {

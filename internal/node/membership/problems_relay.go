@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -158,7 +156,7 @@ func (m *Member) askControllers(image *metadata.Image) []health.Node {
 	for c := range image.Controllers() {
 		for _, e := range c.Endpoints {
 			if e.Name == m.facts.Settings.ControllerListener {
-				addresses[c.ID] = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+				addresses[c.ID] = e.Addr()
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		inUse:         func(ctx context.Context) error { return m.idInUse(ctx, o.BrokerAddr) },
 		fail:          m.o.Fail,
 		lostZooKeeper: o.LostZooKeeper,
-		barriers:      newBarriers(o.WriteBarrier),
+		barriers:      &barriers{write: o.WriteBarrier},
 		soon:          m.heartbeatSoon,
 		obstacle:      o.Obstacle,
 		unreached:     o.UnreachedLeaders,

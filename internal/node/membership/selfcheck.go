@@ -10,6 +10,7 @@ import (
 	"gregor/internal/auth/revocation"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/neterr"
 	"gregor/internal/config"
 	"gregor/internal/network/listeners"
 	"gregor/internal/network/peer"
@@ -68,9 +69,9 @@ func (m *Member) noteAnswer(l config.Listener, err error) bool {
 	var revoked, unreachable error
 	switch {
 	case failsRevocation(err):
-		revoked = fmt.Errorf("the certificate of this broker does not pass its own check: %w", rootOf(err))
+		revoked = fmt.Errorf("the certificate of this broker does not pass its own check: %w", neterr.Root(err))
 	case errors.As(err, &op) && op.Op == "dial":
-		unreachable = fmt.Errorf("this broker cannot connect to itself there, which is expected only if the address works from other machines alone: %w", rootOf(err))
+		unreachable = fmt.Errorf("this broker cannot connect to itself there, which is expected only if the address works from other machines alone: %w", neterr.Root(err))
 	}
 	subject := "advertised address " + l.String()
 	m.o.Problems.Track(health.RevocationCheckFailing, subject, revoked)
@@ -92,10 +93,10 @@ func (m *Member) judgeAnswer(l config.Listener, who peer.Identity, err error) {
 	switch {
 	case failsRevocation(err):
 		m.o.Logger.Warn("the certificate of this broker does not pass its own check for revocation; nodes and tools with these settings refuse it",
-			"address", l.String(), "error", rootOf(err).Error())
+			"address", l.String(), "error", neterr.Root(err).Error())
 	case err != nil:
 		m.o.Logger.Warn("cannot connect to this broker at its advertised address; correct the setting, unless only other machines can use the address",
-			"setting", setting, "address", l.String(), "error", rootOf(err).Error())
+			"setting", setting, "address", l.String(), "error", neterr.Root(err).Error())
 	case who.Process == self.Process:
 	case who.ClusterID != self.ClusterID:
 		m.o.Fail(fmt.Errorf("%w: %s sends the clients of this node to %s, where node %d of another cluster (%s) answers; correct the host or the port", ErrIdentity, setting, l, who.NodeID, who.ClusterID))

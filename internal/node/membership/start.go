@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
@@ -36,7 +37,7 @@ const (
 func (m *Member) decide(ctx context.Context, refresh func()) error {
 	nextWarning, lastCase := time.Now().Add(helloPatience), ""
 	defer m.waits.end()
-	for look := firstLook; ; look = min(2*look, slowestLook) {
+	for polls := 0; ; polls++ {
 		refresh()
 		m.facts.Answers, m.facts.Callers = m.peers.known()
 		m.facts.NowMs = m.o.Now().UnixMilli()
@@ -63,8 +64,8 @@ func (m *Member) decide(ctx context.Context, refresh func()) error {
 		select {
 		case <-m.news:
 		case <-m.history.news:
-			look = firstLook
-		case <-time.After(look):
+			polls = 0
+		case <-time.After(backoff.Doubled(firstLook, slowestLook, polls)):
 		case <-ctx.Done():
 			return fmt.Errorf("the start ended while %s: %w", d.Cause, ctx.Err())
 		}
@@ -149,7 +150,7 @@ func (m *Member) DirsLocked() error {
 	// responses. If this node were killed between announcing and storing the id, it would generate
 	// another id at its next start, and leave those nodes with an id that no controller has.
 	m.updateIdentity(func(who *peer.Identity) { who.ClusterID, who.DirectoryID = m.id.ClusterID, meta.DirectoryID })
-	m.keeper.useMetadataDir(dir, meta.DirectoryID)
+	m.keeper.metadataDir = logdirs.Dir{Path: dir, ID: meta.DirectoryID}
 	if m.plan.OldVoters != nil {
 		m.keeper.keepOldVoters(newSituation(m.facts).own, m.plan.OldVoters)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 
@@ -84,12 +85,9 @@ func (r replica) String() string {
 
 // leaderless is a partition without a leader.
 type leaderless struct {
-	topic    string
-	id       int32
+	ident.TopicPartition
 	replicas []replica
 }
-
-func (p *leaderless) String() string { return fmt.Sprintf("%s-%d", p.topic, p.id) }
 
 // winner predicts which replica the controller chooses in an unclean election, or returns nil. It
 // mirrors electLive in package controller.
@@ -183,7 +181,7 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 			if p.Leader >= 0 {
 				continue
 			}
-			l := &leaderless{topic: *t.Topic, id: p.Partition}
+			l := &leaderless{TopicPartition: ident.TopicPartition{Topic: *t.Topic, Partition: p.Partition}}
 			for _, id := range p.Replicas {
 				l.replicas = append(l.replicas, replica{broker: id})
 			}
@@ -198,7 +196,7 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 	case len(partitions) == 0:
 		return nil, fmt.Errorf("%w: no partition is without a leader (%d checked)", ErrNotNeeded, matched)
 	}
-	slices.SortFunc(partitions, func(a, b *leaderless) int { return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.id, b.id)) })
+	slices.SortFunc(partitions, func(a, b *leaderless) int { return a.Compare(b.TopicPartition) })
 	return partitions, nil
 }
 
@@ -238,7 +236,7 @@ func (o ElectionOptions) listOffsets(ctx context.Context, b kmsg.MetadataRespons
 	asked := map[ident.TopicPartition]*leaderless{}
 	for _, p := range partitions {
 		if p.replicaOn(b.NodeID) != nil {
-			asked[ident.TopicPartition{Topic: p.topic, Partition: p.id}] = p
+			asked[p.TopicPartition] = p
 		}
 	}
 	if len(asked) == 0 {
@@ -246,7 +244,7 @@ func (o ElectionOptions) listOffsets(ctx context.Context, b kmsg.MetadataRespons
 	}
 	req := request.NewListOffsets(timestamp, ident.SortedPartitions(asked)...)
 	req.ReplicaID = debuggingReplica
-	listed, err := request.ListOffsets(ctx, o.Ask.to(addrOf(b.Host, uint16(b.Port))), req)
+	listed, err := request.ListOffsets(ctx, o.Ask.to(net.JoinHostPort(b.Host, fmt.Sprint(b.Port))), req)
 	for _, name := range ident.SortedPartitions(listed) {
 		if p := asked[name]; p != nil {
 			take(p, p.replicaOn(b.NodeID), listed[name])
@@ -325,7 +323,7 @@ func describeDivergence(plan *Plan, p *leaderless, w *replica) {
 func (o ElectionOptions) elect(ctx context.Context, via string, partitions []*leaderless, w io.Writer) error {
 	var names []ident.TopicPartition
 	for _, p := range partitions {
-		names = append(names, ident.TopicPartition{Topic: p.topic, Partition: p.id})
+		names = append(names, p.TopicPartition)
 	}
 	resp, err := request.NewElectLeaders(request.UncleanElection, names, 20_000).RequestWith(ctx, o.Ask.to(via))
 	if err != nil {

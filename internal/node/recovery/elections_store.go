@@ -111,7 +111,7 @@ func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 // adviseOnCatalog advises the operator to claim the remote store again if __remote_log_metadata may
 // lose records. That topic also proves which cluster owns the store.
 func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
-	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.topic == ident.RemoteLogTopic }) {
+	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.Topic == ident.RemoteLogTopic }) {
 		add(&plan.Next, "%s may have lost records. If the brokers report remote_cluster_behind, they copy nothing until you claim the store again. Begin with %s",
 			ident.RemoteLogTopic, words.Command("gregor", "tiered", "claim", "--bootstrap-server", o.Bootstrap[0], "--own-topics"))
 	}

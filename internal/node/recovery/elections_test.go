@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/test/kit"
@@ -100,7 +101,7 @@ func TestElectionsThatCannotBeDoneAreErrors(t *testing.T) {
 }
 
 func TestALeaderWithLessThanThePlanHasPromisedIsReported(t *testing.T) {
-	p := &leaderless{topic: "orders", replicas: []replica{{state: logLost, store: storeCopy{state: storeKnown, end: 90}}}}
+	p := &leaderless{TopicPartition: ident.TopicPartition{Topic: "orders"}, replicas: []replica{{state: logLost, store: storeCopy{state: storeKnown, end: 90}}}}
 	for _, c := range []struct {
 		answer, want string
 		isAsPlanned  bool

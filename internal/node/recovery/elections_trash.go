@@ -26,7 +26,7 @@ func warnOfUnknownResults(ctx context.Context, plan *Plan, broker kmsg.Requestor
 	}
 	for _, t := range topics {
 		for _, p := range partitions {
-			if t.Restored && t.Name == p.topic && slices.Contains(t.Undecided, p.id) {
+			if t.Restored && t.Name == p.Topic && slices.Contains(t.Undecided, p.Partition) {
 				add(&plan.Losses, "%s: its open transactions whose result is unknown. They may be aborted, and then only read_uncommitted shows the records of one that was committed.", p)
 			}
 		}

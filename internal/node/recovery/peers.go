@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -132,7 +131,7 @@ func (r *recovery) judgeController(q *question) error {
 	switch {
 	case isSilence(q.err):
 		if q.id != r.nodeID {
-			add(&r.notes, "No answer from %s: %v.", q, rootOf(q.err))
+			add(&r.notes, "No answer from %s: %v.", q, neterr.Root(q.err))
 		}
 	case q.err != nil:
 		return fmt.Errorf("%w: something listens where %s should be, but cannot be asked whether it leads: %v. Stop it, or correct the TLS and SASL settings of the controller listener", ErrRunning, q, q.err)
@@ -159,18 +158,6 @@ func isSilence(err error) bool {
 	return neterr.IsReset(err)
 }
 
-// rootOf returns the innermost error, usually that of the operating system.
-func rootOf(err error) error {
-	inner := errors.Unwrap(err)
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		inner = joined.Unwrap()[len(joined.Unwrap())-1]
-	}
-	if inner == nil {
-		return err
-	}
-	return rootOf(inner)
-}
-
 func (r *recovery) dialMarked(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := r.Dial(ctx, addr)
 	if err != nil {
@@ -186,9 +173,9 @@ func (r *recovery) registeredBrokers(image *metadata.Image, set *listeners.Set) 
 		for _, e := range b.Endpoints {
 			switch {
 			case e.Name == set.Configured.InterBroker:
-				q = &question{id: b.ID, addr: addrOf(e.Host, e.Port), dial: set.DialBrokers}
+				q = &question{id: b.ID, addr: e.Addr(), dial: set.DialBrokers}
 			case e.SecurityProtocol == metadata.Plaintext && q == nil:
-				q = &question{id: b.ID, addr: addrOf(e.Host, e.Port), dial: r.Dial}
+				q = &question{id: b.ID, addr: e.Addr(), dial: r.Dial}
 			}
 		}
 		if q != nil && b.ID != r.nodeID {
@@ -197,8 +184,6 @@ func (r *recovery) registeredBrokers(image *metadata.Image, set *listeners.Set) 
 	}
 	return brokers
 }
-
-func addrOf(host string, port uint16) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
 
 func (q *question) ask(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -185,7 +184,7 @@ func (r *recovery) addLastSteps() {
 // directory create, unless that is "", and skips other directories that have no lock file.
 func (r *recovery) locked(create string, change func() error) error {
 	if create != "" {
-		if err := makeDir(r.FS, create); err != nil {
+		if err := vfs.MakeDir(r.FS, create); err != nil {
 			return err
 		}
 	}
@@ -196,7 +195,7 @@ func (r *recovery) locked(create string, change func() error) error {
 		}
 	}()
 	for _, dir := range r.Config.Directories() {
-		if _, err := r.FS.Stat(logfile.LockPath(dir)); err != nil && filepath.Clean(dir) != filepath.Clean(create) {
+		if !vfs.Exists(r.FS, logfile.LockPath(dir)) && filepath.Clean(dir) != filepath.Clean(create) {
 			continue
 		}
 		lock, err := r.FS.Lock(logfile.LockPath(dir))
@@ -229,20 +228,6 @@ func (r *recovery) fingerprint() string {
 		}
 	}
 	return b.String()
-}
-
-// makeDir creates a directory and its parents, durably.
-func makeDir(fsys vfs.FS, dir string) error {
-	if _, err := fsys.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := makeDir(fsys, filepath.Dir(dir)); err != nil {
-		return err
-	}
-	if err := fsys.MkdirAll(dir); err != nil {
-		return err
-	}
-	return fsys.SyncDir(filepath.Dir(dir))
 }
 
 // replaced returns the copy that a recovery would replace, or nil.

@@ -157,7 +157,7 @@ func (r *recovery) controllers(former []journal.Voter) (all []*question) {
 	for _, v := range voters {
 		for _, e := range v.Endpoints {
 			if e.Name == r.Config.ControllerListener().Name {
-				ask(v.ID, addrOf(e.Host, e.Port))
+				ask(v.ID, e.Addr())
 			}
 		}
 	}
@@ -181,7 +181,7 @@ func (r *recovery) describeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatt
 		add(&p.Steps, "Write %s for node %d of cluster %s.", logfile.MetaPropertiesPath(dir), r.nodeID, r.clusterID)
 	}
 	for _, d := range r.own {
-		if d.Path != dir && !slices.Contains(r.foreign, d) && exists(r.FS, filepath.Join(d.Path, metalog.TopicDir)) {
+		if d.Path != dir && !slices.Contains(r.foreign, d) && vfs.Exists(r.FS, filepath.Join(d.Path, metalog.TopicDir)) {
 			add(&p.Next, "Set metadata.log.dir=%s in %s, because %s has a metadata log too.", dir, r.ConfigFile, d.Path)
 		}
 	}
@@ -241,7 +241,7 @@ func (r *recovery) writeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted 
 // meta.properties that keeps it from being mistaken for a log of the recovered cluster.
 func (r *recovery) leaveOtherCluster() error {
 	for _, d := range r.foreign {
-		if logDir := filepath.Join(d.Path, metalog.TopicDir); exists(r.FS, logDir) {
+		if logDir := filepath.Join(d.Path, metalog.TopicDir); vfs.Exists(r.FS, logDir) {
 			if err := logfile.FormatAs(r.FS, logDir, d.ClusterID, d.NodeID, d.ID); err != nil {
 				return err
 			}
@@ -268,9 +268,4 @@ func (r *recovery) leaveOtherCluster() error {
 		}
 	}
 	return nil
-}
-
-func exists(fsys vfs.FS, path string) bool {
-	_, err := fsys.Stat(path)
-	return err == nil
 }

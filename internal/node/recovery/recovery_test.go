@@ -48,7 +48,7 @@ type disk struct {
 func newDisk(t *testing.T) disk { return disk{vfstest.NewMem(nil), t} }
 
 func (d disk) write(name string, content []byte) {
-	kit.Must(d.t, makeDir(d, path.Dir(name)))
+	kit.Must(d.t, vfs.MakeDir(d, path.Dir(name)))
 	kit.Must(d.t, vfs.ReplaceFile(d, name, content, vfs.Synced))
 }
 
@@ -473,7 +473,7 @@ func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 			if err == nil {
 				kit.Must(t, p.Execute(t.Context(), io.Discard))
 			}
-			if left := slices.DeleteFunc([]string{stray, oldLog}, func(dir string) bool { return !exists(d, dir) }); !slices.Equal(left, c.kept) {
+			if left := slices.DeleteFunc([]string{stray, oldLog}, func(dir string) bool { return !vfs.Exists(d, dir) }); !slices.Equal(left, c.kept) {
 				t.Errorf("left are %q, want %q", left, c.kept)
 			}
 		})
@@ -500,7 +500,7 @@ func TestRemovalKeepsAStrayLogThatARecoveryHasNotSeen(t *testing.T) {
 		if err == nil {
 			kit.Must(t, p.Execute(t.Context(), io.Discard))
 		}
-		if !exists(d, stray) || !strings.Contains(textOf(p), "a recovery may not have seen it") {
+		if !vfs.Exists(d, stray) || !strings.Contains(textOf(p), "a recovery may not have seen it") {
 			t.Errorf("%s: want the log kept, got\n%s", name, textOf(p))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/words"
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
@@ -96,7 +97,7 @@ func (r *removal) readDirectories(o Options) error {
 			}
 			r.all = append(r.all, entry)
 		}
-		if file := filepath.Join(dir, membership.MetadataCopyFile); o.Config.OnZooKeeper() && exists(r.fs, file) {
+		if file := filepath.Join(dir, membership.MetadataCopyFile); o.Config.OnZooKeeper() && vfs.Exists(r.fs, file) {
 			r.readSnapshot(file, d)
 		}
 	}

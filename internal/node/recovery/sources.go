@@ -41,8 +41,7 @@ type sources struct {
 const noNodeID = -1
 
 func explainLock(dir string, err error) error {
-	var locked *vfs.LockedError
-	if errors.As(err, &locked) {
+	if locked, ok := errors.AsType[*vfs.LockedError](err); ok {
 		return fmt.Errorf("%w: %s is held by %s; stop it first", ErrRunning, dir, holder.OfLock(locked.PID))
 	}
 	return err

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/words"
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
@@ -156,7 +157,7 @@ func (r *recovery) writeZooKeeper(ctx context.Context, dir string, stored zk.Sto
 func (r *recovery) saveAside(dir string, c *rebuild.Copy) error {
 	aside := asidePath(dir)
 	part := strings.TrimSuffix(aside, "-stray") + "-delete"
-	if err := makeDir(r.FS, part); err != nil {
+	if err := vfs.MakeDir(r.FS, part); err != nil {
 		return err
 	}
 	at := journal.Mark{Offset: c.Image.Offset(), Epoch: c.Image.Epoch(), TimestampMs: c.ChangedMs}

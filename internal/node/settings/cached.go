@@ -10,11 +10,7 @@ import (
 // when the configuration changes, not at each call, because the callers call it for each request.
 func cached[T any](live *config.Live, read func(*config.Values) T) func() T {
 	var current atomic.Pointer[T]
-	set := func(v *config.Values) {
-		t := read(v)
-		current.Store(&t)
-	}
-	set(live.Load())
-	live.Subscribe(func(_, v *config.Values) { set(v) })
+	current.Store(new(read(live.Load())))
+	live.Subscribe(func(_, v *config.Values) { current.Store(new(read(v))) })
 	return func() T { return *current.Load() }
 }

@@ -82,11 +82,6 @@ func (p *Dynamic) ReportProblems(report health.Report) {
 	}
 }
 
-func hasCoordinator(broker *config.Values, topic string) bool {
-	_, found := broker.InternalTopics()[topic]
-	return found
-}
-
 // TopicConfig returns the settings of a topic with the broker's defaults that are in force.
 func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replica.TopicConfig, error) {
 	c, err := Topic(p.live.Load(), overrides)
@@ -95,7 +90,7 @@ func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replic
 	}
 	// Never tier the topic of a coordinator, which must be able to load its state without the
 	// remote store. Kafka also ignores the setting for these topics.
-	if err == nil && c.Log.Tiering.Enabled && hasCoordinator(p.live.Load(), topic) {
+	if err == nil && c.Log.Tiering.Enabled && ident.IsInternal(topic) {
 		c.Log.Tiering = log.Tiering{}
 	}
 	if err == nil && p.cleanupStale.Load() {

@@ -24,7 +24,7 @@ func usedByApache(disk vfs.FS, dirs []string) bool {
 		if err != nil || m == nil {
 			return false
 		}
-		lock, err := disk.Stat(filepath.Join(dir, ".lock"))
+		lock, err := disk.Stat(logfile.LockPath(dir))
 		return m.DirectoryID == [16]byte{} || err != nil || lock.Size() == 0
 	})
 }
@@ -34,7 +34,7 @@ func usedByApache(disk vfs.FS, dirs []string) bool {
 func releasedByApache(disk vfs.FS, dirs []string) (clean bool, err error) {
 	clean = true
 	for _, dir := range dirs {
-		path := filepath.Join(dir, ".lock")
+		path := logfile.LockPath(dir)
 		if _, err := disk.Stat(path); !errors.Is(err, fs.ErrNotExist) { // Apache Kafka deletes the file when it unlocks.
 			lock, err := disk.Lock(path)
 			if err != nil {
@@ -46,8 +46,7 @@ func releasedByApache(disk vfs.FS, dirs []string) (clean bool, err error) {
 				return false, err
 			}
 		}
-		_, err := disk.Stat(filepath.Join(dir, ".kafka_cleanshutdown"))
-		clean = clean && err == nil
+		clean = clean && vfs.Exists(disk, filepath.Join(dir, ".kafka_cleanshutdown"))
 	}
 	return clean, nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -159,18 +158,13 @@ func (n *node) switchTo(fsys vfs.FS, s side) error {
 // writeNewFile atomically creates the new properties file. Only the current user may read it,
 // because it may contain passwords.
 func (n *node) writeNewFile(fsys vfs.FS, text string) error {
-	tmp := n.newFile + vfs.TmpSuffix
-	_ = os.Remove(tmp) // of an interrupted run; if it stays, the next line fails
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := vfs.CreateAtomic(fsys, n.newFile, vfs.AtomicOptions{Private: true})
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	defer f.Abort()
+	if _, err := f.Write([]byte(text)); err != nil {
 		return err
 	}
-	if err := fsys.Rename(tmp, n.newFile); err != nil {
-		return err
-	}
-	return fsys.SyncDir(filepath.Dir(n.newFile))
+	return f.Commit()
 }

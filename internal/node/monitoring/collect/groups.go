@@ -30,14 +30,10 @@ type position struct {
 
 // ask starts an asynchronous call and waits for its result. It returns nil if ctx ends first.
 func ask[R any](ctx context.Context, start func(done func(*R))) *R {
-	answered := make(chan *R, 1)
-	start(func(r *R) { answered <- r })
-	select {
-	case r := <-answered:
-		return r
-	case <-ctx.Done():
-		return nil
-	}
+	result, _ := request.Await(ctx, func(done func(*R, error)) {
+		start(func(r *R) { done(r, nil) })
+	})
+	return result
 }
 
 // groups adds the metrics of the groups that this broker coordinates.

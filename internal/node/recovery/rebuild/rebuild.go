@@ -9,6 +9,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // Settings are what a recovery needs besides the evidence.
@@ -308,7 +309,7 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 		}
 		r := p.Record(t.id, int32(i))
 		controller.ForRecovery(b.base, r)
-		known := h.partitions[partitionKey{t.name, int32(i)}]
+		known := h.partitions[ident.TopicPartition{Topic: t.name, Partition: int32(i)}]
 		leaderEpoch, err := epochs.above(int64(max(r.LeaderEpoch, known.leader)), b.NowMs)
 		if err != nil {
 			return nil, err
@@ -330,11 +331,6 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 	return records, nil
 }
 
-type partitionKey struct {
-	topic     string
-	partition int32
-}
-
 type partitionEpochs struct{ leader, partition int32 }
 
 // highest contains the highest offsets, epochs and producer ids of all sources, including the
@@ -343,12 +339,12 @@ type highest struct {
 	offset     int64
 	epoch      int32
 	producerID int64
-	partitions map[partitionKey]partitionEpochs
+	partitions map[ident.TopicPartition]partitionEpochs
 }
 
 func (b *builder) highest() highest {
-	h := highest{partitions: map[partitionKey]partitionEpochs{}}
-	note := func(key partitionKey, leader, partition int32) {
+	h := highest{partitions: map[ident.TopicPartition]partitionEpochs{}}
+	note := func(key ident.TopicPartition, leader, partition int32) {
 		known := h.partitions[key]
 		h.partitions[key] = partitionEpochs{max(known.leader, leader), max(known.partition, partition)}
 	}
@@ -357,7 +353,7 @@ func (b *builder) highest() highest {
 		h.producerID = max(h.producerID, c.Image.NextProducerID())
 		for t := range c.Image.Topics() {
 			for i, p := range t.Partitions {
-				note(partitionKey{t.Name, int32(i)}, p.LeaderEpoch, p.PartitionEpoch)
+				note(ident.TopicPartition{Topic: t.Name, Partition: int32(i)}, p.LeaderEpoch, p.PartitionEpoch)
 			}
 		}
 	}
@@ -366,7 +362,7 @@ func (b *builder) highest() highest {
 		h.producerID = max(h.producerID, d.NextProducerID)
 		for _, r := range d.Replicas {
 			h.producerID = max(h.producerID, r.NextProducerID)
-			note(partitionKey{r.Topic, r.Partition}, r.LatestEpoch, 0)
+			note(ident.TopicPartition{Topic: r.Topic, Partition: r.Partition}, r.LatestEpoch, 0)
 		}
 	}
 	return h
