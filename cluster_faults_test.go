@@ -58,7 +58,7 @@ func TestDrop(t *testing.T) {
 		{gregor.Fault{Count: 1}, 1, 1},
 		{gregor.Fault{API: "Produce", Node: leader%3 + 1}, 0, 1},
 		{gregor.Fault{ClientID: "other"}, 0, 1},
-		{gregor.Fault{API: "Fetch", Response: true}, 0, 1}, // followers are no clients
+		{gregor.Fault{API: "Fetch", Response: true}, 0, 1}, // Faults do not affect followers.
 	} {
 		want.fault.Drop = true
 		i := inject(t, c, want.fault)
@@ -244,8 +244,8 @@ func TestNodeWithNewDiskCatchesUp(t *testing.T) {
 	}
 }
 
-// A broker that waits for long answers the doctor on its listener. Other clients must be served when the wait is over, on the
-// connections that they have made meanwhile.
+// A broker that is stuck in its start accepts connections in order to answer gregor doctor. Once it
+// has started, it must serve the other clients on the connections that they have opened meanwhile.
 func TestClientsOfAWaitingNodeAreServedLater(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, gregor.ClusterConfig{Nodes: 2, TLS: true})

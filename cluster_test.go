@@ -137,7 +137,7 @@ func TestBadClusterIsRefused(t *testing.T) {
 	}
 }
 
-// The test is not parallel, because it counts what the whole process has.
+// The test is not parallel, because it counts the resources of the whole process.
 func TestCloseLeavesNothing(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // the collector would close forgotten files

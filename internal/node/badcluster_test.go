@@ -207,7 +207,7 @@ func TestClockAnHourOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stop(c.t, n) })
-	// The time that the other node's answer is under way is missing from the hour.
+	// The measured difference may fall short of an hour by the latency of the response.
 	kit.AwaitMatch(t, out.String, `clocks differ: .* is (1h0m0s|59m\d+s) ahead of .*NTP`)
 	cl := c.client(kgo.RequiredAcks(kgo.AllISRAcks()))
 	if _, err := kadm.NewClient(cl).CreateTopic(kit.Context(t), 3, 3, nil, "t"); err != nil {

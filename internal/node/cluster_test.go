@@ -22,7 +22,7 @@ import (
 type cluster struct {
 	t       *testing.T
 	dir     string
-	ports   []int // of the controller listeners, by node
+	ports   []int // the port of each node's controller listener
 	clients []int
 	extra   []string
 	own     map[int][]string // settings of single nodes

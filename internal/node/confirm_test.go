@@ -12,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// confirmationWait is less than a node waits for its hung broker before it confirms a change. A slow machine only waits longer.
+// confirmationWait is a lower bound for how long a node waits for its hung broker before it
+// confirms a change.
 const confirmationWait = 3 * time.Second
 
-// hungPart is a part of a broker that takes only the first image before the test ends.
+// hungPart is a publisher that blocks from its second image until the test ends.
 type hungPart struct {
 	subscribed atomic.Bool
 	end        <-chan struct{}
@@ -60,7 +61,8 @@ func TestControllerListenerWaitsForItsBroker(t *testing.T) {
 	}
 }
 
-// TestOrdersWaitForTheBroker: the same holds for orders in ZooKeeper, and an order that replaces another one during the wait counts.
+// An order in ZooKeeper is also confirmed late if the broker hangs. An order that replaces it
+// during that wait is carried out.
 func TestOrdersWaitForTheBroker(t *testing.T) {
 	t.Parallel()
 	const reassign = "/admin/reassign_partitions"

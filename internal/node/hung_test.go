@@ -50,7 +50,7 @@ func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
 	c.startSick()
 	t.Cleanup(c.freezer.Thaw)
 	c.client = kit.Client(t, c.healthy.Addr(""), kgo.ProduceRequestTimeout(10*time.Minute), kgo.MetadataMinAge(50*time.Millisecond))
-	// The disks take turns.
+	// New partitions alternate between the two disks.
 	c.create("leads-a", 2, 1)
 	c.create("leads-b", 2, 1)
 	c.create("follows-a", 1, 2)
@@ -128,7 +128,9 @@ func TestHungDiskLosesItsLeadershipsAndComesBack(t *testing.T) {
 
 			c.freezer.Freeze("/data")
 			c.write("leads-b", "follows-b")
-			if !onZooKeeper { // there a controller fences nobody on request during its first session timeout
+			// On ZooKeeper, a controller ignores requests for fencing during its first session
+			// timeout.
+			if !onZooKeeper {
 				kit.Until(t, "the broker without a working disk is fenced", func() bool { return c.healthy.Image().Broker(2).Fenced })
 			}
 

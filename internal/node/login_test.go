@@ -76,7 +76,7 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// raw is a connection to the listener with SASL, for what no client does.
+// raw is a connection to the SASL listener, for sequences of requests that no real client sends.
 type raw struct{ *kit.Conn }
 
 func dialRaw(t *testing.T, n *Node) *raw {
@@ -138,7 +138,7 @@ func TestNothingBeforeLogin(t *testing.T) {
 	wrong.Ended()
 }
 
-// Clients from before Kafka 1.0 send their messages without requests around them.
+// Clients from before Kafka 1.0 send bare SASL messages instead of SaslAuthenticate requests.
 func TestOldClientsLogin(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t, "connection.failed.authentication.delay.ms=1")
@@ -200,8 +200,8 @@ func TestWrongLoginSettingsStopTheStart(t *testing.T) {
 	}
 }
 
-// The nodes of a cluster log in at each other, controllers before they have any metadata. Records that all replicas must have show that
-// brokers do too.
+// Controllers must log in to each other before they have any metadata. A write with acks=all shows
+// that the brokers log in to each other too.
 func TestNodesLogIn(t *testing.T) {
 	t.Parallel()
 	props, secured := stores(t)

@@ -331,7 +331,7 @@ func TestNoGoroutineIsLeft(t *testing.T) {
 	awaitGoroutines(t, before)
 }
 
-// awaitGoroutines waits until the process has no more than so many goroutines.
+// awaitGoroutines waits until the process has at most want goroutines.
 func awaitGoroutines(t *testing.T, want int) {
 	t.Helper()
 	kit.Eventually(t, func() error {

@@ -55,7 +55,7 @@ func TestOAuthLogin(t *testing.T) {
 	}
 }
 
-// Who has a delegation token logs in with it as its owner, until it is removed.
+// The holder of a delegation token logs in as the token's owner, until the token is removed.
 func TestDelegationTokenLogin(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t, "delegation.token.secret.key=secret")

@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A broker tells a ZooKeeper that is down from one that has lost its data, and writes nothing into that one.
+// A broker distinguishes a ZooKeeper that is down from a ZooKeeper that has lost its data, and
+// writes nothing to the latter.
 func TestZooKeeperDownAndWithoutItsData(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)

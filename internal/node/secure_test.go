@@ -59,7 +59,7 @@ func TestClusterWithTLS(t *testing.T) {
 	}
 }
 
-// What is wrong with a listener's certificate is said before the port is open.
+// A missing certificate is reported before the port is opened.
 func TestListenerWithoutCertificate(t *testing.T) {
 	t.Parallel()
 	_, err := start(t, t.TempDir(), "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL", "inter.broker.listener.name=SAFE")

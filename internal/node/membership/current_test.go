@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tellingController names an offset if a heartbeat asks for it.
+// tellingController reports the end of the metadata log if a heartbeat asks for it.
 type tellingController struct {
 	fenced  bool
 	offset  int64 // 0: it ignores the question

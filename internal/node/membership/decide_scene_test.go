@@ -253,7 +253,7 @@ func having(records ...metadata.Record) func(*cluster) {
 	return func(c *cluster) { c.more = append(c.more, records...) }
 }
 
-// describe returns what is not usual in a plan.
+// describe summarizes the fields of a plan that differ from the defaults.
 func describe(p Plan) string {
 	words := []string{p.ClusterID}
 	if p.ClusterID == "" {

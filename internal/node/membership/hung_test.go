@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// twoDisks has the number of disks that hang.
+// twoDisks is a broker with two disks. Its value is the number of disks that hang.
 type twoDisks int
 
 func (d twoDisks) Hung() [][16]byte      { return make([][16]byte, d) }

@@ -99,7 +99,7 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 	})
 }
 
-// fencingController says what it is told to.
+// fencingController answers heartbeats with the value of fenced.
 type fencingController struct{ fenced atomic.Bool }
 
 func (c *fencingController) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {

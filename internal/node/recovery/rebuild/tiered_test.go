@@ -42,7 +42,7 @@ func TestOlderMetadataDoesNotGiveUpRemoteRecords(t *testing.T) {
 		want string
 	}{
 		{later.mark(), ""},
-		{old.mark(), "true"}, // the broker has only not come to it yet
+		{old.mark(), "true"}, // The broker has just not applied the setting yet.
 	} {
 		r := mustRebuild(t, Settings{NodeID: 2}, []*Directory{dirOf(2, c.seen, tiered)}, old.copy("/backup", OtherLog))
 		if got := r.Image.Config(metadata.TopicConfig, "orders")[deleteOnDisableKey]; got != c.want {
