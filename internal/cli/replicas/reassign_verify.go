@@ -119,7 +119,7 @@ func (c *reassigner) knownPartitions(ctx context.Context, plan *reassignment) (a
 
 // cancel cancels the reassignments of a plan that are still running.
 func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bool) error {
-	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer)
+	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer, tool.OrEmpty(plan.names())...)
 	if err != nil {
 		return err
 	}

@@ -36,9 +36,9 @@ func Duplicates[T comparable](items []T) []T {
 }
 
 // OrEmpty makes null an empty list, for a broker that knows the list.
-func OrEmpty(ids []int32) []int32 {
-	if ids == nil {
-		return []int32{}
+func OrEmpty[T any](items []T) []T {
+	if items == nil {
+		return []T{}
 	}
-	return ids
+	return items
 }

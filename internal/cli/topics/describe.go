@@ -280,7 +280,13 @@ func (c topicsClient) addConfigs(ctx context.Context, topics []topicDescription)
 // addReassignments asks which replicas are being added and removed; an old broker, or one that does not allow the
 // question, cannot say.
 func (c topicsClient) addReassignments(ctx context.Context, topics []topicDescription) error {
-	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer)
+	partitions := []ident.TopicPartition{}
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			partitions = append(partitions, ident.TopicPartition{Topic: t.Topic, Partition: p.Partition})
+		}
+	}
+	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer, partitions...)
 	if err != nil {
 		if tool.TooOld(err) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			return nil

@@ -82,10 +82,19 @@ func Reassign(ctx context.Context, to kmsg.Requestor, req *kmsg.AlterPartitionAs
 // Reassignments maps partitions to their running reassignments.
 type Reassignments map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition
 
-// ListReassignments returns all running reassignments. Brokers forward the request to the active
-// controller, so the result does not depend on how current the broker's metadata is.
-func ListReassignments(ctx context.Context, to kmsg.Requestor, timeoutMs int32, errorOf ErrorFunc) (Reassignments, error) {
+// ListReassignments returns the running reassignments of the given partitions. A nil list selects all
+// partitions, and an empty list selects none. Brokers forward the request to the active controller, so
+// the result does not depend on how current the broker's metadata is.
+func ListReassignments(ctx context.Context, to kmsg.Requestor, timeoutMs int32, errorOf ErrorFunc,
+	partitions ...ident.TopicPartition,
+) (Reassignments, error) {
 	req := kmsg.ListPartitionReassignmentsRequest{TimeoutMillis: timeoutMs}
+	if partitions != nil {
+		req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{}
+	}
+	ident.ByTopic(partitions, func(topic string, numbers []int32) {
+		req.Topics = append(req.Topics, kmsg.ListPartitionReassignmentsRequestTopic{Topic: topic, Partitions: numbers})
+	})
 	resp, err := req.RequestWith(ctx, to)
 	if err != nil {
 		return nil, err
