@@ -10,7 +10,7 @@ import (
 // Kafka's scripts that stop a server run no class, and those without a suffix are Confluent's.
 func TestEachScriptHasAClassAndEachClassACommand(t *testing.T) {
 	hasClass := map[string]bool{}
-	for _, word := range runclass.Command(nil).Words() {
+	for _, word := range runclass.Command().Words() {
 		hasClass[runclass.Rewrite([]string{"gregor", "run-class", word})[1]] = true
 	}
 	for _, c := range append(ServerCommands(nil), Commands()...) {

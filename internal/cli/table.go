@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"context"
-
 	"gregor/internal/cli/acls"
 	"gregor/internal/cli/balance"
 	"gregor/internal/cli/cluster"
@@ -104,9 +102,7 @@ func ServerCommands(serve func()) []tool.Command {
 		tutorial.Command(Scripts),
 		server.ZookeeperStartCommand(serve),
 		server.ZookeeperStopCommand(),
-		runclass.Command(func(ctx context.Context, argv []string, io tool.IO) int {
-			return Execute(ctx, argv, io, append(ServerCommands(serve), Commands()...))
-		}),
+		runclass.Command(),
 	}
 }
 

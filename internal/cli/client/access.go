@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,10 +27,7 @@ func CheckAccess(ctx context.Context, cl *kgo.Client, warnings io.Writer) error 
 			warned = true
 			fmt.Fprintf(warnings, "WARN No broker has answered yet. Trying again. %s\n", tool.Explain(err))
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(dialPause):
-		}
+		clock.Sleep(ctx, dialPause)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -58,9 +59,7 @@ func EndWith(ctx context.Context, cl *kgo.Client) (stop func()) {
 func abortAfter(ctx context.Context, cl *kgo.Client, delay time.Duration) (_ context.Context, stop func()) {
 	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	unwatch := context.AfterFunc(ctx, func() {
-		select {
-		case <-later.Done():
-		case <-time.After(delay):
+		if clock.Sleep(later, delay) {
 			cancel()
 			abort(cl)
 		}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/request"
 
@@ -162,10 +163,8 @@ func (a *activeController) Request(ctx context.Context, req kmsg.Request) (kmsg.
 			warned = true
 			fmt.Fprintf(a.io.Err, "WARN The active controller did not answer: %v. Trying again.\n", tool.Cause(err))
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, controllerPause) {
 			return nil, err
-		case <-time.After(controllerPause):
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/clock"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -19,10 +21,8 @@ func AwaitCoordinator(ctx context.Context, subject string, ask func() error) err
 		if !errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.CoordinatorNotAvailable) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, coordinatorBackoff) {
 			return fmt.Errorf("the %s has no coordinator (%v): %w", subject, err, ctx.Err())
-		case <-time.After(coordinatorBackoff):
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/tool"
 )
 
@@ -115,10 +116,8 @@ func (d *dialer) DialContext(ctx context.Context, network, address string) (net.
 		if d.patience > 0 && time.Since(began)+dialPause > d.patience {
 			return nil, &UnreachableError{Option: d.option, Seeds: d.seeds, After: d.patience, Last: last}
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, dialPause) {
 			return nil, ctx.Err()
-		case <-time.After(dialPause):
 		}
 	}
 }

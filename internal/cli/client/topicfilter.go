@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/javaregex"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
@@ -97,10 +98,8 @@ func (s *Subscription) Follow(ctx context.Context, client *kgo.Client, io tool.I
 		}
 		known = append(known, found...)
 		client.AddConsumeTopics(found...)
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 	}
 }

@@ -12,8 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TopicID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
-
 func ParseTopicID(text string) ([16]byte, error) {
 	raw, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(raw) != 16 {

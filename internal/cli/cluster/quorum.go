@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -104,7 +105,7 @@ func newQuorumState(p kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.De
 			q := quorumReplica{ID: r.ReplicaID, Endpoints: endpoints[r.ReplicaID], Status: status,
 				LogEndOffset: r.LogEndOffset, LastFetchTimestampMs: r.LastFetchTimestamp, LastCaughtUpTimestampMs: r.LastCaughtUpTimestamp}
 			if r.ReplicaDirectoryID != [16]byte{} {
-				id := client.TopicID(r.ReplicaDirectoryID)
+				id := ident.UUID(r.ReplicaDirectoryID).String()
 				q.DirectoryID = &id
 			}
 			if q.Endpoints == nil {
@@ -192,7 +193,7 @@ func printQuorumReplication(ctx context.Context, c *client.Cluster, humanReadabl
 	now := time.Now().UnixMilli()
 	rows := [][]string{{"NodeId", "DirectoryId", "LogEndOffset", "Lag", "LastFetchTimestamp", "LastCaughtUpTimestamp", "Status"}}
 	for _, r := range s.inOrder() {
-		id := client.TopicID([16]byte{})
+		id := ident.UUID{}.String()
 		if r.DirectoryID != nil {
 			id = *r.DirectoryID
 		}

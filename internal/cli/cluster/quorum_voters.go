@@ -13,6 +13,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log/logfile"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,7 +23,7 @@ import (
 // quorumVoter is a controller that joins or leaves the quorum (KIP-853).
 type quorumVoter struct {
 	id          int32
-	directoryID [16]byte
+	directoryID ident.UUID
 	listeners   []kmsg.AddRaftVoterRequestListener
 }
 
@@ -144,7 +145,7 @@ func addVoter(ctx context.Context, c *client.Cluster, v *quorumVoter, dryRun boo
 	for i, l := range v.listeners {
 		endpoints[i] = l.Name + "://" + net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))
 	}
-	fmt.Fprintf(c.IO.Out, "%s controller %d with directory id %s and endpoints: %s\n", done, v.id, client.TopicID(v.directoryID), strings.Join(endpoints, ", "))
+	fmt.Fprintf(c.IO.Out, "%s controller %d with directory id %s and endpoints: %s\n", done, v.id, v.directoryID, strings.Join(endpoints, ", "))
 	return nil
 }
 
@@ -162,6 +163,6 @@ func removeVoter(ctx context.Context, c *client.Cluster, v *quorumVoter, dryRun 
 		}
 		done = "Removed "
 	}
-	fmt.Fprintf(c.IO.Out, "%s KRaft controller %d with directory id %s\n", done, v.id, client.TopicID(v.directoryID))
+	fmt.Fprintf(c.IO.Out, "%s KRaft controller %d with directory id %s\n", done, v.id, v.directoryID)
 	return nil
 }

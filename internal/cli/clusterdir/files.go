@@ -2,6 +2,7 @@ package clusterdir
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,7 +27,8 @@ func WriteNew(file string, text []byte, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	if err := writeAndClose(f, text); err != nil {
+	_, err = f.Write(text)
+	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(file))
 	}
 	return vfs.OS{}.SyncDir(filepath.Dir(file))
@@ -39,22 +41,24 @@ func Replace(file string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".*.tmp")
+	// The file may contain secrets, so the temporary file is private until it gets the old mode. The
+	// random suffix keeps two processes that replace the same file from sharing a temporary file.
+	suffix := "." + rand.Text() + vfs.TmpSuffix
+	f, err := vfs.CreateAtomic(vfs.OS{}, file, vfs.AtomicOptions{Suffix: suffix, Private: true})
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) // fails after the rename, as it should
-	err = writeAndClose(f, text)
-	if err == nil {
-		err = os.Chmod(f.Name(), old.Mode().Perm())
-	}
-	if err == nil {
-		err = keepOwner(f.Name(), old)
-	}
-	if err != nil {
+	defer f.Abort()
+	if _, err := f.Write(text); err != nil {
 		return err
 	}
-	return rename(f.Name(), file)
+	if err := os.Chmod(file+suffix, old.Mode().Perm()); err != nil {
+		return err
+	}
+	if err := keepOwner(file+suffix, old); err != nil {
+		return err
+	}
+	return f.Commit()
 }
 
 // CreateWhole makes a directory that is missing or empty, only for its owner. Afterwards it has all that fill writes, or nothing.
@@ -76,17 +80,8 @@ func CreateWhole(dir string, fill func(dir string) error) error {
 	if err := os.Remove(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return rename(part, dir)
-}
-
-func writeAndClose(f *os.File, text []byte) error {
-	_, err := f.Write(text)
-	return cmp.Or(err, f.Sync(), f.Close())
-}
-
-func rename(from, to string) error {
-	if err := os.Rename(from, to); err != nil {
+	if err := os.Rename(part, dir); err != nil {
 		return err
 	}
-	return vfs.OS{}.SyncDir(filepath.Dir(to))
+	return vfs.OS{}.SyncDir(filepath.Dir(dir))
 }

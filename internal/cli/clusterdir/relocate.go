@@ -14,6 +14,7 @@ import (
 	"gregor/internal/base/properties"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/storage/log/logfile"
 )
 
 // The paths in the files are absolute, so that a node starts from any working directory, also with Apache Kafka. They also tell where the
@@ -126,7 +127,7 @@ func hasOtherAuthority(dir, own string) bool {
 
 // clusterID returns "" for a directory that is not formatted.
 func clusterID(dir string) string {
-	meta, _ := config.ReadProperties(filepath.Join(dir, "meta.properties"))
+	meta, _ := config.ReadProperties(filepath.Join(dir, logfile.MetaPropertiesFile))
 	return meta["cluster.id"]
 }
 

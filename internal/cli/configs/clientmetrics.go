@@ -3,7 +3,6 @@ package configs
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -144,7 +144,7 @@ func (f *metricsTool) runDescribe(ctx context.Context, c *configsClient) error {
 func (f *metricsTool) runChange(ctx context.Context, c *configsClient) error {
 	name := f.name.Value()
 	if f.generateName.Seen() {
-		name = randomName()
+		name = ident.NewUUID().String()
 	}
 	var change configChange
 	settings := map[string]*tool.Flag{"interval.ms": f.interval, "match": f.match, "metrics": f.metrics}
@@ -165,12 +165,4 @@ func (f *metricsTool) runChange(ctx context.Context, c *configsClient) error {
 	}
 	fmt.Fprintf(c.io.Out, "%s client metrics config for %s.\n", verb, name)
 	return nil
-}
-
-// randomName has the form of Kafka's ids.
-func randomName() string {
-	var id [16]byte
-	rand.Read(id[:])
-	id[0] &= 0x7f // so that it begins with a letter: with a dash it would look like an option
-	return client.TopicID(id)
 }

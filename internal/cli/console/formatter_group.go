@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"gregor/internal/cli/client"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -105,7 +105,7 @@ func offsetValue(value []byte) (any, error) {
 		out.ExpireTimestamp = &v.ExpireTimestamp
 	}
 	if v.Version >= 4 && v.TopicID != [16]byte{} {
-		id := client.TopicID(v.TopicID)
+		id := ident.UUID(v.TopicID).String()
 		out.TopicID = &id
 	}
 	return out, nil

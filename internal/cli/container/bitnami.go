@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"gregor/internal/config"
+	"gregor/internal/storage/log/logfile"
 )
 
 const (
@@ -257,7 +258,7 @@ func (b *bitnami) prepareFormat() error {
 		b.ClusterID = id
 	}
 	dir, _, _ := strings.Cut(cmp.Or(b.Properties["metadata.log.dir"], b.Properties["log.dirs"], b.Properties["log.dir"]), ",")
-	meta, err := config.ReadProperties(filepath.Join(strings.TrimSpace(dir), "meta.properties"))
+	meta, err := config.ReadProperties(filepath.Join(strings.TrimSpace(dir), logfile.MetaPropertiesFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w; the data of Bitnami's image belongs to user 1001, so run the container as that user", err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
+	"gregor/internal/storage/log/logfile"
 )
 
 const (
@@ -151,7 +152,7 @@ func (s *Settings) Explain(err error) error {
 // A read-only container has only this image's volume. Data that is in one of them always decides.
 func dataDir(root string, dirs []string) string {
 	for _, dir := range dirs {
-		if exists(filepath.Join(root, dir, "meta.properties")) {
+		if exists(filepath.Join(root, dir, logfile.MetaPropertiesFile)) {
 			return filepath.Join(root, dir)
 		}
 	}

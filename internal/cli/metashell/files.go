@@ -8,11 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"gregor/internal/storage/log/logfile"
 )
 
 // Where a log directory has the metadata, with controllers and on ZooKeeper.
 const (
-	metadataLog   = "__cluster_metadata-0"
 	zookeeperCopy = "gregor-metadata.checkpoint"
 )
 
@@ -31,14 +32,14 @@ func load(ctx context.Context, path string, warnings io.Writer) (state, error) {
 	}
 	loaded := r.state()
 	if len(loaded.image.Features()) == 0 {
-		return state{}, fmt.Errorf("%s has no metadata of a cluster. Give --snapshot the directory %s of a node that has run, or a .checkpoint or .log file in it.", path, metadataLog)
+		return state{}, fmt.Errorf("%s has no metadata of a cluster. Give --snapshot the directory %s of a node that has run, or a .checkpoint or .log file in it.", path, logfile.MetadataTopicDir)
 	}
 	return loaded, nil
 }
 
 // metadataIn returns the place of the metadata if path is a log directory, and else path.
 func metadataIn(path string) string {
-	for _, name := range []string{metadataLog, zookeeperCopy} {
+	for _, name := range []string{logfile.MetadataTopicDir, zookeeperCopy} {
 		inside := filepath.Join(path, name)
 		if _, err := os.Stat(inside); err == nil {
 			return inside

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // state is an image, and what the shell shows besides.
@@ -73,7 +74,7 @@ func (r *replay) readFile(ctx context.Context, path string) error {
 	case ctx.Err() != nil:
 		return tool.Exit(tool.Interrupted)
 	case err != nil:
-		return fmt.Errorf("%s cannot be read as metadata: %v. Give --snapshot an intact snapshot, or the whole directory %s of a node.", path, err, metadataLog)
+		return fmt.Errorf("%s cannot be read as metadata: %v. Give --snapshot an intact snapshot, or the whole directory %s of a node.", path, err, logfile.MetadataTopicDir)
 	case unread > 0:
 		fmt.Fprintf(r.warnings, "WARN The last %d bytes of %s are not an intact batch, and are ignored.\n", unread, path)
 	}

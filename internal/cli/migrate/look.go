@@ -26,9 +26,7 @@ const (
 	behindMs      = 2000 // a voter that has not had the whole metadata log for so long is behind
 )
 
-var (
-	errZooKeeper = errors.New("the metadata of this cluster is in ZooKeeper; use gregor migrate zookeeper")
-)
+var errZooKeeper = errors.New("the metadata of this cluster is in ZooKeeper; use gregor migrate zookeeper")
 
 // nodes asks single nodes, without retries and caches: they would hide that a node has stopped.
 type nodes struct {

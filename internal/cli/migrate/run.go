@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/leave"
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )
@@ -121,9 +122,7 @@ func (g *guide) await(ctx context.Context, awaited func(*cluster) (string, error
 		} else if good == 2 {
 			return nil
 		}
-		select {
-		case <-time.After(g.interval):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, g.interval) {
 			return errStopped
 		}
 	}

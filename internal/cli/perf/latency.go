@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/javafloat"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/java"
@@ -91,10 +92,8 @@ func (f *latencyFlags) prepareTopic(ctx context.Context, io tool.IO) (kadm.Liste
 		if !kerr.IsRetriable(err) && !errors.As(err, new(*kadm.ShardErrors)) {
 			return ends, err
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, 100*time.Millisecond) {
 			return nil, fmt.Errorf("the end of the topic %s was not found: %w", topic, err)
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
@@ -135,10 +136,7 @@ func (p *producerPerf) run(ctx context.Context) error {
 			begun = time.Time{}
 		}
 		if d := limit.wait(i, now); d > 0 && i+1 < p.records {
-			select {
-			case <-ctx.Done():
-			case <-time.After(d):
-			}
+			clock.Sleep(ctx, d)
 		}
 	}
 	return p.finish(ctx, !begun.IsZero())

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"gregor/internal/base/clock"
 )
 
 // Running is one process of this machine.
@@ -44,9 +46,7 @@ func (p *Running) Runs(program string) bool {
 // AwaitEnd waits until a process has ended, so that its ports and locks are free.
 func AwaitEnd(ctx context.Context, pid int) error {
 	for !hasEnded(pid) {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, 20*time.Millisecond) {
 			return ctx.Err()
 		}
 	}

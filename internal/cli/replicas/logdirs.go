@@ -112,7 +112,7 @@ func printLogDirs(ctx context.Context, c *client.Cluster, asked []int32, topics 
 	}
 	found := []brokerLogDirs{}
 	for _, id := range asked {
-		dirs, err := describeLogDirs(ctx, c.Seeds, id, nil)
+		dirs, err := describeLogDirs(ctx, c.Seeds, id, kmsg.NewPtrDescribeLogDirsRequest())
 		if err != nil {
 			return err
 		}
@@ -135,9 +135,7 @@ func printLogDirs(ctx context.Context, c *client.Cluster, asked []int32, topics 
 }
 
 // describeLogDirs asks one broker; topics nil means all. Directories and replicas are in order.
-func describeLogDirs(ctx context.Context, cl *kgo.Client, broker int32, topics []kmsg.DescribeLogDirsRequestTopic) ([]logDir, error) {
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = topics
+func describeLogDirs(ctx context.Context, cl *kgo.Client, broker int32, req *kmsg.DescribeLogDirsRequest) ([]logDir, error) {
 	raw, err := cl.Broker(int(broker)).RetriableRequest(ctx, req)
 	if err != nil {
 		return nil, fmt.Errorf("broker %d: %w", broker, err)

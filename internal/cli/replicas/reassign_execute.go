@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
@@ -173,10 +174,8 @@ func (c *reassigner) startMoves(ctx context.Context, moves map[topicReplica]stri
 		case !time.Now().Before(deadline):
 			return plainError{fmt.Sprintf("Timed out before log directory move%s could be started for: %s", tool.Plural(len(left)), tool.Join(sortedReplicas(left), ","))}
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, movePause) {
 			return ctx.Err()
-		case <-time.After(movePause):
 		}
 	}
 	return nil

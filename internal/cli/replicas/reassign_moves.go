@@ -7,8 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/ident"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"gregor/internal/protocol/request"
 )
 
 // replicaDirs are the log directories of one replica on its broker.
@@ -38,11 +37,7 @@ func (c *reassigner) dirsOf(ctx context.Context, replicas []topicReplica) (map[t
 	}
 	for broker, partitions := range byBroker {
 		slices.SortFunc(partitions, ident.TopicPartition.Compare)
-		topics := []kmsg.DescribeLogDirsRequestTopic{}
-		ident.ByTopic(partitions, func(topic string, ids []int32) {
-			topics = append(topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: ids})
-		})
-		dirs, err := describeLogDirs(ctx, c.Seeds, broker, topics)
+		dirs, err := describeLogDirs(ctx, c.Seeds, broker, request.NewDescribeLogDirs(partitions...))
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
@@ -42,10 +43,8 @@ func (c *reassigner) verify(ctx context.Context, plan *reassignment, preserve bo
 	states, anyRunning, err := c.partitionStates(ctx, plan)
 	if err == nil && slices.ContainsFunc(states, partitionState.strays) {
 		// The controller said that nothing moves, and the broker that was asked next has perhaps not heard of it.
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, settlePause) {
 			return ctx.Err()
-		case <-time.After(settlePause):
 		}
 		states, anyRunning, err = c.partitionStates(ctx, plan)
 	}

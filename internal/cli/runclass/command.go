@@ -28,20 +28,19 @@ Examples
   kafka-run-class.sh -daemon -name kafkaServer kafka.Kafka config/server.properties
 `
 
-// Command is kafka-run-class. execute runs a command line of this program, and returns its exit code.
-func Command(execute func(ctx context.Context, argv []string, io tool.IO) int) tool.Command {
+// Command returns kafka-run-class. The caller must pass the command line through [Rewrite] first,
+// which leaves only two cases to this command: printing the help or an error, and starting a tool in
+// the background.
+func Command() tool.Command {
 	return tool.Command{
 		Name: commandName, Script: scriptName, Summary: "Run a tool or a server by the name of its Java class.",
 		Words: func() []string { return append(classNames(), tool.OptionsIn(runClassUsage)()...) },
-		Run: func(ctx context.Context, args []string, io tool.IO) int {
+		Run: func(_ context.Context, args []string, io tool.IO) int {
 			c, err := parse(args)
-			switch {
-			case err != nil:
+			if err != nil {
 				return report(err, io)
-			case c.isBackgroundTool():
-				return report(c.startInBackground(), io)
 			}
-			return execute(ctx, c.argv(), io)
+			return report(c.startInBackground(), io)
 		},
 	}
 }

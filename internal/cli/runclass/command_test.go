@@ -40,7 +40,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		"kafka.tools.TopicCommand":                       "Did you mean org.apache.kafka.tools.TopicCommand?",
 		"-daemon com.example.Main":                       "Could not find or load main class com.example.Main\n",
 	} {
-		code, _, got := tooltest.Run(t, Command(nil), "", strings.Fields(line)...)
+		code, _, got := tooltest.Run(t, Command(), "", strings.Fields(line)...)
 		if code != 1 || !strings.Contains(got, want) {
 			t.Errorf("%s: got exit code %d and %q, want 1 and %q", line, code, got, want)
 		}

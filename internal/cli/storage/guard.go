@@ -15,9 +15,6 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// metadataLog is the directory of the metadata log.
-const metadataLog = "__cluster_metadata-0"
-
 // use is what shows that a node has used a directory.
 type use struct {
 	what   string // the first thing that was found, for a message; "" if there is none
@@ -40,8 +37,8 @@ func useOf(dir string) (u use, err error) {
 	for _, e := range entries {
 		_, _, isPartition := logfile.ParsePartitionDirName(e.Name())
 		switch {
-		case e.Name() == metadataLog:
-			used, err := hasRecords(filepath.Join(dir, metadataLog))
+		case e.Name() == logfile.MetadataTopicDir:
+			used, err := hasRecords(filepath.Join(dir, logfile.MetadataTopicDir))
 			if err != nil {
 				return u, err
 			}

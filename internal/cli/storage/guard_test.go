@@ -91,7 +91,7 @@ func TestFormatRestoresRememberedIDs(t *testing.T) {
 	if m := metaOf(t, a); code != 0 || m == nil || m.DirectoryID != memory.DirectoryID {
 		t.Errorf("exit code %d, %q, meta.properties %+v; want the remembered directory id", code, text, m)
 	}
-	if snapshots, _ := filepath.Glob(filepath.Join(a, metadataLog, "*.checkpoint")); len(snapshots) > 0 {
+	if snapshots, _ := filepath.Glob(filepath.Join(a, logfile.MetadataTopicDir, "*.checkpoint")); len(snapshots) > 0 {
 		t.Errorf("the metadata log got new first voters: %v", snapshots)
 	}
 }

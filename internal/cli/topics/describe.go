@@ -181,7 +181,7 @@ func (c topicsClient) describeTopics(ctx context.Context, names []string, size *
 			}
 			// A topic that did not fit into one page comes again in the next.
 			if len(topics) == 0 || topics[len(topics)-1].Topic != *t.Topic {
-				topics = append(topics, topicDescription{Topic: *t.Topic, TopicID: client.TopicID(t.TopicID), Configs: map[string]string{}, Partitions: []partitionDescription{}})
+				topics = append(topics, topicDescription{Topic: *t.Topic, TopicID: ident.UUID(t.TopicID).String(), Configs: map[string]string{}, Partitions: []partitionDescription{}})
 			}
 			last := &topics[len(topics)-1]
 			for _, p := range t.Partitions {
@@ -210,7 +210,7 @@ func (c topicsClient) describeByMetadata(ctx context.Context, names []string) ([
 		}
 		d := topicDescription{Topic: *t.Topic, Configs: map[string]string{}, Partitions: []partitionDescription{}}
 		if t.TopicID != [16]byte{} {
-			d.TopicID = client.TopicID(t.TopicID)
+			d.TopicID = ident.UUID(t.TopicID).String()
 		}
 		for _, p := range t.Partitions {
 			d.Partitions = append(d.Partitions, partitionDescription{Partition: p.Partition, Leader: leaderID(p.Leader), Replicas: p.Replicas, ISR: p.ISR})
@@ -320,7 +320,7 @@ func (c topicsClient) liveBrokers(ctx context.Context) (map[int32]bool, error) {
 func (t topicDescription) print(w io.Writer) {
 	var b strings.Builder
 	b.WriteString("Topic: " + t.Topic)
-	if t.TopicID != "" && t.TopicID != client.TopicID([16]byte{}) {
+	if t.TopicID != "" && t.TopicID != (ident.UUID{}).String() {
 		b.WriteString("\tTopicId: " + t.TopicID)
 	}
 	settings := make([]string, 0, len(t.configOrder))

@@ -156,7 +156,7 @@ func (f *options) runList(ctx context.Context, c topicsClient) error {
 		}
 		out := make([]listed, 0, len(topics))
 		for _, t := range topics {
-			out = append(out, listed{*t.Topic, client.TopicID(t.TopicID), t.IsInternal})
+			out = append(out, listed{*t.Topic, ident.UUID(t.TopicID).String(), t.IsInternal})
 		}
 		return tool.PrintJSON(c.io.Out, out)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
@@ -216,12 +217,10 @@ func (f *options) forceTerminate(ctx context.Context) error {
 		})
 		switch {
 		case errors.Is(err, kerr.ConcurrentTransactions): // it is being aborted
-			select {
-			case <-time.After(100 * time.Millisecond):
+			if clock.Sleep(ctx, 100*time.Millisecond) {
 				continue
-			case <-ctx.Done():
-				err = ctx.Err()
 			}
+			err = ctx.Err()
 			fallthrough
 		case err != nil:
 			return fmt.Errorf("Failed to force terminate transactionalId `%s`: %s", id, tool.KafkaMessage(err, nil)) //nolint:staticcheck // Kafka's words

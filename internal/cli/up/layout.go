@@ -15,6 +15,7 @@ import (
 	"gregor/internal/cli/secure"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/storage/log/logfile"
 )
 
 // controllerPorts is how far the port for the quorum of a node without security is above its port for clients.
@@ -49,7 +50,7 @@ func (s *start) plainLayout() (*layout, error) {
 	if highest := 65536 - controllerPorts - brokers; port > highest {
 		return nil, tool.Usagef("--port %d: the brokers' quorum listens at ports %d above theirs, so it must be at most %d", port, controllerPorts, highest)
 	}
-	if exists(s.dir, "meta.properties") {
+	if exists(s.dir, logfile.MetaPropertiesFile) {
 		return nil, fmt.Errorf("%s holds the data of a single broker; use another directory for a cluster (%s)", s.dir, s.commandWith("data", "DIR"))
 	}
 	c, err := clusterdir.Open(s.dir, clusterdir.Plain)

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/cli/secure"
 	"gregor/internal/cli/storage"
 	"gregor/internal/cli/tool"
+	"gregor/internal/storage/log/logfile"
 )
 
 // secureDir has the certificates and users of a secured cluster, below its data.
@@ -37,7 +38,7 @@ func (s *start) securedLayout() (*layout, error) {
 }
 
 func (s *start) newSecured() (*secure.Cluster, error) {
-	if exists(s.dir, "meta.properties") || exists(s.dir, "broker-1.properties") {
+	if exists(s.dir, logfile.MetaPropertiesFile) || exists(s.dir, "broker-1.properties") {
 		return nil, fmt.Errorf("%s holds data without security; use another directory (%s)", s.dir, s.commandWith("data", "DIR"))
 	}
 	if highest := 65536 - 3*s.brokers.Int(); s.port.Int() > highest {

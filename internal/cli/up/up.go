@@ -22,6 +22,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
 	"gregor/internal/node"
+	"gregor/internal/storage/log/logfile"
 )
 
 // noRebalanceDelay is set because a group on one machine need not wait for members that join later.
@@ -96,7 +97,7 @@ func (s *start) layOut() (*layout, error) {
 // logDirs returns log.dirs of a single broker. Earlier versions took a path with a comma for a list, and what they wrote stays in use.
 func (s *start) logDirs() string {
 	parts := config.SplitDirs(s.dir)
-	if len(parts) < 2 || exists(s.dir, "meta.properties") || slices.ContainsFunc(parts, func(dir string) bool { return !exists(dir, "meta.properties") }) {
+	if len(parts) < 2 || exists(s.dir, logfile.MetaPropertiesFile) || slices.ContainsFunc(parts, func(dir string) bool { return !exists(dir, logfile.MetaPropertiesFile) }) {
 		return config.JoinDirs(s.dir)
 	}
 	fmt.Fprintf(s.io.Err, "gregor up: an earlier version has split the path at its comma, so the data is in %s. To begin anew, move these away.\n", strings.Join(parts, " and "))

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/cli/client"
 	"gregor/internal/protocol/request"
 
@@ -21,10 +22,8 @@ func watchTopic(ctx context.Context, cl *kgo.Client, topic string, warnings io.W
 	go func() {
 		_ = client.CheckAccess(ctx, cl, warnings) // a refusal becomes the result of each record
 		for !isTopicSettled(ctx, cl, topic) {
-			select {
-			case <-ctx.Done():
+			if !clock.Sleep(ctx, 100*time.Millisecond) {
 				return
-			case <-time.After(100 * time.Millisecond):
 			}
 		}
 		close(settled)
