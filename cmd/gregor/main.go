@@ -18,7 +18,8 @@ import (
 func main() {
 	limitPauses()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// A later signal ends the process at once. One that follows immediately does not, because the program timeout sends each twice.
+	// After stop, a second signal kills the process. The delay ignores a signal that follows
+	// immediately, because timeout(1) sends each signal twice.
 	context.AfterFunc(ctx, func() { time.AfterFunc(500*time.Millisecond, stop) })
 	var heap []byte
 	prepareServer := func() {

@@ -7,9 +7,10 @@ import (
 	"syscall"
 )
 
-// releaseProgramPages takes the program's code and constants out of the resident memory of this process. Go initializes the packages of
-// all tools before main, which maps megabytes that a server never reads again. The pages stay in the page cache, so those that it does
-// read come back without any I/O. A failure only leaves them mapped.
+// releaseProgramPages drops the program's code and constants from the resident memory of this
+// process. Go initializes the packages of all tools before main, which maps megabytes that a server
+// never reads again. The pages stay in the page cache, so reading them again needs no I/O. If the
+// release fails, the pages simply stay mapped.
 func releaseProgramPages() {
 	program, _ := os.Executable()
 	smaps, _ := os.ReadFile("/proc/self/smaps")
@@ -21,8 +22,9 @@ func releaseProgramPages() {
 // mapping is a range of addresses.
 type mapping struct{ start, end uint64 }
 
-// unchangedMappings returns the read-only mappings of a file in which no page differs from the file. Releasing any other one would
-// undo its changes, such as the relocations of a position-independent build, or the breakpoints of a debugger.
+// unchangedMappings returns the read-only mappings of a file in which no page differs from the
+// file. Releasing a modified mapping would undo its changes, such as the relocations of a
+// position-independent build, or the breakpoints of a debugger.
 func unchangedMappings(smaps, file string) (found []mapping) {
 	var candidate mapping
 	for line := range strings.Lines(smaps) {

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// newCompletion is `gregor completion SHELL`: the shell's script for gregor itself, and the same completion for the
-// script names (kafka-topics.sh), which have to be told apart by the name they are run by.
+// newCompletion returns `gregor completion SHELL`, which prints a shell's completion script. The
+// script covers both gregor and Kafka's script names, such as kafka-topics.sh.
 func newCompletion(root *cobra.Command, commands []tool.Command) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "completion {bash|zsh|fish|powershell}",
@@ -63,8 +63,9 @@ func scriptCompletion(w io.Writer, template string, commands []tool.Command) err
 	return err
 }
 
-// The scripts ask `gregor __complete NAME WORDS...`, which answers with a line for each choice, value and description
-// apart by a tab, and a last line with a directive. gregor is looked for beside the script, then in PATH.
+// The completion scripts run `gregor __complete NAME WORDS...`. That command prints one line for
+// each choice, with a tab between value and description, and then a line with cobra's directive.
+// The scripts look for gregor next to the command being completed, then in PATH.
 
 const bashScripts = `
 _gregor_script() {

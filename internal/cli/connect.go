@@ -9,7 +9,8 @@ import (
 // connectScripts are Kafka's scripts that run connectors, which are Java classes.
 var connectScripts = []string{"connect-standalone", "connect-distributed", "connect-mirror-maker", "connect-plugin-path", "connect-internal-topics"}
 
-// whereIs says where to get the Java program that a word names. It returns "" for all other words.
+// whereIs returns advice on where to get a Java program that gregor does not include, such as Kafka
+// Connect. It returns "" if word names no such program.
 func whereIs(word string) string {
 	name := filepath.Base(word)
 	name = strings.TrimPrefix(strings.TrimSuffix(name, filepath.Ext(name)), "kafka-")

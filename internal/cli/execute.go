@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Execute runs the one binary: the command is named by argv[0] (kafka-topics, kafka-topics.sh) or by the first
-// argument (topics). Every command reads its own flags as Kafka's tool does; cobra does what is around them: help,
-// suggestions, completion.
+// Execute runs the command named by argv[0] (kafka-topics, kafka-topics.sh) or by the first
+// argument (topics), and returns its exit code. Each command parses its own options, as Kafka's
+// tool does. Cobra provides only the top-level help, suggestions and completion.
 func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Command) int {
 	if len(argv) > 0 {
 		if _, ok := tool.Lookup(commands, argv[0]); !ok {
@@ -24,7 +24,7 @@ func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Com
 					return 1
 				}
 			}
-			argv = append([]string{"gregor"}, argv[1:]...) // the file may have any name
+			argv = append([]string{"gregor"}, argv[1:]...) // The executable may have any name.
 		}
 		argv = runclass.Rewrite(argv)
 		if c, ok := tool.Lookup(commands, argv[0]); ok {
@@ -36,7 +36,7 @@ func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Com
 		if c, ok := tool.Lookup(commands, argv[0]); ok {
 			return run(ctx, c, argv[1:], io)
 		}
-		// Whatever follows is ignored. Cobra would refuse it.
+		// Ignore any arguments after --version, which cobra would reject.
 		if argv[0] == "--version" || argv[0] == "-v" {
 			fmt.Fprintln(io.Out, "gregor, with the tools and the protocol of Kafka", tool.KafkaVersion)
 			return 0
@@ -69,7 +69,8 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 			Short:              c.Summary,
 			DisableFlagParsing: true,
 			ValidArgsFunction:  completer(c),
-			Run:                func(*cobra.Command, []string) {}, // Execute has run it before cobra is asked
+			// Run is empty because Execute runs the command without going through cobra.
+			Run: func(*cobra.Command, []string) {},
 		}
 		if c.Script != "" {
 			command.Aliases = []string{c.Script, c.Script + ".sh"}
@@ -96,7 +97,8 @@ func showSwitchesWithoutValues(root *cobra.Command) {
 	})
 }
 
-// switchValue is the value of a flag without the method IsBoolFlag, by which pflag decides to list the values.
+// switchValue wraps a flag's value to hide its IsBoolFlag method, which makes pflag print
+// "[=true|false]".
 type switchValue struct{ flagValue }
 
 type flagValue interface {
@@ -114,7 +116,9 @@ func completer(c tool.Command) cobra.CompletionFunc {
 			if c.Words != nil {
 				found = slices.DeleteFunc(c.Words(), func(w string) bool {
 					isOption := strings.HasPrefix(w, "-")
-					return !strings.HasPrefix(w, word) || isOption && word == "" // a file may be meant
+					// Offer no options for an empty word, because the user may want to complete a
+					// file name.
+					return !strings.HasPrefix(w, word) || isOption && word == ""
 				})
 			}
 			return found, cobra.ShellCompDirectiveDefault

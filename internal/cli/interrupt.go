@@ -9,24 +9,26 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// cleanUpTime is how long a command may go on after Ctrl-C or SIGTERM. It is 0 for the commands that run or stop servers, which
-// take the time that an orderly shutdown needs.
+// cleanUpTime returns how long a command may keep running after Ctrl-C or SIGTERM. It returns 0,
+// meaning no limit, for the commands that run or stop servers, because an orderly shutdown may take
+// long.
 func cleanUpTime(c tool.Command) time.Duration {
 	_, concernsServers := tool.Lookup(ServerCommands(nil), c.Name)
 	switch {
 	case concernsServers && c.Name != "secure":
 		return 0
-	case c.Name == "migrate", c.Name == "recover": // they complete or undo the step that they are in
+	case c.Name == "migrate", c.Name == "recover": // These tools finish or undo their current step.
 		return 15 * time.Second
 	}
 	return client.CloseTimeout + 1500*time.Millisecond
 }
 
-// run runs a command. A tool whose context ends has the exit code tool.Interrupted, so that no script takes half of a result for all
-// of it.
+// run runs a command and returns its exit code. The code of a tool is tool.Interrupted if ctx ends
+// first, so that scripts do not mistake partial output for a complete result.
 //
-// Tools end by themselves with their context. But no context ends a write to a pipe that nobody reads, or a read from a named pipe
-// or a hanging disk. After cleanUpTime, run therefore returns without the tool, and the caller must end the process.
+// Tools normally return when their context ends. However, a context cannot interrupt a write to a
+// full pipe, or a read from a named pipe or a hanging disk. After cleanUpTime, run therefore
+// abandons the tool, and the caller must exit the process.
 func run(ctx context.Context, c tool.Command, args []string, io tool.IO) int {
 	limit := cleanUpTime(c)
 	if limit == 0 {
@@ -49,7 +51,8 @@ func run(ctx context.Context, c tool.Command, args []string, io tool.IO) int {
 	return tool.Interrupted
 }
 
-// warnOfUncleanEnd does not wait long for its write, because standard error may be the pipe that blocks the tool.
+// warnOfUncleanEnd warns that a blocked tool was abandoned. It waits only briefly for its write,
+// because standard error may be the pipe that blocks the tool.
 func warnOfUncleanEnd(io tool.IO, limit time.Duration) {
 	written := make(chan struct{})
 	go func() {

@@ -33,7 +33,7 @@ import (
 	"gregor/internal/cli/zkshell"
 )
 
-// Commands are the tools that start no server, in the order in which help lists them.
+// Commands returns the tools that start no server, in the order in which help lists them.
 func Commands() []tool.Command {
 	return []tool.Command{
 		topics.Command(),
@@ -90,8 +90,8 @@ func Commands() []tool.Command {
 	}
 }
 
-// ServerCommands are the commands that start and stop servers. serve is called before a server starts, to set up what
-// concerns the whole process, such as the garbage collector.
+// ServerCommands returns the commands that start and stop servers. serve is called before a server
+// starts, to apply process-wide settings such as the tuning of the garbage collector.
 func ServerCommands(serve func()) []tool.Command {
 	return []tool.Command{
 		up.Command(serve),
@@ -106,7 +106,7 @@ func ServerCommands(serve func()) []tool.Command {
 	}
 }
 
-// Scripts are the file names of Kafka's scripts that this program stands for.
+// Scripts returns the file names of the Kafka scripts that this program replaces.
 func Scripts() (names []string) {
 	for _, c := range append(ServerCommands(nil), Commands()...) {
 		if c.Script != "" {

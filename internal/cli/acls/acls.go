@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// addACLs creates what does not exist yet, one request for each resource.
+// addACLs creates the ACLs that do not exist yet, with one request for each resource.
 func (f *options) addACLs(ctx context.Context, cluster *client.Cluster, resources []resource) error {
 	for _, r := range resources {
 		existing, err := describe(ctx, cluster, &r.pattern)
@@ -51,7 +51,7 @@ func (f *options) addACLs(ctx context.Context, cluster *client.Cluster, resource
 	return nil
 }
 
-// lines has each entry on a line of its own, as Kafka's tool.
+// lines formats one entry per line, as Kafka's tool does.
 func lines(entries []entry) string {
 	var b strings.Builder
 	for _, e := range entries {
@@ -60,8 +60,8 @@ func lines(entries []entry) string {
 	return b.String()
 }
 
-// askAndRemove removes the ACLs of each resource for which the user agrees. It connects after each answer, so that the time to think
-// does not count towards default.api.timeout.ms.
+// askAndRemove prompts for each resource, and removes its ACLs if the user confirms. It connects
+// after each answer, so that waiting for the user does not count towards default.api.timeout.ms.
 func (f *options) askAndRemove(ctx context.Context, resources []resource) error {
 	in := bufio.NewReader(f.io.Input(ctx))
 	for _, r := range resources {
@@ -84,7 +84,8 @@ func (f *options) askAndRemove(ctx context.Context, resources []resource) error 
 	return nil
 }
 
-// removeACLs removes the entries that the options name, or all of a resource.
+// removeACLs removes the entries that the options specify. If they specify none, it removes all
+// entries of each resource.
 func (f *options) removeACLs(ctx context.Context, cluster *client.Cluster, resources []resource) error {
 	for _, r := range resources {
 		req := kmsg.NewPtrDeleteACLsRequest()
@@ -112,7 +113,7 @@ func (f *options) removeACLs(ctx context.Context, cluster *client.Cluster, resou
 	return nil
 }
 
-// listACLs prints the ACLs that the resources select, those of each --principal by themselves.
+// listACLs prints the ACLs that match the resources, with a separate list for each --principal.
 func (f *options) listACLs(ctx context.Context, cluster *client.Cluster, resources []resource) error {
 	var found []resource
 	if len(resources) == 0 {
@@ -127,7 +128,7 @@ func (f *options) listACLs(ctx context.Context, cluster *client.Cluster, resourc
 		if err != nil {
 			return err
 		}
-		for _, m := range more { // two filters may select the same
+		for _, m := range more { // Two filters may match the same resource.
 			if !slices.ContainsFunc(found, func(old resource) bool { return old.pattern == m.pattern }) {
 				found = append(found, m)
 			}
@@ -147,7 +148,7 @@ func (f *options) listACLs(ctx context.Context, cluster *client.Cluster, resourc
 	return nil
 }
 
-// listed is an ACL as JSON.
+// listed is the JSON form of an ACL.
 type listed struct {
 	ResourceType   string `json:"resourceType"`
 	Name           string `json:"name"`
@@ -170,7 +171,7 @@ func (f *options) flat(resources []resource) []listed {
 	return all
 }
 
-// print shows the ACLs of one principal, or all with "".
+// print prints the ACLs of one principal, or all ACLs if principal is empty.
 func (f *options) print(resources []resource, principal string) {
 	for _, r := range resources {
 		entries := slices.DeleteFunc(slices.Clone(r.entries), func(e entry) bool { return principal != "" && e.principal != principal })

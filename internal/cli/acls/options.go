@@ -65,7 +65,7 @@ func build(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// check repeats Kafka's rules of which options go together.
+// check rejects the same combinations of options as Kafka's tool.
 func (f *options) check() error {
 	c := f.connection
 	actions := 0

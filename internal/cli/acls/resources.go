@@ -22,7 +22,7 @@ func (p pattern) String() string {
 	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", p.kind, p.name, p.patternType)
 }
 
-// entry is who may or must not do what.
+// entry allows or denies one operation for a principal and a host.
 type entry struct {
 	principal, host string
 	op              kmsg.ACLOperation
@@ -33,7 +33,7 @@ func (e entry) String() string {
 	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)", e.principal, e.host, acl.OperationName(e.op), e.permission)
 }
 
-// resource is a pattern with the entries that the options give it.
+// resource is a resource pattern with its access control entries.
 type resource struct {
 	pattern
 	entries []entry
@@ -41,7 +41,8 @@ type resource struct {
 
 var theCluster = pattern{kmsg.ACLResourceTypeCluster, acl.ClusterName, kmsg.ACLResourcePatternTypeLiteral}
 
-// resources is what the options are about: nothing only for --list.
+// resources returns the resources and entries that the options specify. The result can be empty
+// only with --list.
 func (f *options) resources() ([]resource, error) {
 	patterns, err := f.patterns()
 	if err != nil || f.list.Seen() {
@@ -59,7 +60,7 @@ func (f *options) resources() ([]resource, error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(ops) == 0 { // a group is nothing to a producer
+		if len(ops) == 0 { // For example, --producer implies no operation on a group.
 			continue
 		}
 		entries, err := f.entries(ops)
@@ -86,7 +87,8 @@ func isSpecific(t kmsg.ACLResourcePatternType) bool {
 	return t == kmsg.ACLResourcePatternTypeLiteral || t == kmsg.ACLResourcePatternTypePrefixed
 }
 
-// patternType is UNKNOWN if patterns has not checked it.
+// patternType parses --resource-pattern-type. It returns UNKNOWN for an invalid value, which the
+// method patterns rejects.
 func (f *options) patternType() kmsg.ACLResourcePatternType {
 	t, _ := kmsg.ParseACLResourcePatternType(f.pattern.Value())
 	return t
@@ -116,7 +118,8 @@ func (f *options) patterns() ([]pattern, error) {
 	}
 	for _, name := range f.subject.Values() {
 		p := subjectPattern(name, t)
-		if p.name == acl.SubjectPrefix && !strings.Contains(name, "*") { // as a prefix it would fit all subjects
+		// An empty subject name, used as a prefix, would match all subjects.
+		if p.name == acl.SubjectPrefix && !strings.Contains(name, "*") {
 			return nil, tool.Usagef("--subject needs a name, or '*' for all subjects")
 		}
 		if !slices.Contains(all, p) {
@@ -141,7 +144,7 @@ var (
 	}
 )
 
-// supported are the operations that a type of resource has, besides All.
+// supported lists the valid operations for each resource type, besides All.
 var supported = map[kmsg.ACLResourceType][]kmsg.ACLOperation{
 	kmsg.ACLResourceTypeTopic: {kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationDescribe, kmsg.ACLOperationDelete,
 		kmsg.ACLOperationAlter, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs},
@@ -153,7 +156,7 @@ var supported = map[kmsg.ACLResourceType][]kmsg.ACLOperation{
 	kmsg.ACLResourceTypeUser:            {kmsg.ACLOperationCreateTokens, kmsg.ACLOperationDescribeTokens},
 }
 
-// operations are those that the options ask for on one resource.
+// operations returns the operations that the options specify for one resource.
 func (f *options) operations(p pattern) ([]kmsg.ACLOperation, error) {
 	var ops []kmsg.ACLOperation
 	add := func(more ...kmsg.ACLOperation) {
@@ -189,7 +192,7 @@ func (f *options) operations(p pattern) ([]kmsg.ACLOperation, error) {
 	return ops, nil
 }
 
-// operationOf takes Kafka's names in upper and lower case, with and without underscores.
+// operationOf parses the name of an operation, ignoring case and underscores.
 func operationOf(word string) kmsg.ACLOperation {
 	word = strings.ReplaceAll(strings.TrimSpace(word), "_", "")
 	for op, name := range operationWords {
@@ -200,7 +203,8 @@ func operationOf(word string) kmsg.ACLOperation {
 	return kmsg.ACLOperationUnknown
 }
 
-// entries are the combinations of principals, hosts and operations.
+// entries returns an entry for each combination of the given operations with the principals and
+// hosts in the options.
 func (f *options) entries(ops []kmsg.ACLOperation) ([]entry, error) {
 	var all []entry
 	for _, o := range []struct {

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Command is `gregor balance`.
+// Command returns the command `gregor balance`.
 func Command() tool.Command {
 	return tool.Command{Name: "balance", Summary: "Spread replicas and leaders evenly over the brokers and their disks", Build: buildBalance}
 }

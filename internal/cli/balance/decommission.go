@@ -11,7 +11,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// DecommissionCommand is `gregor decommission`.
+// DecommissionCommand returns the command `gregor decommission`.
 func DecommissionCommand() tool.Command {
 	return tool.Command{Name: "decommission", Summary: "Empty a node or one of its disks, and take it out of the cluster", Build: buildDecommission}
 }
@@ -73,7 +73,8 @@ func buildDecommission(f *tool.Flags) tool.Action {
 
 func taskOf(ids, logDir *tool.Flag) (leave.Task, error) {
 	task := leave.Task{LogDir: logDir.Value()}
-	// An unset variable in a script must not turn one disk into the whole broker.
+	// Reject an empty --log-dir. Otherwise an unset variable in a script would decommission the
+	// whole broker instead of one disk.
 	if logDir.Seen() && strings.TrimSpace(task.LogDir) == "" {
 		return task, tool.Usagef("Option log-dir is empty, but must name an entry of the broker's log.dirs")
 	}

@@ -1,11 +1,6 @@
-// Package balance is `gregor balance` and `gregor decommission`: their options and their output. The packages below
-// internal/admin/balance do the work.
+// Package balance implements the options and the output of `gregor balance` and `gregor
+// decommission`. The packages below internal/admin/balance plan and execute the replica moves.
 //
-//	options.go       the options of both
-//	balance.go       gregor balance
-//	decommission.go  gregor decommission
-//	session.go       the connection, the output, and how a run ends
-//	preview.go       the cluster before and after
-//	progress.go      the progress bar
-//	json.go          a plan as kafka-reassign-partitions reads it
+// By default both commands only print a preview of the plan. With --execute they start a run, which
+// carries out the moves and may replan along the way.
 package balance

@@ -13,7 +13,7 @@ import (
 // anyDir lets the broker choose the directory of a new replica, and leaves an old replica where it is.
 const anyDir = "any"
 
-// reassignment is a partition in the file of kafka-reassign-partitions.
+// reassignment is one partition's entry in the JSON input of kafka-reassign-partitions.
 type reassignment struct {
 	Topic     string   `json:"topic"`
 	Partition int32    `json:"partition"`
@@ -29,7 +29,7 @@ func (s *session) printJSON(p *plan.Plan) error {
 	return writePlan(s.json, p)
 }
 
-// writePlan gives each partition a line, so that a person can edit the file.
+// writePlan writes the plan as JSON, with one partition per line so that the file is easy to edit.
 func writePlan(to io.Writer, p *plan.Plan) error {
 	w := bufio.NewWriter(to)
 	fmt.Fprint(w, `{"version":1,"partitions":[`)
@@ -48,7 +48,8 @@ func writePlan(to io.Writer, p *plan.Plan) error {
 	return w.Flush()
 }
 
-// reassignmentOf names only the directories that a replica goes to. For each name the tool sends a request to that broker, which
+// reassignmentOf converts a move to its JSON form. It names a log directory only if a replica moves
+// into it. For each named directory kafka-reassign-partitions sends a request to the broker, which
 // fails if the broker is down.
 func reassignmentOf(m plan.Move) reassignment {
 	r := reassignment{Topic: m.Topic, Partition: m.Partition}

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// options are those that both commands have.
+// options contains the options that balance and decommission share.
 type options struct {
 	flags      *tool.Flags
 	connection *client.Connection
@@ -35,10 +35,11 @@ func newOptions(f *tool.Flags, cancelHelp string) *options {
 	return o
 }
 
-// runOptions checks the command line, and returns how the moves are to run.
+// runOptions validates the command line, and returns the settings for executing the moves.
 func (o *options) runOptions() (run.Options, error) {
 	settings := run.Defaults()
-	// Other tools ignore such words. Here "--id 3 4" would do only half of what the user means.
+	// Reject stray arguments, which other tools ignore. Otherwise "--id 3 4" would silently
+	// decommission only node 3.
 	if len(o.flags.Rest) > 0 {
 		return settings, tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option", tool.HideSecret(o.flags.Rest[0]))
 	}

@@ -35,14 +35,15 @@ func (s *session) showPlan(cluster *plan.Cluster, p *plan.Plan, goal plan.Goal) 
 	s.sayNotes(p.Notes)
 }
 
-// sayWarnings is for a plan that is only shown. A run says them itself.
+// sayWarnings prints the warnings about a plan in a preview. With --execute, package run reports
+// them instead.
 func (s *session) sayWarnings(cluster *plan.Cluster, p *plan.Plan) {
 	for _, warning := range run.Warnings(cluster, p) {
 		s.say("Warning: " + warning)
 	}
 }
 
-// sayNotes prints the notes that are new.
+// sayNotes prints the notes that have not been printed before.
 func (s *session) sayNotes(notes []string) {
 	for _, note := range notes {
 		if !s.noted[note] {
@@ -52,7 +53,8 @@ func (s *session) sayNotes(notes []string) {
 	}
 }
 
-// brokerTable has a row for each broker and directory. Unless all are asked for, it is short in a large cluster.
+// brokerTable formats a table with a row for each broker and log directory. The table of a large
+// cluster is shortened unless all is set.
 func brokerTable(cluster *plan.Cluster, p *plan.Plan, all bool) string {
 	rows := make([][]report.Row, len(cluster.Brokers))
 	var shown []int
@@ -83,8 +85,8 @@ func brokerTable(cluster *plan.Cluster, p *plan.Plan, all bool) string {
 	return text
 }
 
-// changingMost returns the indexes of the brokers for a short table, in order. Those that are down or cordoned come before those
-// that do not change.
+// changingMost selects the brokers that the plan changes most, for a shortened table, and returns
+// their sorted indexes. It prefers brokers that are down or cordoned to other unchanged brokers.
 func changingMost(cluster *plan.Cluster, p *plan.Plan, rows [][]report.Row) []int {
 	difference := func(a, b int) int { return max(a-b, b-a) }
 	weight := func(i int) []int {
@@ -112,7 +114,7 @@ func changingMost(cluster *plan.Cluster, p *plan.Plan, rows [][]report.Row) []in
 	return shown
 }
 
-// ranges says the least and the most that a broker has.
+// ranges formats the minimum and maximum load across the brokers.
 func ranges(loads []plan.Load) string {
 	replicas := func(a, b plan.Load) int { return cmp.Compare(a.Replicas, b.Replicas) }
 	leaders := func(a, b plan.Load) int { return cmp.Compare(a.Leaders, b.Leaders) }

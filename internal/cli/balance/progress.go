@@ -14,16 +14,19 @@ import (
 
 const (
 	barWidth = 16
-	// In a file or a pipe the progress gets a line at each tenth of the way, and at least this often.
+	// lineInterval is the longest time between two progress lines if the output is not a terminal.
+	// A line is also printed after each 10% of progress.
 	lineInterval = 10 * time.Second
 )
 
-// progressBar shows how far a run is.
+// progressBar displays the progress of the replica moves.
 type progressBar struct {
 	screen *screen.Screen
 
-	printed time.Time // when the last line was printed, if there is no terminal
-	tenths  int       // of the way, at that line
+	// printed is when the last progress line was printed. It is used only without a terminal.
+	printed time.Time
+	// tenths is the progress, from 0 to 10, when the last line was printed.
+	tenths int
 }
 
 func (b *progressBar) show(p run.Progress, now time.Time) {
@@ -43,7 +46,8 @@ func (b *progressBar) show(p run.Progress, now time.Time) {
 	}
 }
 
-// progressLine has the most important first, because a narrow terminal cuts it.
+// progressLine formats the progress. The most important figures come first, because a narrow
+// terminal truncates the line.
 func progressLine(p run.Progress) string {
 	if p.Moves == 0 {
 		return "Waiting for " + tool.Cell(p.Waiting)

@@ -20,20 +20,22 @@ const (
 	nothingChanged = "Interrupted. Nothing was changed."
 )
 
-// session is one call of a command: the way to its cluster, and its output.
+// session holds the cluster connection and the output state of one invocation of a command.
 type session struct {
 	cluster  run.Client
 	settings run.Options
 	verbose  bool
 	close    func()
 
-	screen   *screen.Screen // all text but errors
+	// screen receives all text output except errors.
+	screen   *screen.Screen
 	progress progressBar
 	began    time.Time
 	planned  bool            // the run has made its first plan
 	noted    map[string]bool // the notes that have been shown
 	json     io.Writer       // nil without --output json
-	jsonErr  error           // of the plan that was written during a run
+	// jsonErr is the error from writing the plan as JSON while the moves were being executed.
+	jsonErr error
 }
 
 func (o *options) open(ctx context.Context, streams tool.IO, settings run.Options) (*session, error) {
@@ -43,19 +45,22 @@ func (o *options) open(ctx context.Context, streams tool.IO, settings run.Option
 		text = streams.Err
 		s.json = streams.Out
 	}
-	// The screen needs control characters to draw the bar, so say escapes those of the text.
+	// The screen draws the bar with control characters, so it needs the unfiltered stream.
+	// session.say escapes control characters in the messages instead.
 	text = tool.AsIs(text)
 	s.screen = &screen.Screen{Out: text, Terminal: tool.IsTerminal(text), Width: func() int { return tool.Columns(text) }}
 	s.progress.screen = s.screen
 	if s.screen.Terminal && tool.IsTerminal(tool.AsIs(streams.Err)) {
-		streams.Err = &screen.LineWriter{Line: s.say} // the client's warnings go above the bar
+		// Print the client's warnings above the progress bar.
+		streams.Err = &screen.LineWriter{Line: s.say}
 	}
 	kafka, hangUp, err := o.connection.DialForLong(ctx, streams)
 	if err != nil {
 		return nil, err
 	}
 	s.cluster = connect.Through(kafka)
-	// A reader that leaves, such as head, must not end a run between setting a throttle and removing it.
+	// Survive a closed output pipe, as with `| head`. Otherwise SIGPIPE could kill the tool after
+	// it has set a throttle and before it removes the throttle.
 	restorePipe := tool.SurvivePipe()
 	s.close = func() {
 		s.screen.SetStatus("")
@@ -68,7 +73,8 @@ func (o *options) open(ctx context.Context, streams tool.IO, settings run.Option
 // say prints text, which may have several lines.
 func (s *session) say(text string) { s.screen.Line(tool.Plain(text)) }
 
-// watched returns the options of a run that shows its progress. showFirst gets its first plan, and may be nil.
+// watched returns the run options with callbacks that display the progress. showFirst, if not nil,
+// is called with the first plan.
 func (s *session) watched(showFirst func(*plan.Cluster, *plan.Plan)) run.Options {
 	settings := s.settings
 	settings.Say = s.say
@@ -88,7 +94,8 @@ func (s *session) watched(showFirst func(*plan.Cluster, *plan.Plan)) run.Options
 	return settings
 }
 
-// endRun says what a run has done, then the conclusions, and returns the error of the command.
+// endRun prints a summary of the executed moves, followed by conclusions, and returns the command's
+// error.
 func (s *session) endRun(ctx context.Context, result run.Result, conclusions []string, err error) error {
 	s.screen.SetStatus("")
 	done := report.Done(result)
@@ -115,7 +122,7 @@ func (s *session) endRun(ctx context.Context, result run.Result, conclusions []s
 	return s.jsonErr
 }
 
-// endCancel is endRun for --cancel.
+// endCancel is like endRun, but reports the result of --cancel.
 func (s *session) endCancel(ctx context.Context, result run.Result, err error) error {
 	if err != nil {
 		return interruptedOr(ctx, err, "Interrupted. Run the same command again to stop the other moves, and to remove the throttles.")
@@ -132,7 +139,8 @@ func (s *session) endCancel(ctx context.Context, result run.Result, err error) e
 	return tool.PrintJSON(s.json, map[string]int{"cancelled": result.Cancelled})
 }
 
-// interruptedOr returns err, or after Ctrl-C that exit code with the advice.
+// interruptedOr returns err, unless the user pressed Ctrl-C. In that case it returns an error that
+// carries advice and the exit code tool.Interrupted.
 func interruptedOr(ctx context.Context, err error, advice string) error {
 	if ctx.Err() == nil {
 		return err

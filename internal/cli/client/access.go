@@ -12,10 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// CheckAccess waits until a broker answers or ctx ends, and then returns nil. It fails if the login or the TLS handshake is refused.
-// A producer or consumer of the client library would try again without end, and say nothing.
+// CheckAccess waits until a broker answers or ctx ends, and then returns nil. It fails if the login
+// or the TLS handshake is refused. Without this check, a producer or consumer of the client library
+// would silently retry forever.
 //
-// A closed connection only gets a warning. Its cause may be a wrong security.protocol, but also a proxy whose broker is away.
+// If the peer closes the connection, CheckAccess only warns. The cause may be a wrong
+// security.protocol, but also a proxy whose broker is temporarily down.
 func CheckAccess(ctx context.Context, cl *kgo.Client, warnings io.Writer) error {
 	warned := false
 	for ctx.Err() == nil {
@@ -32,7 +34,8 @@ func CheckAccess(ctx context.Context, cl *kgo.Client, warnings io.Writer) error 
 	return nil
 }
 
-// ping ends with ctx, also while its request waits for an earlier one on the connection.
+// ping checks that a broker answers. It returns when ctx ends, even if its request is queued behind
+// an earlier request on the connection.
 func ping(ctx context.Context, cl *kgo.Client) error {
 	result := make(chan error, 1)
 	go func() { result <- cl.Ping(ctx) }()
@@ -44,8 +47,8 @@ func ping(ctx context.Context, cl *kgo.Client) error {
 	}
 }
 
-// IsRefusal reports whether waiting does not help. It is false for the errors that a stopped or slow broker causes, also in the
-// middle of a TLS handshake.
+// IsRefusal reports whether err is a rejection that retrying cannot fix. It returns false for
+// errors caused by a stopped or slow broker, even in the middle of a TLS handshake.
 func IsRefusal(err error) bool {
 	if tool.IsBrokerAnswer(err) {
 		return IsFatal(err)

@@ -12,10 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// changes lets a tool wait until all brokers know what it has changed. The next command of a script starts within milliseconds, and
-// may ask any broker. With Kafka's tools the start of the JVM is that wait.
+// changes lets a tool wait until its metadata changes have reached all brokers. The next command of
+// a script starts within milliseconds, and may query any broker. Kafka's tools need no such wait,
+// because the JVM starts slowly.
 type changes struct {
-	through atomic.Pointer[int32] // the broker that answered the last change; nil: there was none
+	// through is the id of the broker that answered the last modifying request, or nil if the tool
+	// has changed nothing.
+	through atomic.Pointer[int32]
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead.
@@ -31,7 +34,8 @@ func (c *changes) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _
 	}
 }
 
-// await returns when every broker has the changes, within the limits of [request.AwaitMetadata].
+// await waits until every broker has applied the tool's changes, within the limits of
+// [request.AwaitMetadata].
 func (c *changes) await(ctx context.Context, client *kgo.Client) {
 	through := c.through.Load()
 	if through == nil {
@@ -48,7 +52,8 @@ func (c *changes) await(ctx context.Context, client *kgo.Client) {
 	request.AwaitMetadata(ctx, want, all)
 }
 
-// warnings passes a client's warnings on until the tool has done its work.
+// warnings is a writer that forwards a client's warnings, and discards them once the tool has
+// finished.
 type warnings struct {
 	to    io.Writer
 	ended atomic.Bool

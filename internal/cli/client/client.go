@@ -23,7 +23,8 @@ type Connection struct {
 	Config      *tool.Flag
 }
 
-// NewConnection declares --bootstrap-server and --command-config (and the names that single tools have for the latter).
+// NewConnection declares --bootstrap-server and --command-config. configAliases are other names for
+// --command-config, which some of Kafka's tools accept.
 func NewConnection(f *tool.Flags, configAliases ...string) *Connection {
 	c := &Connection{flags: f}
 	c.Bootstrap = f.String("bootstrap-server", "host:port,...", "The brokers to connect to first.")
@@ -32,7 +33,7 @@ func NewConnection(f *tool.Flags, configAliases ...string) *Connection {
 	return c
 }
 
-// Properties are the settings of --command-config.
+// Properties reads the file that --command-config names.
 func (c *Connection) Properties() (map[string]string, error) {
 	if !c.Config.Seen() {
 		return map[string]string{}, nil
@@ -40,8 +41,9 @@ func (c *Connection) Properties() (map[string]string, error) {
 	return LoadClient(c.Config.Value())
 }
 
-// Dial makes the client of an administrative tool, with a context that ends at default.api.timeout.ms. The function
-// that it returns waits until the brokers know the tool's changes, and closes both.
+// Dial creates the client of an administrative tool, and a context that expires after
+// default.api.timeout.ms. The returned function waits until the tool's changes have reached the
+// brokers, closes the client and cancels the context.
 func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kgo.Client, func(), error) {
 	props, err := c.Properties()
 	if err != nil {
@@ -68,14 +70,15 @@ func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kg
 	}, nil
 }
 
-// maxResponseBytes leaves room for the metadata of a million partitions. It is below the size that the first bytes of TLS or HTTP
-// would stand for, so a wrong port is still recognized.
+// maxResponseBytes leaves room for the metadata of a million partitions. The first bytes of a TLS
+// or HTTP reply, read as a frame size, exceed this limit, so a wrong port is still detected.
 const maxResponseBytes = 256 << 20
 
 // defaultRetryTimeout is how long the client library repeats a request.
 const defaultRetryTimeout = 30 * time.Second
 
-// DialForLong is Dial for a tool that may run for hours: only each request has a time limit.
+// DialForLong is like Dial, but limits the time of each request instead of the whole run. It is for
+// tools that may run for hours.
 func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, func(), error) {
 	props, err := c.Properties()
 	if err != nil {
@@ -102,8 +105,9 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	}, nil
 }
 
-// LimitEachWait returns the settings for a tool whose whole run has no time limit. With them, neither a connection nor an answer may
-// take longer than default.api.timeout.ms. Invalid values stay, so that New reports them.
+// LimitEachWait adjusts props for a tool without an overall time limit, so that neither connecting
+// nor a request takes longer than default.api.timeout.ms. It leaves invalid values in place for New
+// to report.
 func LimitEachWait(props map[string]string) map[string]string {
 	limit, err := Duration(props, "default.api.timeout.ms", 0)
 	if err != nil || limit == 0 {
@@ -147,25 +151,27 @@ func Duration(props map[string]string, key string, fallback time.Duration) (time
 	return time.Duration(ms) * time.Millisecond, nil
 }
 
-// New makes a client from Kafka's client properties; opts come last and win. It connects with the first request.
+// New creates a client from Kafka's client properties, which opts override. The client connects
+// when it sends its first request.
 func New(io tool.IO, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
 	warn := kgo.WithHooks(warnUnused(io.Err, props))
 	return newFor(io, bootstrapServer, bootstrap, props, append([]kgo.Opt{warn}, opts...)...)
 }
 
-// NewProbe makes a client that tries once to connect to an address, and prints no warnings. It is for tools that report what does
-// not answer.
+// NewProbe creates a client that tries only once to connect, and prints no warnings. It is for
+// tools that report unreachable nodes themselves.
 func NewProbe(address string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
 	return New(tool.IO{Err: io.Discard}, address, tool.Merge(props, map[string]string{"default.api.timeout.ms": "1"}), opts...)
 }
 
-// The options that name where to connect first.
+// These options specify the bootstrap addresses.
 const (
 	bootstrapServer     = "--bootstrap-server"
 	bootstrapController = "--bootstrap-controller"
 )
 
-// newFor is New for addresses that came from the named option.
+// newFor is like New, but takes the name of the option that supplied the addresses, for use in
+// error messages.
 func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
 	seeds, err := parseSeeds(option, bootstrap)
 	if err != nil {
@@ -195,7 +201,8 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	if io.DryRun {
 		connect = readOnly(connect)
 	}
-	// A tool runs for a short time: it asks for the metadata that it needs, and retries soon.
+	// These defaults suit a short-lived tool, which should refresh metadata and retry without long
+	// pauses.
 	all := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.Dialer(connect), kgo.ClientID("adminclient-1"), kgo.DisableClientMetrics(),
 		kgo.MetadataMinAge(50 * time.Millisecond), abortable(),
@@ -208,7 +215,7 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	return kgo.NewClient(append(append(all, fromProps...), opts...)...)
 }
 
-// ParseBootstrap checks the list of addresses as Kafka does: every one needs a port.
+// ParseBootstrap parses a list of addresses. As in Kafka, each address needs a port.
 func ParseBootstrap(list string) ([]string, error) { return parseSeeds(bootstrapServer, list) }
 
 func parseSeeds(option, list string) ([]string, error) {
@@ -234,7 +241,8 @@ func parseSeeds(option, list string) ([]string, error) {
 	return seeds, nil
 }
 
-// clientOptions are the settings that every kind of client has.
+// clientOptions translates the properties that producers, consumers and admin clients have in
+// common.
 func clientOptions(props map[string]string) ([]kgo.Opt, error) {
 	mechanism, err := saslMechanism(props)
 	if err != nil {
@@ -264,8 +272,8 @@ func clientOptions(props map[string]string) ([]kgo.Opt, error) {
 	return opts, nil
 }
 
-// WithOverrides returns the settings of a file with key=value words of the command line over them. Both may define providers, and refer
-// to them.
+// WithOverrides returns a copy of props, overridden by key=value arguments from the command line.
+// Both sources may define config providers and refer to them.
 func WithOverrides(props map[string]string, words []string) (map[string]string, error) {
 	props = tool.Merge(props)
 	for _, word := range words {
@@ -278,7 +286,7 @@ func WithOverrides(props map[string]string, words []string) (map[string]string, 
 	return config.ResolveClient(props, javaOptions())
 }
 
-// LoadClient reads the settings of a client.
+// LoadClient reads a client's properties file.
 func LoadClient(path string) (map[string]string, error) {
 	props, err := config.ReadClientProperties(path, javaOptions())
 	if err != nil {

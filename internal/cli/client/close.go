@@ -13,17 +13,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A context does not end every call of the client library. A request waits for the answers to earlier requests on its connection,
-// and Close waits for a join or a leave of the group. Only the end of the client's own context ends them all, so each client of this
-// package has one.
+// Some calls of the client library ignore the context that is passed to them. A request waits for
+// the responses to earlier requests on its connection, and Close waits for a pending JoinGroup or
+// LeaveGroup. Only cancelling the client's own context interrupts all calls, so each client of this
+// package gets a cancellable context.
 
-// CloseTimeout is how long a tool that ends waits for the brokers: to send its last records, to commit, and to leave its group.
+// CloseTimeout is how long an exiting tool waits for the brokers while it sends its last records,
+// commits, and leaves its group.
 const CloseTimeout = 3 * time.Second
 
-// abortKey is the key under which a client's context has the function that cancels it.
+// abortKey is the context key for the function that cancels a client's context.
 type abortKey struct{}
 
-// abortable is the option that lets abort end a client.
+// abortable returns the client option that abort requires: a cancellable context.
 func abortable() kgo.Opt {
 	ctx, cancel := context.WithCancel(context.Background())
 	return kgo.WithContext(context.WithValue(ctx, abortKey{}, cancel))
@@ -36,13 +38,14 @@ func abort(cl *kgo.Client) {
 	}
 }
 
-// WithGrace returns the context for a tool's last requests, which ends CloseTimeout after ctx. At that time every call of the client
-// fails, whichever context it has. After stop, the end of ctx no longer affects the client.
+// WithGrace returns a context for a tool's final requests, which ends CloseTimeout after ctx ends.
+// At that time all calls of the client fail, whatever their context. Calling stop detaches the
+// client from ctx.
 func WithGrace(ctx context.Context, cl *kgo.Client) (_ context.Context, stop func()) {
 	return abortAfter(ctx, cl, CloseTimeout)
 }
 
-// Closing is WithGrace for a tool that ends now.
+// Closing is like WithGrace, but starts the grace period immediately.
 func Closing(cl *kgo.Client) (_ context.Context, stop func()) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -51,7 +54,9 @@ func Closing(cl *kgo.Client) (_ context.Context, stop func()) {
 
 // EndWith makes every call of a client fail when ctx has ended. It is for a tool that has nothing to clean up.
 func EndWith(ctx context.Context, cl *kgo.Client) (stop func()) {
-	const delay = 250 * time.Millisecond // most calls notice the end of ctx by themselves, and their error says more
+	// The delay gives calls time to notice the end of ctx themselves, which yields more specific
+	// errors.
+	const delay = 250 * time.Millisecond
 	_, stop = abortAfter(ctx, cl, delay)
 	return stop
 }
@@ -82,8 +87,10 @@ func Close(cl *kgo.Client) {
 	cl.CloseAllowingRebalance()
 }
 
-// leaveDuringRebalance takes a closing member out of a classic group. The library does that only after the rebalance, which may wait
-// minutes for another member. If the tool just ended, the group would assign partitions to it. A static member must not leave.
+// leaveDuringRebalance sends LeaveGroup for a member of a classic group that is closing. The client
+// library leaves only after the rebalance, which may wait minutes for another member. If the tool
+// exited without leaving, the group would still assign partitions to it. Static members must not
+// leave.
 func leaveDuringRebalance(ctx context.Context, cl *kgo.Client) {
 	member, _ := cl.GroupMetadata()
 	instance, _ := cl.OptValue(kgo.InstanceID).(string)
@@ -94,10 +101,10 @@ func leaveDuringRebalance(ctx context.Context, cl *kgo.Client) {
 	req.Group, _ = cl.OptValue(kgo.ConsumerGroup).(string)
 	req.MemberID = member
 	req.Members = []kmsg.LeaveGroupRequestMember{{MemberID: member}}
-	_, _ = req.RequestWith(ctx, cl) // otherwise the session times out
+	_, _ = req.RequestWith(ctx, cl) // On failure the member's session times out instead.
 }
 
-// WarnNotCommitted reports that the commit of a consumer that ends has failed.
+// WarnNotCommitted warns that a consumer's final offset commit has failed.
 func WarnNotCommitted(io tool.IO, err error) {
 	cause := tool.KafkaMessage(err, nil)
 	if errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) {

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ConsumerOptions turn a consumer's settings into a client's. The names, values and defaults are Kafka's; what
-// concerns the group is added by GroupOptions.
+// ConsumerOptions translates Kafka's consumer properties, with Kafka's defaults, into client
+// options. GroupOptions handles the properties of group membership.
 func ConsumerOptions(props map[string]string) ([]kgo.Opt, error) {
 	if err := checkInterceptors(props); err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func ConsumerOptions(props map[string]string) ([]kgo.Opt, error) {
 
 func Milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// GroupOptions are the settings of a consumer that belongs to a group.
+// GroupOptions translates the properties of group membership into client options.
 func GroupOptions(props map[string]string) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{kgo.ConsumerGroup(props["group.id"]), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll()}
 	protocol, err := protocolOptions(props)
@@ -63,7 +63,8 @@ func GroupOptions(props map[string]string) ([]kgo.Opt, error) {
 	}, map[string]string{"session.timeout.ms": "45000", "heartbeat.interval.ms": "3000", "max.poll.interval.ms": "300000"})
 }
 
-// appendNumbers adds an option for each setting that is there or has a default.
+// appendNumbers appends an option for each numeric property in known that has a value in props or
+// defaults.
 func appendNumbers(opts []kgo.Opt, props map[string]string, known map[string]func(int64) kgo.Opt, defaults map[string]string) ([]kgo.Opt, error) {
 	for key, use := range known {
 		text, set := props[key]
@@ -82,10 +83,12 @@ func appendNumbers(opts []kgo.Opt, props map[string]string, known map[string]fun
 	return opts, nil
 }
 
-// Reset is auto.offset.reset: where a consumer begins that has committed nothing.
+// Reset is a parsed auto.offset.reset, which determines where a consumer starts without a committed
+// offset.
 type Reset struct {
-	Kind string        // earliest, latest, none, by_duration
-	Ago  time.Duration // of by_duration
+	Kind string // earliest, latest, none, by_duration
+	// Ago is how far in the past to start if Kind is by_duration.
+	Ago time.Duration
 }
 
 func ParseReset(text string) (Reset, error) {
@@ -116,14 +119,15 @@ func (r Reset) offset() kgo.Offset {
 	return kgo.NewOffset().AtEnd()
 }
 
-// IsFatal tells whether a retry is useless: the broker answered with an error that is not retriable.
+// IsFatal reports whether the broker answered with a non-retriable error. It excludes errors from
+// which a consumer recovers by rejoining or by resetting its offset.
 func IsFatal(err error) bool {
 	var code *kerr.Error
 	return errors.As(err, &code) && !code.Retriable && !errors.Is(err, kerr.UnknownMemberID) &&
 		!errors.Is(err, kerr.IllegalGeneration) && !errors.Is(err, kerr.OffsetOutOfRange)
 }
 
-// FetchError adds to an error of a poll the topic and partition that it concerns, if any.
+// FetchError adds the topic and partition, if any, to an error from a poll.
 func FetchError(topic string, partition int32, err error) error {
 	if topic == "" {
 		return err

@@ -19,14 +19,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WithControllers declares --bootstrap-controller: the tool may talk to the controllers directly (KIP-919), as when
-// no broker is up.
+// WithControllers declares --bootstrap-controller, which lets the tool talk to the controllers
+// directly (KIP-919), for example when no broker is up.
 func (c *Connection) WithControllers() *Connection {
 	c.Controllers = c.flags.String("bootstrap-controller", "host:port,...", "The controllers to connect to first, in place of --bootstrap-server.")
 	return c
 }
 
-// Direct tells whether the controllers were named.
+// Direct reports whether --bootstrap-controller was given.
 func (c *Connection) Direct() bool { return c.Controllers != nil && c.Controllers.Seen() }
 
 // Cluster is an administrative tool's connection to a cluster.
@@ -34,12 +34,14 @@ type Cluster struct {
 	// Requestor sends requests that concern the whole cluster: to any broker, or to the active controller with
 	// --bootstrap-controller.
 	kmsg.Requestor
-	Seeds  *kgo.Client // to the addresses given
-	Direct bool        // --bootstrap-controller was used
+	// Seeds is the client for the bootstrap addresses.
+	Seeds *kgo.Client
+	// Direct is set if --bootstrap-controller was given.
+	Direct bool
 	IO     tool.IO
 }
 
-// DialCluster is Dial for a tool that has --bootstrap-controller.
+// DialCluster is like Dial, but also supports --bootstrap-controller.
 func (c *Connection) DialCluster(ctx context.Context, io tool.IO) (context.Context, *Cluster, func(), error) {
 	if !c.Direct() {
 		ctx, client, done, err := c.Dial(ctx, io)
@@ -70,7 +72,8 @@ func (c *Connection) DialCluster(ctx context.Context, io tool.IO) (context.Conte
 	return ctx, &Cluster{Requestor: active, Seeds: seeds, Direct: true, IO: io}, done, nil
 }
 
-// Describe asks who belongs to the cluster: its brokers, or its controllers with --bootstrap-controller.
+// Describe sends DescribeCluster, which lists the brokers, or the controllers with
+// --bootstrap-controller.
 func (c *Cluster) Describe(ctx context.Context, fenced bool) (*kmsg.DescribeClusterResponse, error) {
 	if c.Direct {
 		return describeControllers(ctx, c.Seeds)
@@ -78,7 +81,8 @@ func (c *Cluster) Describe(ctx context.Context, fenced bool) (*kmsg.DescribeClus
 	return request.DescribeCluster(ctx, c, request.ClusterOptions{Fenced: fenced}, tool.Answer)
 }
 
-// Nodes returns the brokers, or the controllers with --bootstrap-controller. Unlike Describe it works with brokers of any age.
+// Nodes returns the brokers, or the controllers with --bootstrap-controller. Unlike Describe, it
+// also works with brokers that predate DescribeCluster.
 func (c *Cluster) Nodes(ctx context.Context) (nodes []kgo.BrokerMetadata, err error) {
 	if !c.Direct {
 		m, err := kadm.NewClient(c.Seeds).BrokerMetadata(ctx)
@@ -94,7 +98,7 @@ func (c *Cluster) Nodes(ctx context.Context) (nodes []kgo.BrokerMetadata, err er
 	return nodes, nil
 }
 
-// AskNode sends a request to one of Nodes.
+// AskNode sends a request to a node that Nodes returned.
 func (c *Cluster) AskNode(ctx context.Context, node kgo.BrokerMetadata, req kmsg.Request) (kmsg.Response, error) {
 	active, direct := c.Requestor.(*activeController)
 	if !direct {
@@ -108,7 +112,8 @@ func (c *Cluster) AskNode(ctx context.Context, node kgo.BrokerMetadata, req kmsg
 	return client.SeedBrokers()[0].Request(ctx, req)
 }
 
-// describeControllers asks the addresses given, one after the other, for the controllers and which of them is active.
+// describeControllers tries each bootstrap address in turn, and returns the controllers and the id
+// of the active controller.
 func describeControllers(ctx context.Context, seeds *kgo.Client) (*kmsg.DescribeClusterResponse, error) {
 	var last error
 	for _, seed := range seeds.SeedBrokers() {
@@ -127,16 +132,18 @@ func describeControllers(ctx context.Context, seeds *kgo.Client) (*kmsg.Describe
 
 // activeController sends requests to the active controller, and finds the new one after a change.
 type activeController struct {
-	io     tool.IO
-	props  map[string]string
-	seeds  *kgo.Client
-	client *kgo.Client // to the active controller, nil while it is not known
+	io    tool.IO
+	props map[string]string
+	seeds *kgo.Client
+	// client is connected to the active controller. It is nil while the active controller is
+	// unknown.
+	client *kgo.Client
 }
 
 const controllerPause = 100 * time.Millisecond
 
-// Request implements kmsg.Requestor. While no controller is active it retries, for as long as a tool tries to reach a
-// broker.
+// Request implements kmsg.Requestor. It retries while no controller is active, with the same time
+// limit that applies to reaching a broker.
 func (a *activeController) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	began := time.Now()
 	patience, err := Duration(a.props, "default.api.timeout.ms", defaultUnreachable)
@@ -199,14 +206,14 @@ func (a *activeController) forget() {
 	}
 }
 
-// permanent tells whether a retry is useless, whichever controller is active.
+// permanent reports whether a retry would fail too, even with another active controller.
 func permanent(err error) bool {
 	var code *kerr.Error
 	var handshake *tlsError
 	return errors.As(err, &handshake) || errors.As(err, new(credentialError)) || tool.TooOld(err) || errors.Is(err, kerr.MismatchedEndpointType) || errors.As(err, &code) && !code.Retriable
 }
 
-// movedController tells whether the answer says that another controller is active.
+// movedController reports whether resp indicates that the node is no longer the active controller.
 func movedController(resp kmsg.Response) bool {
 	var code int16
 	switch r := resp.(type) {
@@ -253,7 +260,7 @@ func movedController(resp kmsg.Response) bool {
 	return code == kerr.NotController.Code || code == kerr.NotLeaderForPartition.Code
 }
 
-// BrokerIDs are the brokers that are up.
+// BrokerIDs returns the ids of the live brokers.
 func (c *Cluster) BrokerIDs(ctx context.Context) ([]int32, error) {
 	cluster, err := c.Describe(ctx, false)
 	if err != nil {

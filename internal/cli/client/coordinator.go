@@ -13,8 +13,9 @@ import (
 
 const coordinatorBackoff = 100 * time.Millisecond
 
-// AwaitCoordinator calls ask again while a coordinator is created, loads or moves. The client library does not wait for the
-// first coordinator of a new cluster. subject is "group" or "transactional id".
+// AwaitCoordinator retries ask while the coordinator is being created, is loading or is moving. The
+// client library does not wait for the first coordinator of a new cluster. subject is "group" or
+// "transactional id", for the error message.
 func AwaitCoordinator(ctx context.Context, subject string, ask func() error) error {
 	for {
 		err := ask()

@@ -17,10 +17,12 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// UnreachableError means that no broker could be reached within the time limit, or that no host name could be resolved. It
-// ends the tool. It does not unwrap: the client would retry because of the error inside.
+// UnreachableError means that no broker could be reached within the time limit, or that no host
+// name could be resolved. It is fatal for the tool. It has no Unwrap method, because the client
+// library would retry if it saw the underlying network error.
 type UnreachableError struct {
-	Option string // that gave the addresses; "": --bootstrap-server
+	// Option is the option that supplied the addresses. Empty means --bootstrap-server.
+	Option string
 	Seeds  []string
 	After  time.Duration
 	Last   error
@@ -38,7 +40,7 @@ func (e *UnreachableError) Error() string {
 		kind, strings.Join(e.Seeds, ","), e.After, tool.Cause(e.Last), option)
 }
 
-// Complete says that the text needs no explanation.
+// Complete marks the message as self-explanatory, so that tool.Explain adds no advice.
 func (e *UnreachableError) Complete() {}
 
 // unknownHost returns the DNS error in err if it says that a host does not exist, else nil.
@@ -50,16 +52,21 @@ func unknownHost(err error) *net.DNSError {
 	return nil
 }
 
-// dialer connects to brokers. Until the first connection succeeds it tries all bootstrap addresses in turn, warns now and
-// then, and gives up after its patience, so that a wrong address does not look like a slow cluster. If no host name exists
-// it gives up at once, as Kafka's tools do. After the first connection, the client decides what to retry.
+// dialer connects to brokers. Until the first connection succeeds, it tries all bootstrap addresses
+// in turn, warns periodically, and gives up after a timeout, so that a wrong address does not look
+// like a slow cluster. If no host name resolves, it gives up at once, as Kafka's tools do. After
+// the first connection, retries are left to the client library.
 type dialer struct {
 	warnings io.Writer
-	option   string // that gave the addresses
-	seeds    []string
-	tls      *tls.Client   // nil for plaintext
-	patience time.Duration // 0 for no limit
-	setup    time.Duration // for one connection, and again for its TLS handshake; 0 for dialTimeout
+	// option is the command line option that supplied seeds.
+	option string
+	seeds  []string
+	tls    *tls.Client // nil for plaintext
+	// timeout limits all attempts to make the first connection. Zero means no limit.
+	patience time.Duration
+	// setup limits one connection attempt and, separately, its TLS handshake. Zero means
+	// dialTimeout.
+	setup time.Duration
 
 	mu     sync.Mutex
 	ever   bool
@@ -72,7 +79,7 @@ const (
 	warnInterval = 10 * time.Second
 )
 
-// DialContext has the signature that kgo.Dialer wants.
+// DialContext connects to a broker. It is passed to kgo.Dialer.
 func (d *dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	addresses := []string{address}
 	waiting := !d.connected() && slices.Contains(d.seeds, address)
@@ -122,8 +129,8 @@ func (d *dialer) DialContext(ctx context.Context, network, address string) (net.
 	}
 }
 
-// IsFinal reports whether a connection failed in a way that a retry does not change: no broker was reached for a long time, the TLS
-// settings do not fit, or there is nothing to log in with.
+// IsFinal reports whether a connection failed permanently: no broker was reached within the
+// timeout, the TLS handshake was rejected, or no credentials could be obtained.
 func IsFinal(err error) bool {
 	var unreachable *UnreachableError
 	var handshake *tlsError
@@ -135,7 +142,7 @@ type tlsError struct{ err error }
 
 func (e *tlsError) Error() string { return e.err.Error() }
 
-// Complete says that the text needs no explanation.
+// Complete marks the message as self-explanatory, so that tool.Explain adds no advice.
 func (e *tlsError) Complete() {}
 
 func (e *tlsError) Unwrap() error { return e.err }

@@ -18,13 +18,14 @@ func (e *DryRunError) Error() string {
 	return fmt.Sprintf("This action has no dry run: its request %s would change the cluster. Nothing was changed.", e.Request)
 }
 
-// Complete says that the text needs no explanation.
+// Complete marks the message as self-explanatory, so that tool.Explain adds no advice.
 func (e *DryRunError) Complete() {}
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// readOnly returns a dial function whose connections carry no request that changes something. The check is here, below all ways to
-// send a request, so that it also covers an action that does not know about dry runs.
+// readOnly wraps dial so that its connections reject every request that could change the cluster.
+// Every request passes through a connection, so the check also covers code that is unaware of dry
+// runs.
 func readOnly(dial dialFunc) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -37,7 +38,8 @@ func readOnly(dial dialFunc) dialFunc {
 
 type readOnlyConn struct{ net.Conn }
 
-// Write expects one whole request, as the client writes them. It refuses anything else.
+// Write sends frame if it is a read-only request. The client library writes exactly one request per
+// call, and Write rejects any other framing.
 func (c readOnlyConn) Write(frame []byte) (int, error) {
 	if len(frame) < sizeBytes || int(binary.BigEndian.Uint32(frame)) != len(frame)-sizeBytes {
 		return 0, &DryRunError{Request: "of an unknown kind"}
@@ -52,7 +54,8 @@ func (c readOnlyConn) Write(frame []byte) (int, error) {
 	return c.Conn.Write(frame)
 }
 
-// onlyReads lists the harmless requests, so that a new kind is refused until somebody has looked at it.
+// onlyReads reports whether a request leaves the cluster unchanged. It uses an allow-list, so a new
+// request type is refused until it is added here.
 func onlyReads(key kmsg.Key, version int16, body []byte) bool {
 	switch key {
 	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.FindCoordinator,
@@ -81,7 +84,8 @@ type message interface {
 	ReadFrom([]byte) error
 }
 
-// decodes reads a request from what follows the client id, or a response from what follows the correlation id.
+// decodes decodes body into m, and reports whether it succeeded. body starts after the client id of
+// a request, or after the correlation id of a response.
 func decodes(m message, body []byte) bool {
 	if m.IsFlexible() {
 		var err error

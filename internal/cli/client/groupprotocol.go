@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// protocolOptions choose who assigns the partitions of a consumer group: a member (group.protocol=classic), or the
-// coordinator (consumer, KIP-848).
+// protocolOptions translates group.protocol and the assignor settings. With "classic" a member
+// assigns the partitions, and with "consumer" the coordinator does (KIP-848).
 func protocolOptions(props map[string]string) ([]kgo.Opt, error) {
 	switch protocol := props["group.protocol"]; strings.ToLower(strings.TrimSpace(protocol)) {
 	case "", "classic":
@@ -27,7 +27,8 @@ func protocolOptions(props map[string]string) ([]kgo.Opt, error) {
 	}
 }
 
-// remoteAssignor asks for an assignor of the coordinator. The client library takes its name from the first balancer.
+// remoteAssignor returns the options that select a server-side assignor. The client library derives
+// the assignor's name from its first balancer.
 func remoteAssignor(name string) ([]kgo.Opt, error) {
 	switch strings.TrimSpace(name) {
 	case "", "uniform":
@@ -38,7 +39,8 @@ func remoteAssignor(name string) ([]kgo.Opt, error) {
 	return nil, BadValue("group.remote.assignor", name, "uniform, range")
 }
 
-// refuseSettings fails if one of the settings is there, because it would have no effect.
+// refuseSettings returns an error if any of keys is set. when describes the situation in which
+// these settings have no effect.
 func refuseSettings(props map[string]string, when string, keys ...string) error {
 	set := slices.DeleteFunc(keys, func(key string) bool { return props[key] == "" })
 	if len(set) > 0 {

@@ -10,8 +10,9 @@ import (
 
 func javaOptions() jvm.Options { return jvm.Read(jvm.Tool, os.Getenv) }
 
-// WithJava returns a copy of a tool's properties that also has Java's options from the environment. It fails if one of them asks for
-// a protection that the tool does not give. Options without effect get no warning, because scripts read what tools print.
+// WithJava returns a copy of props, extended with the JVM options from the environment. It fails if
+// an option requests a security feature that the tool lacks. It does not warn about options without
+// effect, because scripts parse the output of tools.
 func WithJava(props map[string]string, uses config.Uses) (map[string]string, error) {
 	props = tool.Merge(props)
 	config.AddJava(props, javaOptions())

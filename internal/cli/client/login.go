@@ -18,7 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// saslMechanism is how to log in, nil if security.protocol does not ask for it.
+// saslMechanism returns the configured SASL mechanism, or nil if security.protocol does not use
+// SASL.
 func saslMechanism(props map[string]string) (kgosasl.Mechanism, error) {
 	_, use, err := protocol(props)
 	if err != nil || !use {
@@ -47,7 +48,7 @@ func saslMechanism(props map[string]string) (kgosasl.Mechanism, error) {
 	}
 }
 
-// credentialError says that the identity provider gives no token, or Kerberos no ticket.
+// credentialError is a failure to obtain an OAuth token or a Kerberos ticket.
 type credentialError struct{ error }
 
 func tokenSource(props map[string]string) (*oauth.Source, error) {
@@ -71,7 +72,8 @@ func tokenSource(props map[string]string) (*oauth.Source, error) {
 	return tokens, nil
 }
 
-// bearer logs in with a token of an identity provider. It gets a new one before the session ends.
+// bearer returns the OAUTHBEARER mechanism. It obtains a new token from the identity provider
+// before the session expires.
 func bearer(props map[string]string) (kgosasl.Mechanism, error) {
 	tokens, err := tokenSource(props)
 	if err != nil {
@@ -86,7 +88,7 @@ func bearer(props map[string]string) (kgosasl.Mechanism, error) {
 	}), nil
 }
 
-// credentials are those of the first login module that has them.
+// credentials returns the credentials from the first JAAS login module that contains any.
 func credentials(props map[string]string) (sasl.Credentials, error) {
 	modules, where, err := modules(props)
 	if err != nil {
@@ -99,7 +101,8 @@ func credentials(props map[string]string) (sasl.Credentials, error) {
 	return c, nil
 }
 
-// modules are the login modules in sasl.jaas.config, or else in a login configuration file. where names their place in errors.
+// modules returns the login modules from sasl.jaas.config, or else from a JAAS file. where
+// describes their source, for error messages.
 func modules(props map[string]string) (modules []sasl.LoginModule, where string, err error) {
 	modules, where, err = findModules(props)
 	if err != nil {
@@ -127,11 +130,12 @@ func findModules(props map[string]string) (modules []sasl.LoginModule, where str
 	switch {
 	case errors.Is(err, loginconfig.ErrNoFile):
 		return nil, "sasl.jaas.config is not set", nil
-	case errors.Is(err, loginconfig.ErrNoSection): // the settings of OAUTHBEARER are enough
+	case errors.Is(err, loginconfig.ErrNoSection): // OAUTHBEARER works without a JAAS section.
 		return nil, err.Error(), nil
 	}
 	return modules, where, err
 }
 
-// isShortName reports whether a class has no package, as in PlainLoginModule. No product has such a module, so it asks for nothing.
+// isShortName reports whether a class name lacks a package, as in "PlainLoginModule". Real
+// third-party modules always have a package, so such a name does not request custom behaviour.
 func isShortName(class string) bool { return !strings.Contains(class, ".") }

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// turnPartitioner sends records to the partitions in turn (round robin). A record with a key goes where Kafka's clients
-// put it (murmur2 of the key) unless all records take turns.
+// roundRobinPartitioner spreads records evenly over the partitions. Unless keysToo is set, records
+// with a key are partitioned by the murmur2 hash of the key, as in Kafka's clients.
 type turnPartitioner struct{ keysToo bool }
 
 func (p turnPartitioner) ForTopic(string) kgo.TopicPartitioner {
@@ -23,7 +23,8 @@ type turnTopic struct {
 
 func (t *turnTopic) keyed(r *kgo.Record) bool { return !t.keysToo && r.Key != nil }
 
-// RequiresConsistency is false for a record that takes its turn: a partition without a leader is skipped.
+// RequiresConsistency returns false for round-robin records, so that they skip partitions without a
+// leader.
 func (t *turnTopic) RequiresConsistency(r *kgo.Record) bool { return t.keyed(r) }
 
 func (t *turnTopic) Partition(r *kgo.Record, n int) int {
@@ -35,7 +36,7 @@ func (t *turnTopic) Partition(r *kgo.Record, n int) int {
 	return p
 }
 
-// PartitionerFor finds what Kafka's partitioner.class and partitioner.ignore.keys mean.
+// PartitionerFor returns the partitioner that partitioner.class and partitioner.ignore.keys select.
 func PartitionerFor(props map[string]string) (kgo.Partitioner, error) {
 	class, set := props["partitioner.class"]
 	ignoreKeys := strings.EqualFold(strings.TrimSpace(props["partitioner.ignore.keys"]), "true")

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ProducerOptions turn a producer's settings into a client's. The names and values are Kafka's.
+// ProducerOptions translates Kafka's producer properties into client options.
 func ProducerOptions(props map[string]string) ([]kgo.Opt, error) {
 	if err := errors.Join(checkInterceptors(props), checkSerializers(props)); err != nil {
 		return nil, err

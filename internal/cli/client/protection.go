@@ -16,10 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A setting of a client that asks for protection is honoured or refused. Kafka's clients ignore those of a protocol that
-// security.protocol does not name, and those that they do not know; the tools do so too, with a warning.
+// The tools either apply a client's security setting or refuse to run. Like Kafka's clients, they
+// make two exceptions: they ignore unknown settings, and the settings of a protocol that
+// security.protocol does not enable. Both cases cause a warning.
 
-// checkProtection refuses the security settings that the tools cannot follow.
+// checkProtection returns an error for security settings that the tools cannot apply.
 func checkProtection(props map[string]string) error {
 	useTLS, useSASL, err := protocol(props)
 	if err != nil {
@@ -42,7 +43,7 @@ func checkProtection(props map[string]string) error {
 	return nil
 }
 
-// isOfProtocol reports whether a setting belongs to TLS or SASL, and that is in use.
+// isOfProtocol reports whether a setting belongs to a protocol, TLS or SASL, that is in use.
 func isOfProtocol(name string, useTLS, useSASL bool) bool {
 	return useTLS && strings.HasPrefix(name, "ssl.") || useSASL && strings.HasPrefix(name, "sasl.") || (useTLS || useSASL) && name == "security.providers"
 }
@@ -62,7 +63,9 @@ func checkClass(props map[string]string, name string) error {
 	return fmt.Errorf("%s is not supported: %s", name, k.Why)
 }
 
-// warnUnused warns about the security settings that have no effect. It shows no value. The client needs the result as a hook.
+// warnUnused warns about security settings that have no effect, without printing their values. The
+// caller must install the result as a client hook, which prints the warning about TLS settings
+// later.
 func warnUnused(log io.Writer, props map[string]string) *unencrypted {
 	later := &unencrypted{log: log}
 	useTLS, useSASL, err := protocol(props)
@@ -96,7 +99,9 @@ func warnUnused(log io.Writer, props map[string]string) *unencrypted {
 	return later
 }
 
-// unencrypted warns about unused settings of TLS when a broker answers without it. If the broker requires TLS, the tool's error says so.
+// unencrypted is a client hook that warns about unused TLS settings once a broker has answered in
+// plaintext. If the broker requires TLS, no warning is needed, because the tool's error explains
+// the problem.
 type unencrypted struct {
 	log    io.Writer
 	unused []string
@@ -113,12 +118,14 @@ func (u *unencrypted) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ ti
 	})
 }
 
-// observers are the packages of interceptors that only measure or trace.
+// observers lists the Java packages whose interceptors only collect metrics or traces, and can
+// safely be ignored.
 var observers = []string{
 	"io.confluent.monitoring.", "com.hortonworks.smm.", "io.opentelemetry.", "io.opentracing.", "brave.kafka.", "io.micrometer.",
 }
 
-// checkInterceptors refuses the interceptors of a producer or a consumer, which may encrypt, sign or verify records.
+// checkInterceptors rejects interceptor.classes other than the observers. The tools cannot run Java
+// classes, and an interceptor may be meant to encrypt, sign or verify records.
 func checkInterceptors(props map[string]string) error {
 	for class := range strings.SplitSeq(props["interceptor.classes"], ",") {
 		class = strings.TrimSpace(class)

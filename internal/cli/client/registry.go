@@ -27,7 +27,8 @@ const (
 	DefaultRegistryURL = "http://localhost:8081"
 )
 
-// RegistryPrefix may stand before each setting of a registry's client. It must for ssl.*, which are about the brokers without it.
+// RegistryPrefix is the optional prefix of the settings of a schema registry client. It is required
+// for ssl.* settings, which otherwise apply to the broker connections.
 const RegistryPrefix = "schema.registry."
 
 // Registry makes a client of a schema registry from the settings of Confluent's Java client. It keeps no connection open.
@@ -59,7 +60,8 @@ func Registry(props map[string]string, warnings io.Writer) (*registry.Client, er
 	return registry.New(o)
 }
 
-// ExplainRegistry makes an error with a registry's words safe to print, and adds what to do about a login.
+// ExplainRegistry formats an error from a schema registry. It escapes control characters, and adds
+// advice if the login failed.
 func ExplainRegistry(err error) string {
 	text := tool.Cell(err.Error())
 	if registry.Status(err) == http.StatusUnauthorized {
@@ -76,7 +78,8 @@ func IsHTTPS(urls string) bool {
 	})
 }
 
-// registrySettings have lost their RegistryPrefix, and have Java's options among them.
+// registrySettings contains the settings of a registry client, with RegistryPrefix removed and the
+// JVM options added.
 type registrySettings map[string]string
 
 func readRegistrySettings(props map[string]string) (registrySettings, error) {
@@ -136,7 +139,8 @@ func (s registrySettings) transport(warnings io.Writer) (http.RoundTripper, erro
 	return routes.Transport(&net.Dialer{Timeout: timeout}, registryHandshake(secure)), nil
 }
 
-// registryHandshake puts the registry's settings into the advice for a failure, which is written for brokers.
+// registryHandshake returns the TLS handshake for a registry. The advice in handshake errors names
+// the settings for broker connections, so it substitutes the registry's setting names.
 func registryHandshake(secure *tls.Client) proxy.Handshake {
 	names := strings.NewReplacer(" ssl.", " "+RegistryPrefix+"ssl.", "security.protocol=PLAINTEXT", "http://")
 	return func(ctx context.Context, conn net.Conn, host string) (net.Conn, error) {

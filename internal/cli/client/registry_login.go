@@ -23,8 +23,10 @@ const (
 	tokenKey        = "bearer.auth.token"
 )
 
-// WithBrokerSecurity gives a registry's settings the TLS and the login of the brokers, where they have none of their own: gregor's
-// registry has the cluster's certificates and users. The caller checks IsHTTPS, because unlike SCRAM a Basic login sends the password.
+// WithBrokerSecurity returns a copy of the registry settings props, in which missing TLS and login
+// settings are taken from the broker connection. gregor's registry shares the cluster's
+// certificates and users. The caller must check IsHTTPS first, because HTTP Basic authentication,
+// unlike SCRAM, sends the password itself.
 func WithBrokerSecurity(props, ofBrokers map[string]string) map[string]string {
 	props = tool.Merge(props)
 	if len(tool.Below(props, RegistryPrefix+"ssl.")) == 0 {
@@ -44,7 +46,8 @@ func WithBrokerSecurity(props, ofBrokers map[string]string) map[string]string {
 	return props
 }
 
-// IsOnHostsOf reports whether each URL of a list has the host of a bootstrap server, for which the login of the brokers was written.
+// IsOnHostsOf reports whether every URL in a list points to the host of a bootstrap server. The
+// broker credentials are meant only for those hosts.
 func IsOnHostsOf(bootstrap, urls string) bool {
 	hosts := map[string]bool{}
 	for address := range strings.SplitSeq(bootstrap, ",") {
@@ -69,7 +72,8 @@ func hasRegistryLogin(props map[string]string) bool {
 	return strings.Contains(props[RegistryURLKey], "@")
 }
 
-// addLogin also uses a password or token whose source is not named. Confluent's client would ignore it, and not log in.
+// addLogin adds the configured credentials to o. It uses a password or token even if its
+// credentials.source setting is missing, in which case Confluent's client would not log in.
 func (s registrySettings) addLogin(o *registry.Options) (err error) {
 	o.User, o.Password, err = s.basicLogin()
 	if err != nil {
@@ -124,7 +128,8 @@ func (s registrySettings) bearerLogin() (func(context.Context) (string, error), 
 	return tokens.Token, nil
 }
 
-// ownTokens reaches the identity provider with the registry's settings of TLS.
+// ownTokens returns a token source for the bearer.auth.* settings. It connects to the identity
+// provider with the registry's TLS settings.
 func (s registrySettings) ownTokens() (*oauth.Source, error) {
 	for _, key := range []string{"bearer.auth.issuer.endpoint.url", "bearer.auth.client.id", "bearer.auth.client.secret"} {
 		if s[key] == "" {

@@ -11,13 +11,15 @@ import (
 	"gregor/internal/config"
 )
 
-// Kafka's security.protocol says both whether to use TLS and whether to log in.
+// protocol parses security.protocol, which selects both TLS and SASL.
 func protocol(props map[string]string) (useTLS, useSASL bool, err error) {
 	switch p := strings.ToUpper(strings.TrimSpace(props["security.protocol"])); p {
 	case "PLAINTEXT":
 		return false, false, nil
 	case "":
-		if _, set := props["security.protocol"]; set { // a template's variable was empty; Kafka's clients refuse it too
+		// An empty value usually comes from an unset template variable, and must not select
+		// plaintext. Kafka's clients reject it too.
+		if _, set := props["security.protocol"]; set {
 			return false, false, errors.New("security.protocol is empty, but must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
 		}
 		return false, false, nil
@@ -32,14 +34,17 @@ func protocol(props map[string]string) (useTLS, useSASL bool, err error) {
 	}
 }
 
-// secure has the TLS settings of a client, nil if security.protocol does not ask for TLS. It prints their warnings.
+// secure loads a client's TLS settings, and prints any warnings about them. It returns nil if
+// security.protocol does not use TLS.
 func secure(props map[string]string, warnings io.Writer) (*tls.Client, error) {
 	use, _, err := protocol(props)
 	if err != nil || !use {
 		return nil, err
 	}
 	var level slog.LevelVar
-	level.Set(slog.LevelError) // the log is for what the client notices later; the warnings of the start are printed below
+	// Suppress logged warnings while the settings are loaded, because they are printed below. The
+	// logger is for later problems.
+	level.Set(slog.LevelError)
 	defer level.Set(slog.LevelWarn)
 	log := slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: &level}))
 	client, err := tls.NewLoggingClient(tls.Properties(props), log)
@@ -52,7 +57,7 @@ func secure(props map[string]string, warnings io.Writer) (*tls.Client, error) {
 	return client, nil
 }
 
-// TLS has the ssl.* settings of a client, whatever security.protocol says.
+// TLS loads a client's ssl.* settings, regardless of security.protocol.
 func TLS(props map[string]string) (*tls.Client, error) {
 	props, err := WithJava(props, config.UsesTLS)
 	if err != nil {

@@ -13,10 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Sender sends a tool's records, and limits each of its waits for the brokers. The client library alone waits without end for a record
-// that a broker may have got. The Sender gives up when one call has waited for delivery.timeout.ms, or CloseTimeout after Ctrl-C.
+// Sender produces a tool's records, and limits every wait for the brokers. By itself, the client
+// library waits forever for a record that a broker may already have received. The Sender gives up
+// when one call has waited for delivery.timeout.ms, or CloseTimeout after Ctrl-C.
 //
-// One goroutine calls its methods.
+// Its methods must be called from one goroutine.
 type Sender struct {
 	client             *kgo.Client
 	delivery, maxBlock time.Duration
@@ -27,12 +28,16 @@ type Sender struct {
 	stop    func()
 	closed  chan struct{}
 
-	calls    atomic.Int64 // grows at the start and at the end of each call, so it is odd during one
-	sent     int64
-	answered atomic.Int64 // the records that were stored or refused
+	// calls is incremented at the start and at the end of each blocking call, so it is odd while a
+	// call is in progress.
+	calls atomic.Int64
+	sent  int64
+	// answered counts the records that were acknowledged or rejected.
+	answered atomic.Int64
 }
 
-// NewSender takes over a client that was made with the ProducerOptions of props. Call Close unless there is an error.
+// NewSender takes ownership of cl, which must have been created with ProducerOptions(props). On
+// success the caller must call Close.
 func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*Sender, error) {
 	maxBlock, err := Duration(props, "max.block.ms", time.Minute)
 	if err != nil {
@@ -47,7 +52,8 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 		defer close(s.closed)
 		giveUp(s.awaitTimeout())
 		abort(cl)
-		cl.Close() // only this fails every buffered record, and so ends a ProduceSync
+		// Only closing the client fails all buffered records, which unblocks ProduceSync.
+		cl.Close()
 	}()
 	return s, nil
 }
@@ -55,7 +61,9 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 // awaitTimeout returns an error when one call has taken too long, or nil when the Sender has ended. It polls, because a timer for
 // each record would slow a performance test down.
 func (s *Sender) awaitTimeout() error {
-	const margin = 500 * time.Millisecond // where the library keeps the limit itself, it fails only the late records
+	// The margin lets the client library's own timeout fire first, which fails only the late
+	// records.
+	const margin = 500 * time.Millisecond
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	var call int64
@@ -91,7 +99,8 @@ func (s *Sender) WatchAccess(warnings io.Writer) {
 // Ended reports whether the tool must send no more: it was interrupted, or the Sender has given up.
 func (s *Sender) Ended() bool { return s.tool.Err() != nil || s.sending.Err() != nil }
 
-// Send waits until the client's buffer has room for a record. done gets the result later, unless the Sender gives up before.
+// Send queues a record, and blocks while the client's buffer is full. done is called with the
+// result later, unless the Sender gives up first.
 func (s *Sender) Send(r *kgo.Record, done func(*kgo.Record, error)) {
 	s.calls.Add(1)
 	defer s.calls.Add(1)
@@ -107,7 +116,8 @@ func (s *Sender) Send(r *kgo.Record, done func(*kgo.Record, error)) {
 	})
 }
 
-// Wait makes another call of the client that waits for the brokers, such as Flush. If the Sender gives up, the error says why.
+// Wait runs a blocking client call, such as Flush, under the Sender's time limit. If the Sender
+// gives up, Wait returns the cause.
 func (s *Sender) Wait(call func(context.Context) error) error {
 	s.calls.Add(1)
 	defer s.calls.Add(1)

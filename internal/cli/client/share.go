@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ShareOptions are the settings of a member of a share group (KIP-932), those of ConsumerOptions included.
+// ShareOptions returns the client options for a member of a share group (KIP-932). They include
+// ConsumerOptions.
 func ShareOptions(props map[string]string) ([]kgo.Opt, error) {
 	if err := refuseSettings(props, "using a share group", "auto.offset.reset", "isolation.level", "session.timeout.ms", "heartbeat.interval.ms"); err != nil {
 		return nil, fmt.Errorf(tool.Advice("%w. Set it for the whole group: kafka-configs.sh --bootstrap-server HOST:PORT --alter --group %s --add-config share.KEY=VALUE"),
@@ -28,7 +29,8 @@ func ShareOptions(props map[string]string) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	// No fetch ahead of a poll: a fetched record is locked for other members, and uses up one of its deliveries.
+	// Disable prefetching. A fetched record is unavailable to other members, and counts as a
+	// delivery attempt.
 	opts = append(opts, kgo.ShareGroup(props["group.id"]), kgo.MaxConcurrentFetches(0))
 	switch mode := props["share.acquire.mode"]; strings.ToLower(strings.TrimSpace(mode)) {
 	case "", "batch_optimized":
@@ -47,8 +49,8 @@ func ShareOptions(props map[string]string) ([]kgo.Opt, error) {
 	return opts, nil
 }
 
-// CheckShareGroup finds the reasons for which the client library would try to join without end, and say nothing. Other
-// errors are left to the attempt to join.
+// CheckShareGroup detects the conditions under which the client library would silently retry
+// joining forever. It ignores other errors, which the join itself reports.
 func CheckShareGroup(ctx context.Context, cl *kgo.Client, group string) error {
 	req := kmsg.NewPtrShareGroupDescribeRequest()
 	req.GroupIDs = []string{group}
@@ -59,7 +61,8 @@ func CheckShareGroup(ctx context.Context, cl *kgo.Client, group string) error {
 	switch {
 	case err != nil && tool.TooOld(err):
 		return errors.New(tool.Advice("The brokers do not support share groups. kafka-features.sh describe must show share.version 1 or higher."))
-	case errors.Is(err, kerr.GroupIDNotFound) && strings.Contains(err.Error(), "is not a share group"): // a new group has the same code
+	// Check the message too, because a group that does not exist yet has the same error code.
+	case errors.Is(err, kerr.GroupIDNotFound) && strings.Contains(err.Error(), "is not a share group"):
 		return fmt.Errorf(tool.Advice("Group %s is not a share group. Give --group another name; kafka-groups.sh --list shows the names in use."), group)
 	}
 	return nil

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TopicFilter is Kafka's include list: a regular expression of Java's that the whole name has to match; commas mean
-// "or".
+// TopicFilter is Kafka's include list: a Java regular expression that must match the whole topic
+// name. Commas separate alternatives.
 type TopicFilter struct {
 	Pattern *javaregex.Pattern
 	err     error
@@ -36,7 +36,7 @@ func NewTopicFilter(list string) (*TopicFilter, error) {
 	return &TopicFilter{Pattern: pattern}, nil
 }
 
-// Match tells whether the list includes a topic. Check Err after the last topic.
+// Match reports whether the filter includes a topic. Check Err after the last topic.
 func (f *TopicFilter) Match(topic string) bool {
 	if f.err != nil {
 		return false
@@ -46,23 +46,25 @@ func (f *TopicFilter) Match(topic string) bool {
 	return ok
 }
 
-// Err is the error of a name that could not be matched. Then the result of Match is not complete.
+// Err returns the error if evaluating the pattern failed for some name. In that case Match may have
+// missed topics.
 func (f *TopicFilter) Err() error { return f.err }
 
-// Subscription is what a consumer reads whose topics are given as a pattern.
+// Subscription is a consumer's subscription to the topics that match a pattern.
 type Subscription struct {
 	filter   *TopicFilter
-	internal bool          // internal topics too
+	internal bool          // whether internal topics are included
 	every    time.Duration // how often to look for new topics
 }
 
-// Subscribe takes a consumer's metadata.max.age.ms and exclude.internal.topics into account.
+// Subscribe returns a subscription that honours metadata.max.age.ms and exclude.internal.topics.
 func Subscribe(pattern *javaregex.Pattern, props map[string]string) (*Subscription, error) {
 	every, err := Duration(props, "metadata.max.age.ms", 5*time.Minute)
 	return &Subscription{&TopicFilter{Pattern: pattern}, props["exclude.internal.topics"] == "false", max(every, 50*time.Millisecond)}, err
 }
 
-// Options make the client find the topics itself, if its patterns can express this one.
+// Options returns the options that let the client library match topics itself, if the Java pattern
+// has an equivalent in Go's regexp syntax.
 func (s *Subscription) Options() []kgo.Opt {
 	if s.filter.Pattern.Linear() == "" {
 		return nil
@@ -74,7 +76,8 @@ func (s *Subscription) Options() []kgo.Opt {
 	return opts
 }
 
-// Follow finds the topics for a client that cannot, until the context ends or a name cannot be matched.
+// Follow periodically adds the matching topics to the client, until ctx ends or evaluating the
+// pattern fails. It returns at once if the client library can match the pattern itself.
 func (s *Subscription) Follow(ctx context.Context, client *kgo.Client, io tool.IO) {
 	if s.filter.Pattern.Linear() != "" {
 		return

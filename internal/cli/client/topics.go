@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// ParseTopicID is like ident.ParseUUID, but rejects padding and returns Kafka's error message.
 func ParseTopicID(text string) ([16]byte, error) {
 	raw, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(raw) != 16 {
@@ -20,7 +21,7 @@ func ParseTopicID(text string) ([16]byte, error) {
 	return [16]byte(raw), nil
 }
 
-// AllTopics asks for every topic, sorted by name.
+// AllTopics returns the metadata of all topics, sorted by name.
 func AllTopics(ctx context.Context, c kmsg.Requestor) ([]kmsg.MetadataResponseTopic, error) {
 	resp, err := request.AllMetadata(ctx, c)
 	if err != nil {

@@ -16,9 +16,11 @@ import (
 )
 
 const (
-	// quietWait is how long a coordinator or a leader may be missing without a warning. An election takes less.
+	// quietWait is how long a coordinator or a leader may be missing before the tool warns. A
+	// normal election is faster.
 	quietWait = time.Second
-	// quietWaitWithoutCause is the same for a broker that gives no cause. Apache Kafka needs seconds for its first coordinator.
+	// quietWaitWithoutCause replaces quietWait if the broker reports no cause. Apache Kafka needs
+	// several seconds to create its first coordinator.
 	quietWaitWithoutCause = 15 * time.Second
 	// maxCauses limits the warnings of a tool that uses many topics.
 	maxCauses = 5
@@ -27,8 +29,9 @@ const (
 const noCauseGiven = "The broker gives no cause. Check that as many brokers run as offsets.topic.replication.factor or " +
 	"transaction.state.log.replication.factor asks for."
 
-// waits tells the user why a tool gets no coordinator or no leader. The client library asks again and again, and passes on at most the
-// error code, so the causes are taken from the answers that it gets.
+// waits warns the user when a tool keeps waiting for a coordinator or a leader. The client library
+// retries silently and exposes at most an error code, so waits extracts the cause from the raw
+// responses.
 type waits struct {
 	warnings io.Writer
 
@@ -37,7 +40,7 @@ type waits struct {
 	said  []string
 }
 
-// awaited is the coordinator of a key, or the leaders of a topic.
+// awaited identifies what a tool waits for: the coordinator of a key, or the leaders of a topic.
 type awaited struct {
 	api  kmsg.Key
 	name string
@@ -50,7 +53,8 @@ func newWaits(warnings io.Writer) *waits {
 func (w *waits) observe(resp kmsg.Response) {
 	switch resp := resp.(type) {
 	case *kmsg.FindCoordinatorResponse:
-		w.observeCoordinator("", resp.ErrorCode, resp.ErrorMessage) // before version 4
+		// Before version 4, the result is in the top-level fields.
+		w.observeCoordinator("", resp.ErrorCode, resp.ErrorMessage)
 		for _, c := range resp.Coordinators {
 			w.observeCoordinator(c.Key, c.ErrorCode, c.ErrorMessage)
 		}
@@ -76,7 +80,8 @@ func (w *waits) observeCoordinator(key string, code int16, message *string) {
 	}
 }
 
-// whyNoLeader explains the first partition of a topic that has no leader, or returns "".
+// whyNoLeader returns an explanation for the first leaderless partition of a topic, or "" if all
+// partitions have a leader.
 func whyNoLeader(t kmsg.MetadataResponseTopic, running []kmsg.MetadataResponseBroker) string {
 	isRunning := func(id int32) bool {
 		return slices.ContainsFunc(running, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == id })
@@ -89,7 +94,8 @@ func whyNoLeader(t kmsg.MetadataResponseTopic, running []kmsg.MetadataResponseBr
 	return ""
 }
 
-// note prints a cause once, when the wait has lasted for some time. An empty cause ends the wait.
+// note records why the tool is waiting, and prints the cause once after the wait has lasted for
+// quiet. An empty cause means that the wait is over.
 func (w *waits) note(what awaited, cause string, quiet time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

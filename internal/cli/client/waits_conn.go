@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	sizeBytes         = 4             // before each request and response
-	responseHeadBytes = sizeBytes + 4 // with the correlation id
+	sizeBytes         = 4             // the size prefix of a request or response
+	responseHeadBytes = sizeBytes + 4 // the size prefix and the correlation id
 	// maxObservedBytes keeps the metadata of a very large cluster from being decoded twice.
 	maxObservedBytes = 1 << 20
 )
 
-// observed returns a dial function whose connections show the responses to FindCoordinator and Metadata to a function. The hooks of
-// the client library do not get responses.
+// observed wraps dial so that its connections pass each FindCoordinator and Metadata response to
+// observe. The hooks of the client library have no access to responses.
 func observed(dial dialFunc, observe func(kmsg.Response)) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -30,20 +30,24 @@ func observed(dial dialFunc, observe func(kmsg.Response)) dialFunc {
 	}
 }
 
-// observedConn changes no bytes, and ignores what it does not understand.
+// observedConn decodes responses as they are read. It changes no bytes, and ignores data that it
+// cannot decode.
 type observedConn struct {
 	net.Conn
-	observe  func(kmsg.Response)
-	expected sync.Map // from a correlation id to an empty response of the request's version
+	observe func(kmsg.Response)
+	// expected maps the correlation id of an observed request to an empty response of the matching
+	// version.
+	expected sync.Map
 
-	// The response that is being read.
+	// The remaining fields describe the response that is being read.
 	head []byte
-	left int           // bytes after the head
-	resp kmsg.Response // nil: it is skipped
+	left int           // the number of body bytes still to be read
+	resp kmsg.Response // nil if this response is not observed
 	body []byte
 }
 
-// Write expects one whole request, as the client writes them.
+// Write sends a request, and records whether to observe its response. The client library writes
+// exactly one request per call.
 func (c *observedConn) Write(frame []byte) (int, error) {
 	header, _, err := wire.ReadRequestHeader(frame[min(sizeBytes, len(frame)):])
 	key := kmsg.Key(header.Key)

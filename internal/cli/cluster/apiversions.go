@@ -55,7 +55,8 @@ func printVersions(ctx context.Context, c *client.Cluster, asJSON bool) error {
 	return nil
 }
 
-// brokerAPIs are the requests that one broker supports, and their form with --output json.
+// brokerAPIs lists the API versions that one broker supports. It is also the format of --output
+// json.
 type brokerAPIs struct {
 	ID     int32        `json:"id"`
 	Host   string       `json:"host"`
@@ -69,7 +70,7 @@ type brokerAPIs struct {
 type apiVersion struct {
 	Key  int16  `json:"key"`
 	Name string `json:"name"`
-	Min  int16  `json:"min"` // -1: the broker does not have it
+	Min  int16  `json:"min"` // -1 if the broker does not support the API
 	Max  int16  `json:"max"`
 }
 
@@ -120,8 +121,8 @@ func askVersions(ctx context.Context, c *client.Cluster, node kgo.BrokerMetadata
 	return versions, nil
 }
 
-// clientAPIs are the requests that Kafka 4.4.0's clients know, by their names in Kafka; what a broker does not have of
-// them is printed as UNSUPPORTED.
+// clientAPIs maps the API keys that Kafka 4.4.0's clients know to their names. An API that a broker
+// lacks is printed as UNSUPPORTED.
 var clientAPIs = map[int16]string{
 	0: "Produce", 1: "Fetch", 2: "ListOffsets", 3: "Metadata", 8: "OffsetCommit", 9: "OffsetFetch",
 	10: "FindCoordinator", 11: "JoinGroup", 12: "Heartbeat", 13: "LeaveGroup", 14: "SyncGroup", 15: "DescribeGroups",
@@ -166,7 +167,7 @@ func (b brokerAPIs) print(io tool.IO) {
 	fmt.Fprintln(io.Out, ")")
 }
 
-// usable is the range and the highest version that this tool speaks too.
+// usable formats the broker's version range, and the highest version that this tool supports too.
 func (v apiVersion) usable() string {
 	if v.Max < 0 {
 		return "UNSUPPORTED"

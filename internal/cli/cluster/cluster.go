@@ -85,7 +85,7 @@ func printClusterID(ctx context.Context, c *client.Cluster, asJSON bool) error {
 	return nil
 }
 
-// endpoint is one line of list-endpoints, and its form with --output json.
+// endpoint is one row of list-endpoints, in both text and JSON output.
 type endpoint struct {
 	ID     int32   `json:"id"`
 	Host   string  `json:"host"`
@@ -116,8 +116,9 @@ func listEndpoints(ctx context.Context, c *client.Cluster, fenced, asJSON bool) 
 	return nil
 }
 
-// printEndpoints prints the columns as wide as Kafka has them: a host as its longest, a rack as its longest or 10 if
-// there is none. Controllers have no state.
+// printEndpoints prints the table with Kafka's column widths. The host and rack columns fit their
+// longest value, and a missing rack counts as 10 characters. withState is false for controllers,
+// which have no state column.
 func printEndpoints(io tool.IO, found []endpoint, withState bool) {
 	host, rack := 0, 0
 	for _, e := range found {
@@ -153,7 +154,9 @@ func printEndpoints(io tool.IO, found []endpoint, withState bool) {
 }
 
 func unregister(ctx context.Context, c *client.Cluster, id int32) error {
-	warning := replicasWarning(ctx, c, id) // first, because the broker may be the one that answers
+	// Look up the replicas first, because the tool may be connected to the broker that it
+	// unregisters.
+	warning := replicasWarning(ctx, c, id)
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = id
 	resp, err := req.RequestWith(ctx, c)
@@ -174,7 +177,8 @@ func unregister(ctx context.Context, c *client.Cluster, id int32) error {
 	return nil
 }
 
-// replicasWarning returns a line about the replicas that stay assigned to a broker; "" if the user sees none.
+// replicasWarning returns a warning about the replicas that stay assigned to an unregistered
+// broker. It returns "" if no topic visible to the user has a replica on that broker.
 func replicasWarning(ctx context.Context, c *client.Cluster, id int32) string {
 	advice := fmt.Sprintf("gregor decommission --bootstrap-server HOST:PORT --id %d --execute", id)
 	if c.Direct { // controllers do not describe topics
@@ -182,7 +186,7 @@ func replicasWarning(ctx context.Context, c *client.Cluster, id int32) string {
 	}
 	topics, err := client.AllTopics(ctx, c)
 	if err != nil {
-		return "" // the next request reports that
+		return "" // The UnregisterBroker request will report the failure.
 	}
 	replicas := 0
 	alone := 0

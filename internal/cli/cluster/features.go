@@ -127,14 +127,14 @@ func parseFeatureLevel(word string) (string, int16, error) {
 	return name, int16(level), nil
 }
 
-// How a level may change (KIP-584).
+// These are the upgrade types of UpdateFeatures (KIP-584).
 const (
 	featureUpgrade = 1 + iota
 	featureSafeDowngrade
 	featureUnsafeDowngrade
 )
 
-// updates are the changes that the options ask for, by feature.
+// updates returns the changes that the options request, keyed by feature name.
 func (f *featuresFlags) updates(io tool.IO) (map[string]kmsg.UpdateFeaturesRequestFeatureUpdate, error) {
 	updates := map[string]kmsg.UpdateFeaturesRequestFeatureUpdate{}
 	kind := int8(featureUpgrade)
@@ -168,7 +168,7 @@ func (f *featuresFlags) updates(io tool.IO) (map[string]kmsg.UpdateFeaturesReque
 			return nil, err
 		}
 		for _, l := range levels {
-			// A feature is not upgraded to nothing.
+			// Level 0 means disabled, so it is not a target for an upgrade.
 			if kind == featureUpgrade && l.Level == 0 {
 				continue
 			}
@@ -207,7 +207,7 @@ func (f *featuresFlags) someUpdate(updates map[string]kmsg.UpdateFeaturesRequest
 	return nil
 }
 
-// featureState is one line of describe, and its form with --output json.
+// featureState is one row of the describe subcommand, in both text and JSON output.
 type featureState struct {
 	Feature               string `json:"feature"`
 	SupportedMinVersion   int16  `json:"supportedMinVersion"`
@@ -254,7 +254,7 @@ func printFeatures(ctx context.Context, c *client.Cluster, asJSON bool) error {
 	return nil
 }
 
-// featureChange is an upgrade, a downgrade or a disabling.
+// featureChange is a request to upgrade, downgrade or disable features.
 type featureChange struct {
 	operation string
 	updates   map[string]kmsg.UpdateFeaturesRequestFeatureUpdate
@@ -284,7 +284,7 @@ func updateFeatures(ctx context.Context, c *client.Cluster, change featureChange
 			failed[name] = all
 		}
 	}
-	for _, r := range resp.Results { // of version 0 and 1: one for each feature
+	for _, r := range resp.Results { // Only versions 0 and 1 have a result for each feature.
 		if err := tool.Answer(r.ErrorCode, r.ErrorMessage); err != nil && failed[r.Feature] == nil {
 			failed[r.Feature] = err
 		}

@@ -11,7 +11,7 @@ import (
 
 const metadataVersion = metadata.MetadataVersionFeature
 
-// levelText is how describe prints a level: a metadata.version by its name.
+// levelText formats a feature level. A level of metadata.version is shown as its release name.
 func levelText(feature string, level int16) string {
 	if feature != metadataVersion {
 		return fmt.Sprint(level)
@@ -26,7 +26,7 @@ func levelText(feature string, level int16) string {
 type featureLevel struct {
 	Feature string `json:"feature"`
 	Level   int16  `json:"level"`
-	Release string `json:"release,omitempty"` // of a metadata.version
+	Release string `json:"release,omitempty"` // set only for metadata.version
 }
 
 func newFeatureLevel(feature string, level int16) featureLevel {
@@ -44,7 +44,8 @@ func (l featureLevel) String() string {
 	return fmt.Sprintf("%s=%d", l.Feature, l.Level)
 }
 
-// versionMapping is the level of every feature in a release; the release is named as the user named it.
+// versionMapping returns the level of every feature in a release. The result keeps the user's
+// spelling of the release.
 func versionMapping(text string) ([]featureLevel, error) {
 	level, err := metadata.ParseRelease(text)
 	if err != nil {
@@ -57,7 +58,7 @@ func versionMapping(text string) ([]featureLevel, error) {
 	return levels, nil
 }
 
-// dependencies are what a feature's level needs of other features.
+// dependencies returns the levels of other features that a feature level requires.
 func dependencies(feature string, level int16) ([]featureLevel, error) {
 	if feature == metadataVersion {
 		if _, ok := metadata.ReleaseName(level); !ok {

@@ -42,7 +42,7 @@ func buildFeatures(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// commandLineError is how Kafka's tool words every mistake of its command line.
+// commandLineError formats a usage error in the words of kafka-features.
 func commandLineError(format string, args ...any) error {
 	return fmt.Errorf("Command line error: "+format+". Type --help for help.", args...)
 }

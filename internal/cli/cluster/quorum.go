@@ -57,7 +57,7 @@ func (f *quorumFlags) run(ctx context.Context, io tool.IO) error {
 	return printQuorumStatus(ctx, cluster, f.JSON())
 }
 
-// quorumState is what describe shows, and its form with --output json.
+// quorumState is the result of the describe subcommand, in both text and JSON output.
 type quorumState struct {
 	ClusterID            string          `json:"clusterId,omitempty"`
 	LeaderID             int32           `json:"leaderId"`
@@ -82,7 +82,8 @@ type quorumReplica struct {
 
 func readQuorum(ctx context.Context, c *client.Cluster) (*quorumState, error) {
 	q, err := request.DescribeQuorum(ctx, c, tool.Answer)
-	if err != nil && strings.Contains(err.Error(), "broker is too old") { // the client's word for an API that is not advertised
+	// The client library uses this message when the broker does not advertise the API.
+	if err != nil && strings.Contains(err.Error(), "broker is too old") {
 		return nil, errors.New("The node does not support DESCRIBE_QUORUM: its cluster's metadata is in ZooKeeper, where there is no quorum of controllers")
 	}
 	if err != nil {
@@ -165,7 +166,8 @@ func printQuorumStatus(ctx context.Context, c *client.Cluster, asJSON bool) erro
 	return nil
 }
 
-// replicaList is [{"id": 1, "directoryId": "...", "endpoints": ["CONTROLLER://localhost:9093"]}].
+// replicaList formats replicas as [{"id": 1, "directoryId": "...", "endpoints":
+// ["CONTROLLER://localhost:9093"]}].
 func replicaList(replicas []quorumReplica) string {
 	items := make([]string, len(replicas))
 	for i, r := range replicas {
@@ -212,7 +214,7 @@ func printQuorumReplication(ctx context.Context, c *client.Cluster, humanReadabl
 	return nil
 }
 
-// inOrder is the leader, the other voters, and the observers.
+// inOrder returns the leader, then the other voters, then the observers.
 func (s *quorumState) inOrder() []quorumReplica {
 	var out []quorumReplica
 	for _, leads := range []bool{true, false} {
@@ -225,7 +227,8 @@ func (s *quorumState) inOrder() []quorumReplica {
 	return append(out, s.Observers...)
 }
 
-// ago is a time relative to now. A time in the future is the leader's clock being ahead of this machine's.
+// ago formats a timestamp relative to now. A timestamp in the future means that the leader's clock
+// is ahead of the local clock.
 func ago(nowMs, thenMs int64, what string) (string, error) {
 	switch {
 	case thenMs < 0:
@@ -236,7 +239,8 @@ func ago(nowMs, thenMs int64, what string) (string, error) {
 	return fmt.Sprintf("%d ms ago", nowMs-thenMs), nil
 }
 
-// quorumUnsupported explains the codes with which a cluster refuses changes of its voters.
+// quorumUnsupported adds an explanation to the errors with which a cluster refuses to change its
+// voters.
 func quorumUnsupported(err error) error {
 	if errors.Is(err, kerr.UnsupportedVersion) {
 		return fmt.Errorf(tool.Advice("%w The set of voters can change only when kraft.version is 1: see kafka-features.sh describe"), err)

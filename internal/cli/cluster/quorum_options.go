@@ -43,7 +43,7 @@ func buildQuorum(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// check repeats Kafka's rules of which options go together.
+// check rejects the same combinations of options as Kafka's tool.
 func (f *quorumFlags) check() error {
 	c := f.connection
 	switch {

@@ -71,8 +71,8 @@ func (f *quorumFlags) voterToAdd() (*quorumVoter, error) {
 	return v, err
 }
 
-// controllerListeners are the addresses at which the new controller can be reached: advertised.listeners, or else
-// listeners, of the names in controller.listener.names.
+// controllerListeners returns the new controller's address for each name in
+// controller.listener.names. advertised.listeners takes precedence over listeners.
 func controllerListeners(props map[string]string) ([]kmsg.AddRaftVoterRequestListener, error) {
 	at := map[string]kmsg.AddRaftVoterRequestListener{}
 	for _, key := range []string{"listeners", "advertised.listeners"} {
@@ -112,7 +112,7 @@ func controllerListeners(props map[string]string) ([]kmsg.AddRaftVoterRequestLis
 	return found, nil
 }
 
-// voterToRemove is what the options name.
+// voterToRemove returns the voter that the options identify.
 func (f *quorumFlags) voterToRemove() (*quorumVoter, error) {
 	if f.id.Int() < 0 {
 		return nil, fmt.Errorf("Invalid negative --controller-id: %d", f.id.Int())
@@ -150,7 +150,8 @@ func addVoter(ctx context.Context, c *client.Cluster, v *quorumVoter, dryRun boo
 }
 
 func removeVoter(ctx context.Context, c *client.Cluster, v *quorumVoter, dryRun bool) error {
-	done := "DRY RUN of removing " // two blanks, as in Kafka up to 4.3
+	// The trailing space yields two spaces in the output, as in Kafka up to 4.3.
+	done := "DRY RUN of removing "
 	if !dryRun {
 		req := kmsg.NewPtrRemoveRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = v.id, v.directoryID

@@ -14,16 +14,22 @@ import (
 
 // Addition is a broker to add.
 type Addition struct {
-	ID   int // 0: the next one
+	// ID is the new broker's id. Zero selects the highest id in use plus one.
+	ID   int
 	Host string
-	Port int // the lowest port for its clients; 0: as the cluster has it
-	Like int // the id of the broker whose settings it gets; 0: any, if the choice is safe
+	// Port is the lowest port for the broker's Kafka listeners. Zero starts from the ports of the
+	// cluster's first broker.
+	Port int
+	// Like is the id of the broker whose settings are copied. Zero lets Add choose, if a safe
+	// choice exists.
+	Like int
 }
 
 const rackKey = "broker.rack"
 
-// Add gives the cluster one more broker. Its file is that of another broker, in which only what belongs to one node is changed. So it
-// also has the settings that this program does not know. The notes are sentences about what the operator should check.
+// Add adds a broker to the cluster. It copies the file of an existing broker and changes only the
+// node-specific settings, so settings that gregor does not know are copied too. notes lists things
+// that the operator should check.
 func (c *Cluster) Add(a Addition) (n *Node, notes []string, err error) {
 	id := 0
 	for _, other := range c.Nodes {
@@ -58,7 +64,7 @@ func (c *Cluster) Add(a Addition) (n *Node, notes []string, err error) {
 	return n, notes, nil
 }
 
-// draft is the file that a new broker would get from one model.
+// draft is a candidate file for a new broker, derived from the file of the existing broker model.
 type draft struct {
 	*Node
 	model *Node
@@ -67,7 +73,8 @@ type draft struct {
 func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
 	for _, model := range c.Brokers() {
 		d := draft{c.NewNode(id), model}
-		d.mode = model.mode // the operator may have put a password into it
+		// Keep the model's permissions, because the operator may have put a password into the file.
+		d.mode = model.mode
 		d.setText(model.text)
 		if former := c.FormerDir(model); former != "" {
 			d.follow(move{former, c.Dir})
@@ -75,7 +82,8 @@ func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
 		drafts = append(drafts, d)
 	}
 	for _, key := range keysOf(drafts) {
-		// What several brokers have alike belongs to the cluster, even if it names one of them.
+		// A value on which several brokers agree is cluster-wide, and is copied unchanged even if
+		// it mentions one of the brokers.
 		isShared := allAgree(drafts, key) && (len(drafts) > 1 || !isOwnFile(key) && !isKeyStore(key))
 		if isShared || isOfStore(key) || isAddress(key) || strings.HasPrefix(key, "controller.quorum.") {
 			continue
@@ -89,12 +97,15 @@ func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
 	return drafts
 }
 
-// renamed puts the new broker's name, host and id in the place of the model's. It leaves alone what all models have in the same
-// place, such as the first 1 in /disk-1/kafka-1 beside /disk-1/kafka-2.
+// renamed replaces the model broker's name, host and id in value with the new broker's. It keeps
+// the leading components that are the same for all brokers: given /disk-1/kafka-1 and
+// /disk-1/kafka-2, only the last number changes.
 func (d draft) renamed(key string, drafts []draft, value, host string) string {
 	separators := regexp.MustCompile(`[^/\\,;:@"= ]+`)
 	own := separators.FindAllString(d.model.props[key], -1)
-	fromEnd := len(separators.FindAllString(value, -1)) + 1 // the beginning may have been relocated
+	// Count the components from the end, because a relocation may have changed the start of the
+	// path.
+	fromEnd := len(separators.FindAllString(value, -1)) + 1
 	return separators.ReplaceAllStringFunc(value, func(part string) string {
 		fromEnd--
 		varies := slices.ContainsFunc(drafts, func(other draft) bool {
@@ -107,7 +118,9 @@ func (d draft) renamed(key string, drafts []draft, value, host string) string {
 		if changed := replaceWord(replaceWord(part, d.model.Name, d.Name), d.model.Host(), host); changed != part {
 			return changed
 		}
-		if varies && strings.ContainsAny(value, `/\$`) { // a number by itself is no name
+		// Replace the id only in paths and provider references. Elsewhere the number may equal the
+		// id by coincidence.
+		if varies && strings.ContainsAny(value, `/\$`) {
 			return replaceBetween(`\D`, part, strconv.Itoa(d.model.ID), strconv.Itoa(d.ID))
 		}
 		return part
@@ -124,7 +137,8 @@ func replaceBetween(border, text, old, new string) string {
 	return word.ReplaceAllString(text, "${1}"+strings.ReplaceAll(new, "$", "$$")+"${2}")
 }
 
-// separateFiles keeps the broker from writing where another node of its machine writes.
+// separateFiles appends the new broker's name to any data directory or audit file that another node
+// on the same machine already uses.
 func (d draft) separateFiles(neighbours []*Node) {
 	var taken []string
 	for _, other := range neighbours {
@@ -147,8 +161,9 @@ func (d draft) separateFiles(neighbours []*Node) {
 	})
 }
 
-// portsFor returns a port of the new broker for each port of its model. It is the first one from the lowest that the cluster has for
-// that purpose which no other node of the machine uses.
+// portsFor maps each port of the model broker to a port for the new broker. For each listener it
+// starts at the port that the cluster's first broker uses (or at a.Port), and skips the ports of
+// other nodes on the same machine.
 func (c *Cluster) portsFor(a Addition, model *Node, neighbours []*Node) map[int]int {
 	keys := append([]string{"listeners"}, httpKeys...)
 	taken := map[int]bool{}
@@ -156,7 +171,8 @@ func (c *Cluster) portsFor(a Addition, model *Node, neighbours []*Node) map[int]
 		for _, l := range other.Listeners(keys...) {
 			taken[l.Port] = true
 		}
-		taken[other.ForClients().Port+2] = true // each node has three ports, also if it is no controller yet
+		// Reserve the node's controller port, even if the node is not a controller yet.
+		taken[other.ForClients().Port+2] = true
 	}
 	ports := map[int]int{0: 0}
 	for _, key := range keys {
@@ -183,7 +199,8 @@ func (c *Cluster) portsFor(a Addition, model *Node, neighbours []*Node) map[int]
 	return ports
 }
 
-// placeListeners moves the model's listeners to the new broker's host and ports, and leaves out those of a controller.
+// placeListeners rewrites the copied listeners with the new broker's host and ports, and drops the
+// controller listeners.
 func (d draft) placeListeners(a Addition, ports map[int]int) (notes []string) {
 	ofControllers := strings.Split(strings.ToUpper(strings.ReplaceAll(d.Get("controller.listener.names"), " ", "")), ",")
 	d.change(func(key, value string) string {

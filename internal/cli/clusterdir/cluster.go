@@ -16,12 +16,14 @@ const (
 	MaxNodes = 50
 	// MaxVoters is how many nodes of a new cluster are controllers too.
 	MaxVoters = 5
-	// StoreSuffix makes the name of the store of gregor up --tiered from that of the data. The store lies beside the data: a log
-	// directory may hold nothing but partitions, and a restore needs the store when the data is gone.
+	// StoreSuffix is appended to the data directory's path to name the object store of gregor up
+	// --tiered. The store is outside the data directory, because a log directory may contain only
+	// partitions, and a restore needs the store after the data is lost.
 	StoreSuffix = "-tiered"
 )
 
-// Kind is the beginning of the names of a cluster's nodes.
+// Kind is the prefix of a cluster's node names. It distinguishes secured clusters from plaintext
+// clusters.
 type Kind string
 
 // The kinds of clusters.
@@ -32,14 +34,14 @@ const (
 
 const fileSuffix = ".properties"
 
-// Cluster is the nodes whose files are in one directory.
+// Cluster is the set of nodes whose properties files are in one directory.
 type Cluster struct {
-	Dir   string // absolute
+	Dir   string // an absolute path
 	Kind  Kind
-	Nodes []*Node // by id
+	Nodes []*Node // sorted by id
 }
 
-// Open reads the files of a directory. One that does not exist has no nodes.
+// Open reads the node files in dir. If dir does not exist, it returns a cluster without nodes.
 func Open(dir string, kind Kind) (*Cluster, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -59,7 +61,8 @@ func Open(dir string, kind Kind) (*Cluster, error) {
 	return c, nil
 }
 
-// nodeOfFile returns a node without settings, or nil if no node has a file of that name.
+// nodeOfFile returns an empty Node for a file name such as broker-1.properties, or nil if the name
+// does not have that form.
 func (c *Cluster) nodeOfFile(name string) *Node {
 	id, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(name, string(c.Kind)), fileSuffix))
 	n := c.NewNode(id)
@@ -74,7 +77,7 @@ func (c *Cluster) insert(n *Node) {
 	slices.SortFunc(c.Nodes, func(a, b *Node) int { return a.ID - b.ID })
 }
 
-// NewNode returns a node without settings, which is not yet among the Nodes.
+// NewNode returns a node without settings. It does not add the node to c.Nodes.
 func (c *Cluster) NewNode(id int) *Node {
 	name := string(c.Kind) + strconv.Itoa(id)
 	return &Node{ID: id, Name: name, File: filepath.Join(c.Dir, name+fileSuffix), mode: Public}
@@ -103,8 +106,9 @@ func (c *Cluster) Save() error {
 	return nil
 }
 
-// Quorum returns the settings, as key=value, that make a node a member of a cluster. controllers has an address for each node from
-// id 1 on, of which those of the voters are used. listeners are those of this node as a broker.
+// Quorum returns the key=value settings that make node id a member of a cluster. controllers[i] is
+// the controller address of node i+1, and the first MaxVoters nodes become voters. listeners are
+// the node's broker listeners.
 func Quorum(id int, controllers []Listener, listeners ...Listener) []string {
 	var voters []string
 	roles := "broker"
@@ -128,7 +132,8 @@ func Quorum(id int, controllers []Listener, listeners ...Listener) []string {
 	}
 }
 
-// Replication returns the settings, as key=value, that say on how many of these brokers a record is.
+// Replication returns the replication factors and minimum ISR sizes for a cluster of the given
+// size, as key=value settings.
 func Replication(brokers int) (settings []string) {
 	replicas := min(3, brokers)
 	for _, of := range []string{"default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {

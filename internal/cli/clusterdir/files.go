@@ -12,13 +12,15 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// The modes of files with secrets, and of others.
+// Secret is the mode of files that contain secrets, and Public is the mode of all other files.
 const (
 	Secret = 0o600
 	Public = 0o644
 )
 
-// WriteNew writes a file that must not exist yet.
+// WriteNew creates a file, and syncs both the file and its directory. It fails if the file exists.
+// It does not use vfs.CreateAtomic, whose rename would silently overwrite a file that another
+// process has just created.
 func WriteNew(file string, text []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
@@ -34,8 +36,8 @@ func WriteNew(file string, text []byte, mode fs.FileMode) error {
 	return vfs.OS{}.SyncDir(filepath.Dir(file))
 }
 
-// Replace puts a new file in the place of an old one, in one step, so that a node that reads it meanwhile gets one of the two. Mode and
-// owner stay.
+// Replace replaces a file atomically and durably, so a running node reads either the old or the new
+// content. The file keeps its mode and owner.
 func Replace(file string, text []byte) error {
 	old, err := os.Stat(file)
 	if err != nil {
@@ -61,7 +63,9 @@ func Replace(file string, text []byte) error {
 	return f.Commit()
 }
 
-// CreateWhole makes a directory that is missing or empty, only for its owner. Afterwards it has all that fill writes, or nothing.
+// CreateWhole atomically creates a directory that only its owner can access. dir must be missing or
+// empty. fill writes and syncs the files in a temporary directory, which is then renamed, so dir
+// contains either all of the files or none.
 func CreateWhole(dir string, fill func(dir string) error) error {
 	if target, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = target
@@ -73,10 +77,11 @@ func CreateWhole(dir string, fill func(dir string) error) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(part) // nothing is there after the rename
+	defer os.RemoveAll(part) // This does nothing after a successful rename.
 	if err := fill(part); err != nil {
 		return err
 	}
+	// Remove fails unless dir is empty, so the keys of an existing cluster are never replaced.
 	if err := os.Remove(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -8,7 +8,8 @@ import (
 	"syscall"
 )
 
-// keepOwner gives a file the owner of the one that it replaces: the broker may run as another user than this command.
+// keepOwner gives file the same owner and group as old, because the broker may run as a different
+// user than this command.
 func keepOwner(file string, old fs.FileInfo) error {
 	if s, ok := old.Sys().(*syscall.Stat_t); ok && (int(s.Uid) != os.Geteuid() || int(s.Gid) != os.Getegid()) {
 		return os.Chown(file, int(s.Uid), int(s.Gid))

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/config"
 )
 
-// Listener is an address as it stands in a file: that of a Kafka listener, or of an HTTP port with its scheme as the name.
+// Listener is a NAME://host:port entry in a properties file. For an HTTP port, Name is the URL
+// scheme.
 type Listener struct {
 	Name string
 	Host string
@@ -30,7 +31,7 @@ func (l Listener) Address() string {
 	return net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
 }
 
-// JoinListeners returns the value of a setting.
+// JoinListeners formats listeners as a comma-separated property value.
 func JoinListeners(listeners ...Listener) string {
 	var entries []string
 	for _, l := range listeners {
@@ -39,7 +40,8 @@ func JoinListeners(listeners ...Listener) string {
 	return strings.Join(entries, ",")
 }
 
-// parseListener returns only the name if the port is missing, or comes from a config provider.
+// parseListener parses NAME://host:port. If the port is missing or comes from a config provider, it
+// returns only the name, and false.
 func parseListener(entry string) (l Listener, ok bool) {
 	name, address, _ := strings.Cut(strings.TrimSpace(entry), "://")
 	colon := strings.LastIndex(address, ":")
@@ -52,7 +54,7 @@ func parseListener(entry string) (l Listener, ok bool) {
 
 func hasReference(value string) bool { return strings.Contains(value, "${") }
 
-// Listeners returns the addresses in these settings.
+// Listeners parses the listeners in the given properties. It skips entries without a numeric port.
 func (n *Node) Listeners(keys ...string) (all []Listener) {
 	for _, key := range keys {
 		for entry := range strings.SplitSeq(n.Get(key), ",") {
@@ -70,7 +72,7 @@ func (n *Node) advertised(name string) Listener {
 	return all[max(0, slices.IndexFunc(all, func(l Listener) bool { return name != "" && strings.EqualFold(l.Name, name) }))]
 }
 
-// ForClients returns where clients reach the node.
+// ForClients returns the listener that clients connect to.
 func (n *Node) ForClients() Listener { return n.advertised(ClientsListener) }
 
 // Host returns the name by which the other nodes know the node's machine.
@@ -80,7 +82,8 @@ func sameMachine(a, b string) bool {
 	return strings.EqualFold(a, b) || config.IsLoopback(a) && config.IsLoopback(b)
 }
 
-// bindHost is the host that a node listens at: localhost only, or all addresses of a machine that others know by a name.
+// bindHost returns the host to listen on for an advertised host: the same host if it is a loopback
+// address, and otherwise "" for all interfaces.
 func bindHost(host string) string {
 	if config.IsLoopback(host) {
 		return host

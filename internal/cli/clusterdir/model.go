@@ -12,7 +12,8 @@ import (
 	"gregor/internal/config"
 )
 
-// ErrBrokersDiffer is returned if only the operator can say whose settings a new broker gets.
+// ErrBrokersDiffer means that the existing brokers disagree on an important setting, so the
+// operator must choose which broker to copy.
 var ErrBrokersDiffer = errors.New("the files of the brokers differ")
 
 const auditKey = "audit.log.file"
@@ -21,7 +22,7 @@ func isAddress(key string) bool {
 	return key == "listeners" || key == "advertised.listeners" || slices.Contains(httpKeys, key)
 }
 
-// isOwnFile reports whether a setting names something that only one node may write.
+// isOwnFile reports whether a setting names a file or directory that nodes must not share.
 func isOwnFile(key string) bool { return slices.Contains(dataKeys, key) || key == auditKey }
 
 func isKeyStore(key string) bool {
@@ -30,8 +31,9 @@ func isKeyStore(key string) bool {
 
 func isOfStore(key string) bool { return hasPrefix(key, "remote.log.storage.", "rsm.config.") }
 
-// mustAgree reports whether the wrong choice for a setting can let somebody in, leave that unrecorded, or lose remote segments.
-// Files show more than running brokers can compare, such as passwords and trust stores.
+// mustAgree reports whether copying a setting from the wrong broker could grant access, disable
+// auditing, or lose remote segments. It covers more than the comparison between running brokers
+// does, because the files also reveal passwords and trust stores.
 func mustAgree(key string) bool {
 	return isOfStore(key) || watch.IsSecuritySetting(key) ||
 		!isKeyStore(key) && hasPrefix(key, "ssl.", "sasl.", "listener.", "authorizer.", "principal.", "delegation.", "audit.")
@@ -41,7 +43,9 @@ func hasPrefix(key string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// compared returns what brokers should have alike of a setting.
+// compared returns the part of a setting that should be equal across brokers: nothing for
+// node-specific settings, only the presence of addresses and of the audit file, and otherwise the
+// value.
 func (d draft) compared(key string) string {
 	value := d.Get(key)
 	switch {
@@ -65,7 +69,8 @@ func allAgree(drafts []draft, key string) bool {
 	return !slices.ContainsFunc(drafts, func(d draft) bool { return d.Get(key) != drafts[0].Get(key) })
 }
 
-// dissenters returns the ids of the other models that differ from this one, by setting.
+// dissenters maps each setting to the ids of the brokers that disagree with d on it. total counts
+// all disagreements.
 func (d draft) dissenters(drafts []draft) (ids map[string][]string, total int) {
 	ids = map[string][]string{}
 	for _, key := range keysOf(drafts) {
@@ -86,9 +91,13 @@ func (d draft) keepsLongest(drafts []draft) bool {
 	})
 }
 
-// choose takes one whole file, because a mixture of several is a configuration that nobody has tried. A leader that removes records
-// does so for all replicas, so the model must keep every record that any broker keeps. Of such brokers the most typical one is taken.
-// No value is shown, since it may be a password.
+// choose selects the draft for a new broker. It takes one whole file, because a mix of several
+// files would be an untested configuration.
+//
+// Unless like names a broker, the draft must retain records at least as long as every other broker
+// does, because a leader's retention deletes records from all replicas. Among such drafts, choose
+// takes the draft that differs least from the others. Notes and errors omit values, which may be
+// passwords.
 func choose(drafts []draft, like int) (chosen draft, notes []string, err error) {
 	candidates := slices.DeleteFunc(slices.Clone(drafts), func(d draft) bool {
 		return d.model.ID != like && (like != 0 || !d.keepsLongest(drafts))

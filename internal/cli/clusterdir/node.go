@@ -13,16 +13,22 @@ import (
 	"gregor/internal/config"
 )
 
-// Node is the properties file of a node. A change leaves its comments and its other lines as they are, and references to config
-// providers are never resolved.
+// Node is the properties file of a node. Edits preserve comments and unrelated lines, and never
+// resolve references to config providers.
 type Node struct {
-	ID   int    // as in the name of the file
-	Name string // of its file, its key store and its data
+	// ID is the node id in the file name.
+	ID int
+	// Name is the base name of the node's properties file, key store and data directory.
+	Name string
 	File string
 
-	text  string            // always a valid properties file, to which lines can be appended
-	props map[string]string // of text
-	saved string            // the text of the file; "" for a new node
+	// text is the current content. It is always a valid properties file, to which lines can be
+	// appended.
+	text string
+	// props is the parsed form of text.
+	props map[string]string
+	// saved is the content on disk, or "" for a new node.
+	saved string
 	mode  fs.FileMode
 }
 
@@ -65,7 +71,9 @@ func (n *Node) Text() []byte { return []byte(n.text) }
 
 func (n *Node) setText(text string) {
 	n.text = text
-	n.props, _ = properties.Parse(n.Text()) // only whole entries have changed since it was read
+	// Parsing cannot fail: the file was valid when it was read, and edits change only whole
+	// entries.
+	n.props, _ = properties.Parse(n.Text())
 }
 
 // Get returns a setting, or "".
@@ -76,7 +84,7 @@ func (n *Node) Dirs() []string {
 	return append(config.SplitDirs(cmp.Or(n.Get("log.dirs"), n.Get("log.dir"))), config.SplitDirs(n.Get("metadata.log.dir"))...)
 }
 
-// Append adds a paragraph: a comment, unless that is empty, and settings as key=value.
+// Append adds a paragraph of key=value settings, with an optional comment above them.
 func (n *Node) Append(comment string, settings ...string) {
 	n.setText(n.text + paragraph(comment, settings) + "\n")
 }
@@ -92,7 +100,8 @@ func paragraph(comment string, settings []string) (text string) {
 	return text
 }
 
-// line avoids \n, which a node would take for a part of a Windows path that has lost its backslash.
+// line formats one property. It escapes a newline as \u000a, because a node would mistake \n for an
+// unescaped backslash in a Windows path.
 func line(key, value string) string {
 	return strings.NewReplacer(`\\`, `\\`, `\n`, `\u000a`).Replace(properties.Line(key, value))
 }
@@ -110,7 +119,7 @@ func (n *Node) Set(key, value string) {
 	})
 }
 
-// change replaces each value by what a function returns for it.
+// change replaces the value of each property with to(key, value).
 func (n *Node) change(to func(key, value string) string) {
 	text, _ := properties.Edit(n.Text(), func(key, old string) (string, bool) {
 		value := to(key, old)
@@ -125,21 +134,23 @@ func (n *Node) Remove(keys ...string) {
 	n.setText(text)
 }
 
-// RemoveComment takes out the comments that end with a text, and reports whether there was one.
+// RemoveComment removes the comment lines that have the suffix end, and reports whether it found
+// any.
 func (n *Node) RemoveComment(end string) bool {
 	before := n.text
 	n.setText(regexp.MustCompile(`(?m)^#.*`+regexp.QuoteMeta(end)+`\n`).ReplaceAllString(n.text, ""))
 	return n.text != before
 }
 
-// The comments around the settings that follow from the options of one start.
+// These comments enclose the block of settings that gregor up derives from its command line.
 const (
 	startBegins = "gregor up writes the next lines anew at each start, and keeps the rest of this file."
 	startEnds   = "End of the lines of gregor up."
 )
 
-// SetForStart replaces the settings, as key=value, of the previous start. They come last, so they win over those of the operator,
-// which count again after a start without them. owned are all keys that a start can have: another one between the comments is kept.
+// SetForStart replaces the block of key=value settings that gregor up writes at each start. The
+// block comes last, so it overrides the operator's settings without deleting them. owned lists all
+// keys that gregor up may write; any other key in the old block is preserved.
 func (n *Node) SetForStart(owned, settings []string) {
 	before, rest, _ := strings.Cut(n.text, paragraph(startBegins, nil))
 	previous, after, _ := strings.Cut(rest, paragraph(startEnds, nil))

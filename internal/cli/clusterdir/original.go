@@ -13,16 +13,18 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// FollowsComment is in the files that get the data of their own folder when that is copied. Earlier releases did not write it. They
-// ran a copy on the data of its original, so the data in such a copy may have been out of use for years.
+// FollowsComment marks a file whose data paths are corrected when its directory is copied. Earlier
+// releases did not write the mark, and ran a copied file on the original's data. The data in an
+// unmarked copy may therefore be years out of date.
 const FollowsComment = "If this folder is copied or renamed, gregor corrects the paths in this file."
 
 func (n *Node) isOfEarlierRelease() bool {
 	return !strings.Contains(n.text, FollowsComment) && !strings.Contains(n.text, startBegins)
 }
 
-// RelocateUnasked is Relocate for a start. It returns an error, and leaves the node as it is, if only the operator can say which data
-// the node is to use.
+// RelocateUnasked is like Relocate, but for automatic use when a node starts. It returns an error
+// and leaves n unchanged if the node would switch to data that may be stale, or would share data
+// with the original cluster.
 func (c *Cluster) RelocateUnasked(n *Node) (former string, err error) {
 	next := *n
 	former = c.Relocate(&next)
@@ -43,25 +45,29 @@ func (c *Cluster) RelocateUnasked(n *Node) (former string, err error) {
 	return former, nil
 }
 
-// isUsedByOriginal reports whether a node's file that is still in the former folder names a directory.
+// isUsedByOriginal reports whether a node of the original cluster, whose files are in former, uses
+// the data directory dir.
 func (c *Cluster) isUsedByOriginal(former, dir string) bool {
 	original, err := Open(former, c.Kind)
-	if err != nil { // it belongs to another user
+	if err != nil { // The directory may belong to another user.
 		return false
 	}
 	return slices.ContainsFunc(original.Nodes, func(other *Node) bool {
-		original.Relocate(other) // it may have moved too, as when two folders swap their names
+		// The files in former may have moved too, for example if two directories swapped names.
+		original.Relocate(other)
 		return slices.ContainsFunc(other.Dirs(), func(taken string) bool { return tool.SameFile(taken, dir) })
 	})
 }
 
-// canReplace reports whether a node loses nothing if it uses dir instead of old: its data has left old, or dir has the same bytes.
+// canReplace reports whether a node can switch from the data directory old to dir without losing
+// data. That holds if old is gone, belongs to another cluster, or has the same content as dir.
 func canReplace(dir, old string) bool {
 	was, is := clusterID(old), clusterID(dir)
 	if !exists(old) || tool.SameFile(dir, old) || was != "" && is != "" && was != is {
 		return true
 	}
-	for _, withContent := range []bool{false, true} { // the sizes show most differences at once
+	// Compare the file sizes first, which finds most differences without reading the files.
+	for _, withContent := range []bool{false, true} {
 		a, errA := fingerprints(os.DirFS(dir), withContent)
 		b, errB := fingerprints(os.DirFS(old), withContent)
 		if errA != nil || errB != nil || !maps.Equal(a, b) {
@@ -71,7 +77,8 @@ func canReplace(dir, old string) bool {
 	return true
 }
 
-// fingerprints returns the size of each file, or a digest of its content.
+// fingerprints maps each file in dir to its size and, if withContent is set, a digest of its
+// content.
 func fingerprints(dir fs.FS, withContent bool) (map[string]string, error) {
 	all := map[string]string{}
 	return all, fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {

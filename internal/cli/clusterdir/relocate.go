@@ -17,8 +17,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// The paths in the files are absolute, so that a node starts from any working directory, also with Apache Kafka. They also tell where the
-// directory was when they were written. Each file tells that by itself, so a relocation that is interrupted can be repeated.
+// The paths in the node files are absolute, so that a node starts from any working directory, even
+// with Apache Kafka. The paths also reveal where the cluster directory was when the file was
+// written. Each file is examined on its own, so an interrupted relocation can simply be repeated.
 
 // The settings that name a node's certificates.
 const (
@@ -31,12 +32,14 @@ const authorityFile = "ca.pem"
 // dataKeys are the settings with the directories of a node.
 var dataKeys = []string{"log.dirs", "log.dir", "metadata.log.dir"}
 
-// move says that what was in one directory is now in another.
+// move records that the directory from was copied or renamed to the directory to.
 type move struct{ from, to string }
 
-// FormerDir returns the directory for which a node's file was written, or "" if it is still there.
+// FormerDir returns the directory for which a node's file was written, or "" if the file has not
+// moved.
 func (c *Cluster) FormerDir(n *Node) string {
-	// Each candidate is a path in the file, and where the directory was as seen from that path's parent.
+	// A candidate is a path from the file that may reveal the former directory. name is the path's
+	// expected base name, and toDir leads from the path's parent to the cluster directory.
 	type candidate struct{ path, name, toDir string }
 	candidates := []candidate{{n.Get(KeyStoreKey), n.Name + ".pem", "."}, {n.Get(TrustStoreKey), authorityFile, "."}}
 	for _, dir := range n.Dirs() {
@@ -52,7 +55,8 @@ func (c *Cluster) FormerDir(n *Node) string {
 		case filepath.Base(seen.path) != seen.name || !filepath.IsAbs(seen.path):
 		case tool.SameFile(former, c.Dir):
 			return ""
-		case exists(seen.path) && !exists(filepath.Join(former, n.Name+fileSuffix)): // the operator has put only that file elsewhere
+		case exists(seen.path) && !exists(filepath.Join(former, n.Name+fileSuffix)):
+			// The operator moved only this path, not the cluster.
 		default:
 			return former
 		}
@@ -60,7 +64,8 @@ func (c *Cluster) FormerDir(n *Node) string {
 	return ""
 }
 
-// Relocate corrects the paths in a node's file if the directory was copied or renamed. It returns where that was, or "".
+// Relocate corrects the paths in a node's file if the directory was copied or renamed. It returns
+// the former directory, or "" if the file has not moved.
 func (c *Cluster) Relocate(n *Node) (former string) {
 	former = c.FormerDir(n)
 	if former == "" {
@@ -77,8 +82,10 @@ func (c *Cluster) Relocate(n *Node) (former string) {
 	return former
 }
 
-// movesOfData returns the moves in the folder that had both the files and a directory with data, if the data has come along. What
-// has stayed behind, the node must find where it was. Data on this machine that does not exist yet comes along from the usual places.
+// movesOfData returns the path changes for a data directory that moved together with the node
+// files, as part of their common parent directory. Entries of that parent that stayed behind keep
+// their paths. It returns nil if the data did not move. A local data directory that does not exist
+// yet counts as moved if it is in a default location.
 func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	whole := files
 	for !isBelow(data, whole.from) {
@@ -93,7 +100,7 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	if !comesAlong || isOfAnotherCluster(data, files, whole) {
 		return nil
 	}
-	entries, _ := os.ReadDir(whole.from) // none after a rename
+	entries, _ := os.ReadDir(whole.from) // After a rename the old directory is gone.
 	for _, entry := range entries {
 		path := filepath.Join(whole.from, entry.Name())
 		if !exists(movePath(path, whole)) {
@@ -106,7 +113,8 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	return append(moves, whole)
 }
 
-// isOfAnotherCluster reports whether the place to which data would have come along is another cluster's, beside which the files were put.
+// isOfAnotherCluster reports whether the presumed new location of data belongs to another cluster.
+// That happens if the node files were moved next to the other cluster's data.
 func isOfAnotherCluster(data string, files, whole move) bool {
 	if whole == files {
 		return false
@@ -115,7 +123,8 @@ func isOfAnotherCluster(data string, files, whole move) bool {
 		return true
 	}
 	old, found := clusterID(data), clusterID(movePath(data, whole))
-	// After a rename a new cluster may have been made at the old place. The data there is then the foreign one.
+	// Different cluster ids prove nothing if a new cluster was created at the old location after a
+	// rename. In that case the old location holds the foreign data.
 	return old != "" && found != "" && old != found && !hasOtherAuthority(files.from, files.to)
 }
 
@@ -125,14 +134,14 @@ func hasOtherAuthority(dir, own string) bool {
 	return len(theirs) > 0 && len(ours) > 0 && !bytes.Equal(theirs, ours)
 }
 
-// clusterID returns "" for a directory that is not formatted.
+// clusterID returns the cluster id of a log directory, or "" if the directory is not formatted.
 func clusterID(dir string) string {
 	meta, _ := config.ReadProperties(filepath.Join(dir, logfile.MetaPropertiesFile))
 	return meta["cluster.id"]
 }
 
-// follow changes all paths in a file, also those in URLs, in JAAS entries and in references to config providers. The first move that
-// applies to a path counts.
+// follow applies moves to all paths in the file, including paths in URLs, JAAS entries and
+// references to config providers. The first matching move wins.
 func (n *Node) follow(moves ...move) {
 	var sources []string
 	for _, m := range moves {
@@ -164,7 +173,9 @@ func changeDirs(value string, to func(dir string) string) string {
 	return config.JoinDirs(dirs...)
 }
 
-// AllowOwnPaths tells the node that a ${...} in the name of its directory is no placeholder that somebody has forgotten.
+// AllowOwnPaths handles a cluster directory whose name contains ${...}. It adds the affected
+// settings to config.literal.keys, so that the node does not mistake their paths for unresolved
+// placeholders.
 func (n *Node) AllowOwnPaths() {
 	const literalKeys = "config.literal.keys"
 	dir := filepath.ToSlash(filepath.Dir(n.File))
@@ -188,13 +199,13 @@ func movePath(path string, moves ...move) string {
 	return path
 }
 
-// isBelow reports whether a path is a directory or lies in it, by their names.
+// isBelow reports whether path is dir or is inside dir. The comparison is lexical.
 func isBelow(path, dir string) bool {
 	rest, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rest)
 }
 
-// exists also holds for what this user may not look at.
+// exists is like vfs.Exists, but also returns true for a path that this user may not access.
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return !errors.Is(err, fs.ErrNotExist)

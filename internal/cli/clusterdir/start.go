@@ -12,10 +12,12 @@ import (
 	"gregor/internal/config"
 )
 
-// Follow is for commands that are about to use the data of a node. If the node's file is in a folder that was copied or renamed, it
-// corrects the paths in the file, and says so. overrides are the key=value pairs of the command line.
+// Follow corrects the paths in a node's file if its directory was copied or renamed, and reports
+// the change to say. Commands call it before they use a node's data. overrides are the key=value
+// pairs from the command line.
 //
-// The correction is saved, because a copy whose own data is removed later must not fall back to that of its original.
+// The correction is saved, so that a copy whose data is deleted later does not fall back to the
+// original's data.
 func Follow(file string, overrides []string, say io.Writer) error {
 	c, n := openMoved(file)
 	if n == nil || setsAny(overrides, "log.dirs") {
@@ -24,7 +26,7 @@ func Follow(file string, overrides []string, say io.Writer) error {
 	before := *n
 	former, err := c.RelocateUnasked(n)
 	if err == nil && slices.Equal(before.Dirs(), n.Dirs()) && (before.hasKeys() || setsAny(overrides, KeyStoreKey, TrustStoreKey)) {
-		return nil // it works as it is
+		return nil // The file works without a correction.
 	}
 	if err == nil && setsAny(overrides, "metadata.log.dir") {
 		err = fmt.Errorf("%s was written for %s, and --override names only a part of its data. To correct its paths, run: %s", file, former, c.RelocationCommand())
@@ -35,7 +37,8 @@ func Follow(file string, overrides []string, say io.Writer) error {
 	switch {
 	case err == nil:
 		fmt.Fprintln(say, n.RelocationText(former))
-	case before.isOfEarlierRelease() && (exists(former) || slices.ContainsFunc(before.Dirs(), exists)): // it may always have run like this
+	case before.isOfEarlierRelease() && (exists(former) || slices.ContainsFunc(before.Dirs(), exists)):
+		// The node may have been running with these paths all along.
 		fmt.Fprintln(say, "Warning: the node keeps using the data that its file names.", err)
 	default:
 		return err
@@ -54,7 +57,8 @@ func (c *Cluster) saveRelocated(n *Node, former string) error {
 	return nil
 }
 
-// openMoved returns nil unless gregor has written the file for a folder that is now elsewhere. The caller reports a file that is not valid.
+// openMoved opens a node file that gregor generated, if its whole directory has since been copied
+// or renamed. Otherwise it returns nil. It leaves the reporting of an invalid file to the caller.
 func openMoved(file string) (*Cluster, *Node) {
 	file, _ = filepath.Abs(file)
 	for _, kind := range []Kind{Secured, Plain} {
@@ -75,7 +79,8 @@ func openMoved(file string) (*Cluster, *Node) {
 	return nil, nil
 }
 
-// hasKeys reports whether the files with the node's certificates exist, as far as its settings name them by a path.
+// hasKeys reports whether the node's key store and trust store exist. It checks only absolute paths
+// that do not come from a config provider.
 func (n *Node) hasKeys() bool {
 	paths := []string{n.Get(KeyStoreKey), n.Get(TrustStoreKey)}
 	return !slices.ContainsFunc(paths, func(path string) bool {
@@ -106,7 +111,7 @@ func (c *Cluster) upCommand(data string, options ...string) string {
 	return tool.ProgramPath() + " " + words.Command(append([]string{"up", "--data", tool.FromHere(data)}, options...)...)
 }
 
-// RelocationText says what Relocate has done.
+// RelocationText returns the message that informs the user of a relocation.
 func (n *Node) RelocationText(former string) string {
 	return fmt.Sprintf("Corrected the paths in %s, which was in %s. The node keeps its data in %s.",
 		tool.FromHere(n.File), former, strings.Join(n.Dirs(), " and "))

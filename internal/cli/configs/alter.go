@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// configChange is what --add-config and --delete-config ask for, keys in order.
+// configChange is the parsed form of --add-config and --delete-config.
 type configChange struct {
 	add    []configValue
 	delete []string
@@ -55,14 +55,17 @@ func (f *options) change(io tool.IO) (configChange, error) {
 	return c, f.checkPasswords(c.add)
 }
 
-// checkPasswords refuses SCRAM passwords that are placeholders. Their other mistakes are reported when they are sent.
+// checkPasswords rejects SCRAM passwords that are unresolved placeholders. Other errors in a
+// credential are reported later, when the request is built.
 func (f *options) checkPasswords(values []configValue) error {
 	for _, v := range values {
 		u, err := parseScram("", scramMechanism(v.key), v.value)
 		if err != nil || u.Mechanism == 0 || config.CheckScramPassword(nil, v.key, u.Password) == nil {
 			continue
 		}
-		props, err := f.connection.Properties() // only now, because a pipe can be read only once
+		// Read --command-config only when necessary, because it may be a pipe, which can be read
+		// only once.
+		props, err := f.connection.Properties()
 		if err != nil {
 			return err
 		}
@@ -73,7 +76,7 @@ func (f *options) checkPasswords(values []configValue) error {
 	return nil
 }
 
-// lastOfEach leaves the last value of a key that is there several times, as Kafka does.
+// lastOfEach keeps only the last value of a repeated key, as Kafka does.
 func lastOfEach(io tool.IO, values []configValue) []configValue {
 	var kept []configValue
 	for _, v := range values {
@@ -86,7 +89,8 @@ func lastOfEach(io tool.IO, values []configValue) []configValue {
 	return kept
 }
 
-// parseConfigList reads k=v,k=[v,v]: a comma inside brackets does not separate, and one at the end has no meaning.
+// parseConfigList parses k=v,k=[v,v]. Commas inside brackets belong to the value, and a trailing
+// comma is ignored.
 func parseConfigList(text string) ([]configValue, error) {
 	text = strings.TrimRight(text, ", ")
 	var values []configValue
@@ -124,7 +128,7 @@ func (c *configsClient) alter(ctx context.Context, entities []configEntity, chan
 	if err != nil {
 		return err
 	}
-	first := entities[0] // Kafka names no other
+	first := entities[0] // Kafka's message names only the first entity.
 	if first.name == "" {
 		fmt.Fprintf(c.io.Out, "Completed updating default config for %s in the cluster.\n", first.kind)
 		return nil
@@ -224,7 +228,8 @@ func (c *configsClient) alterQuotas(ctx context.Context, entities []configEntity
 			}
 		}
 	}
-	// A request may name a user only once, so each mechanism has its own. The user keeps a credential in between.
+	// A request may name a user only once, so each mechanism needs its own request. Send the
+	// additions before the deletions, so that the user always has a credential.
 	for _, u := range upsert {
 		if err := c.alterScram(ctx, nil, []kadm.UpsertSCRAM{u}); err != nil {
 			return err
@@ -251,7 +256,8 @@ func (c *configsClient) alterScram(ctx context.Context, remove []kadm.DeleteSCRA
 	return nil
 }
 
-// checkSeveralScram refuses several changes of a user's credentials if one of them would fail after another has been made.
+// checkSeveralScram validates multiple credential changes in advance. They need separate requests,
+// so a later failure would leave them partly applied.
 func (c *configsClient) checkSeveralScram(ctx context.Context, remove []kadm.DeleteSCRAM, upsert []kadm.UpsertSCRAM) error {
 	if len(remove)+len(upsert) < 2 {
 		return nil
@@ -270,7 +276,9 @@ func (c *configsClient) checkSeveralScram(ctx context.Context, remove []kadm.Del
 	user := remove[0].User
 	described, err := c.DescribeUserSCRAMs(ctx, user)
 	if err != nil {
-		return nil // the first change gets the same error, unless this client only lacks the permission to describe
+		// Skip the check. Either the client only lacks the Describe permission, or the first change
+		// fails with the same error.
+		return nil
 	}
 	for _, d := range remove {
 		if !slices.ContainsFunc(described[user].CredInfos, func(i kadm.CredInfo) bool { return i.Mechanism == d.Mechanism }) {
@@ -306,7 +314,8 @@ func (c *configsClient) checkQuotas(ctx context.Context, entities []configEntity
 	return nil
 }
 
-// unsupported is the error for something that an old broker does not have.
+// unsupported replaces err with a clearer message if the broker is too old for the feature named by
+// what.
 func unsupported(err error, what string) error {
 	if tool.TooOld(err) {
 		return fmt.Errorf("this broker does not support %s", what)
@@ -324,11 +333,11 @@ func scramMechanism(key string) kadm.ScramMechanism {
 	return 0
 }
 
-// parseScram reads iterations=8192,password=secret. All that follows password= is the password, commas too, but for
-// iterations at the very end.
+// parseScram parses iterations=8192,password=secret. Everything after "password=" is the password,
+// commas included, except for a trailing ",iterations=N".
 func parseScram(user string, mechanism kadm.ScramMechanism, text string) (kadm.UpsertSCRAM, error) {
 	u := kadm.UpsertSCRAM{User: user, Mechanism: mechanism, Iterations: 4096}
-	rest, iterations := strings.TrimSpace(text), "-1" // the default
+	rest, iterations := strings.TrimSpace(text), "-1" // -1 selects the default count.
 	const last = ",iterations="
 	if after, first := strings.CutPrefix(rest, last[1:]); first {
 		iterations, rest, _ = strings.Cut(after, ",")

@@ -16,7 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// metricsTool is kafka-client-metrics. A subscription (KIP-714) is an entity with three settings, and exists while one is set.
+// metricsTool implements kafka-client-metrics. A subscription (KIP-714) is a config entity with
+// three settings, and exists as long as any of them is set.
 type metricsTool struct {
 	*tool.Flags
 	connection                    *client.Connection
@@ -140,7 +141,8 @@ func (f *metricsTool) runDescribe(ctx context.Context, c *configsClient) error {
 	return nil
 }
 
-// runChange is --alter, and --delete, which removes every setting.
+// runChange implements both --alter and --delete. Deleting a subscription removes all of its
+// settings.
 func (f *metricsTool) runChange(ctx context.Context, c *configsClient) error {
 	name := f.name.Value()
 	if f.generateName.Seen() {

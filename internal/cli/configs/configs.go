@@ -60,7 +60,7 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	} else {
 		err = f.runDescribe(ctx, c, entities)
 	}
-	if err != nil && strings.Contains(err.Error(), "unknown broker") { // the client library has no value for this error
+	if err != nil && strings.Contains(err.Error(), "unknown broker") { // franz-go does not export this error.
 		return fmt.Errorf("Error while executing config command: broker %s is not running, or not in this cluster; kafka-cluster list-endpoints shows the brokers that are", entities[0].name) //nolint:staticcheck // Kafka's words
 	}
 	if err != nil && tool.IsBrokerAnswer(err) {
@@ -69,7 +69,7 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	return err
 }
 
-// messageOf is the broker's own text, if the error carries one.
+// messageOf returns the broker's own text, if the error carries one.
 func messageOf(err error) *string {
 	var answered *tool.BrokerError
 	if errors.As(err, &answered) {
@@ -86,8 +86,8 @@ type configsClient struct {
 	io      tool.IO
 }
 
-// ask sends a request about settings to the right node: those of a broker to that broker, unless the tool is connected to
-// the controllers.
+// ask routes a config request. A request for a broker's settings goes to that broker, unless the
+// tool uses --bootstrap-controller.
 func (c *configsClient) ask(ctx context.Context, req kmsg.Request) ([]kmsg.Response, error) {
 	if c.cluster.Direct {
 		resp, err := c.cluster.Request(ctx, req)

@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describedEntity is one entity's settings, and its form with --output json.
+// describedEntity is one entity's settings. It is also the format of --output json.
 type describedEntity struct {
 	Type    string            `json:"entityType"`
-	Name    string            `json:"entityName"` // "" is the default
+	Name    string            `json:"entityName"` // empty for the default entity
 	Configs []describedConfig `json:"configs"`
 }
 
@@ -50,7 +50,8 @@ func (f *options) runDescribe(ctx context.Context, c *configsClient, entities []
 		if names, err = c.entityNames(ctx, e.kind); err != nil {
 			return err
 		}
-	} else if e.name != "" && (e.kind == topicEntities || !f.all.Seen()) { // a group that does not exist yet has defaults, too
+	} else if e.name != "" && (e.kind == topicEntities || !f.all.Seen()) {
+		// --all shows defaults even for a nonexistent group.
 		known, err := c.exists(ctx, e)
 		if err != nil {
 			return err
@@ -83,7 +84,7 @@ func (f *options) runDescribe(ctx context.Context, c *configsClient, entities []
 	return nil
 }
 
-// entityNames are all entities of a kind; among brokers "" stands for their common default.
+// entityNames lists all entities of a kind. For brokers it includes "", the cluster-wide default.
 func (c *configsClient) entityNames(ctx context.Context, kind string) ([]string, error) {
 	var names []string
 	switch kind {
@@ -128,7 +129,7 @@ func (c *configsClient) entityNames(ctx context.Context, kind string) ([]string,
 
 func (c *configsClient) exists(ctx context.Context, e configEntity) (bool, error) {
 	if c.cluster.Direct {
-		return true, nil // a controller says so itself when it is asked for the settings
+		return true, nil // The controller's DescribeConfigs response reports a missing entity.
 	}
 	if e.kind == topicEntities {
 		topics, err := c.ListTopicsWithInternal(ctx, e.name)
@@ -165,7 +166,7 @@ func (c *configsClient) describeEntity(ctx context.Context, kind, name string, a
 	return d, nil
 }
 
-// dynamicHere tells whether a setting is set on this entity itself, not inherited.
+// dynamicHere reports whether a setting is set on this entity itself, not inherited.
 func dynamicHere(kind, name string, source kmsg.ConfigSource) bool {
 	switch kind {
 	case topicEntities:

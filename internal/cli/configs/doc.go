@@ -1,10 +1,6 @@
-// Package configs is kafka-configs, for the settings of topics, brokers, groups, clients and users, and kafka-client-metrics.
+// Package configs implements kafka-configs and kafka-client-metrics.
 //
-//	options.go        the options of kafka-configs, and which of them go together
-//	entities.go       what has settings, and how the options name it
-//	alter.go          --alter
-//	describe.go       --describe
-//	quotas.go         quotas and SCRAM credentials
-//	zookeeper.go      --zookeeper
-//	clientmetrics.go  kafka-client-metrics
+// An entity is anything that has settings, such as a topic, broker, group, user or client id. The
+// settings of users, clients and IP addresses are quotas and SCRAM credentials, which have their
+// own APIs. With --zookeeper, kafka-configs edits znodes directly, as in Kafka 3.9.
 package configs

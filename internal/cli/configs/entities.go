@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// configEntity is what settings belong to: a kind, and a name, the default ("" and hasName), or all of the kind.
+// configEntity selects the owner of settings. An empty name means the default entity if hasName is
+// set, and otherwise all entities of the kind.
 type configEntity struct {
 	kind    string
 	name    string
@@ -28,7 +29,8 @@ const (
 
 var entityKinds = []string{topicEntities, clientEntities, userEntities, brokerEntities, ipEntities, metricEntities, groupEntities, loggerEntities}
 
-// entities are what the command line names. Kafka pairs the n-th type with the n-th name.
+// entities returns the entities on the command line. As in Kafka, the n-th type is paired with the
+// n-th name.
 func (f *options) entities() ([]configEntity, error) {
 	var found []configEntity
 	for _, s := range f.short {

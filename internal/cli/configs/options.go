@@ -70,7 +70,8 @@ func buildConfigs(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// names are what --entity-name and --entity-default say, in their order; "" is the default.
+// names returns the values of --entity-name in command line order, with "" for each
+// --entity-default.
 func (f *options) names() []string {
 	var names []string
 	given := f.entityName.Values()
@@ -85,7 +86,7 @@ func (f *options) names() []string {
 	return names
 }
 
-// check repeats Kafka's rules of which options go together.
+// check rejects the same combinations of options as Kafka's tool.
 func (f *options) check(entities []configEntity) error {
 	switch {
 	case len(entities) == 0:

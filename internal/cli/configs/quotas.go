@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// describedQuota is the quotas or SCRAM credentials of one user, client or address, and its form with --output json.
+// describedQuota is the quotas or SCRAM credentials of one user, client or address. It is also the format of --output json.
 type describedQuota struct {
-	Entity map[string]*string `json:"entity"` // null: the default
+	Entity map[string]*string `json:"entity"` // A null name means the default entity.
 	Quotas map[string]float64 `json:"quotas,omitempty"`
 	Scram  map[string]int32   `json:"scramIterations,omitempty"`
 
@@ -51,7 +51,8 @@ func (c *configsClient) describeQuotas(ctx context.Context, entities []configEnt
 	return nil
 }
 
-// quotas are those of exactly these entities: of all of a kind where no name is given.
+// quotas returns the quotas that match entities exactly. An entity without a name matches all
+// entities of its kind.
 func (c *configsClient) quotas(ctx context.Context, entities []configEntity) ([]kadm.DescribedClientQuota, error) {
 	var components []kadm.DescribeClientQuotaComponent
 	for _, e := range entities {

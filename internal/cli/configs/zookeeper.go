@@ -22,10 +22,10 @@ import (
 	"gregor/internal/node/controlplane"
 )
 
-// zooKeeperTimeout is that of Kafka's tool, for the connection and for the session.
+// zooKeeperTimeout is the connection and session timeout, as in Kafka's tool.
 const zooKeeperTimeout = 30 * time.Second
 
-// runOnZooKeeper is kafka-configs --zookeeper. As in Kafka 3.9 it is for SCRAM credentials, and for the settings of brokers that do
+// runOnZooKeeper implements --zookeeper. As in Kafka 3.9 it supports only SCRAM credentials, and the settings of brokers that do
 // not run.
 func (f *options) runOnZooKeeper(ctx context.Context, io tool.IO, entities []configEntity) error {
 	if err := f.checkForZooKeeper(entities); err != nil {
@@ -90,7 +90,8 @@ func (f *options) checkForZooKeeper(entities []configEntity) error {
 	return f.check(entities)
 }
 
-// znodeEntity is a user or a broker, with the name of its znode; "" stands for all.
+// znodeEntity identifies a user or a broker by its znode name. An empty name means all entities of
+// the kind.
 type znodeEntity struct{ kind, name string }
 
 func znodeName(e configEntity) string {
@@ -102,7 +103,7 @@ func znodeName(e configEntity) string {
 	case e.kind == userEntities:
 		return zkdata.EntityName(e.name)
 	}
-	id, _ := strconv.Atoi(e.name) // options.check has parsed it
+	id, _ := strconv.Atoi(e.name) // options.check has validated the number.
 	return strconv.Itoa(id)
 }
 
@@ -156,7 +157,8 @@ func storedValues(e configEntity, change configChange) (map[string]string, error
 	return set, nil
 }
 
-// checkBrokerKeys refuses passwords. Kafka's tool stores them only encrypted, which brokers here cannot read.
+// checkBrokerKeys rejects password settings. Kafka's tool would store them encrypted, and gregor's
+// brokers cannot decrypt them.
 func checkBrokerKeys(e configEntity, set map[string]string) error {
 	if strings.HasPrefix(e.name, "-") {
 		return fmt.Errorf("%s is no broker id", e.name)
@@ -230,7 +232,7 @@ func describeOnZooKeeper(ctx context.Context, t *zk.Tool, asked znodeEntity, io 
 			return err
 		}
 		if len(values) == 0 && asked.name == "" && e.kind == userEntities {
-			continue // it only has quotas for some clients
+			continue // This user's znode is only the parent of per-client quotas.
 		}
 		keys := slices.Sorted(maps.Keys(values))
 		javahash.Sort(keys, func(key string) string { return key })

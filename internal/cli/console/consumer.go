@@ -18,16 +18,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// consoleConsumer prints records until it is interrupted, has printed enough, or has waited long enough.
+// consoleConsumer prints records until it is interrupted, or reaches --max-messages or
+// --timeout-ms.
 type consoleConsumer struct {
-	client     *kgo.Client
-	started    chan struct{} // closed when client is set: its own goroutines may call back before client.New returns
+	client *kgo.Client
+	// started is closed once client is set. The client's goroutines may invoke callbacks before
+	// client.New returns.
+	started    chan struct{}
 	io         tool.IO
 	formatter  formatter
-	print      func(kgo.Fetches, *bufio.Writer) error // handles what a poll brought
+	print      func(kgo.Fetches, *bufio.Writer) error // handles the result of one poll
 	topic      string                                 // "" with --include
-	partition  int                                    // with --partition, else -1
-	max        int                                    // -1: no limit
+	partition  int                                    // the value of --partition, or -1
+	max        int                                    // the value of --max-messages, or -1 for no limit
 	timeout    time.Duration
 	hasTimeout bool
 	skipErrors bool
@@ -74,7 +77,8 @@ var (
 	errIdle       = errors.New("no record within --timeout-ms")
 )
 
-// consume returns nil when enough is printed, errIdle, errStdoutGone, the context's error, or what went wrong.
+// consume polls and prints records. It returns nil after --max-messages records, errIdle after
+// --timeout-ms, and errStdoutGone if the output is closed.
 func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error {
 	if c.max == 0 {
 		return nil
@@ -123,7 +127,8 @@ func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error 
 	}
 }
 
-// waitUntil makes a call that waits for the brokers. It ends the client if the call ignores the end of --timeout-ms.
+// waitUntil runs a blocking client call with the deadline idle. It aborts the client if the call
+// ignores the deadline.
 func (c *consoleConsumer) waitUntil(ctx context.Context, idle time.Time, call func(context.Context)) {
 	ctx, cancel := context.WithDeadline(ctx, idle)
 	defer cancel()
@@ -132,7 +137,7 @@ func (c *consoleConsumer) waitUntil(ctx context.Context, idle time.Time, call fu
 	call(ctx)
 }
 
-// idleFrom is when --timeout-ms has passed; far away without it.
+// idleFrom returns now plus --timeout-ms, or a time far in the future if that option is not set.
 func (c *consoleConsumer) idleFrom(now time.Time) time.Time {
 	if !c.hasTimeout {
 		return now.Add(24 * 365 * time.Hour)
@@ -140,8 +145,9 @@ func (c *consoleConsumer) idleFrom(now time.Time) time.Time {
 	return now.Add(c.timeout)
 }
 
-// printAll prints what a poll brought and makes sure that it is seen at once. The positions move only after the write,
-// so that the group gets the records again if the pipe is closed or the disk is full.
+// printAll prints and flushes the records of one poll. It advances the offsets to commit only after
+// the flush, so that the group receives the records again if the pipe is closed or the disk is
+// full.
 func (c *consoleConsumer) printAll(fetches kgo.Fetches, out *bufio.Writer) error {
 	if err := c.checkErrors(fetches); err != nil {
 		return err
@@ -156,7 +162,8 @@ func (c *consoleConsumer) printAll(fetches kgo.Fetches, out *bufio.Writer) error
 	return failed
 }
 
-// formatAll returns the records that it has formatted or skipped, and the error of the next one.
+// formatAll formats records until one fails. It returns the records that were formatted or skipped,
+// and the error.
 func (c *consoleConsumer) formatAll(out *bufio.Writer, records []*kgo.Record) ([]*kgo.Record, error) {
 	for i, r := range records {
 		if err := c.format(out, r); err != nil {
@@ -173,7 +180,8 @@ func (c *consoleConsumer) skips(err error) bool {
 	return c.skipErrors && !errors.Is(err, errNotSkipped)
 }
 
-// checkErrors returns the first error of a poll that a retry cannot cure, and warns of the others.
+// checkErrors returns the first non-retriable error of a poll, and prints warnings for retriable
+// errors.
 func (c *consoleConsumer) checkErrors(fetches kgo.Fetches) error {
 	var failed error
 	fetches.EachError(func(topic string, partition int32, err error) {
@@ -207,7 +215,8 @@ func (c *consoleConsumer) flush(out *bufio.Writer) error {
 	return nil
 }
 
-// awaitTopic waits until the topic is there. As a Java consumer does, it lets the brokers create it.
+// awaitTopic waits until the topic exists. Like the Java consumer, it lets the brokers create the
+// topic automatically.
 func (c *consoleConsumer) awaitTopic(ctx context.Context) error {
 	if c.topic == "" {
 		return client.CheckAccess(ctx, c.client, c.io.Err)
@@ -307,7 +316,8 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 
 func (c *consoleConsumer) connect(bootstrap string, props map[string]string, opts []kgo.Opt) (err error) {
 	props = maps.Clone(props)
-	props["default.api.timeout.ms"] = "0" // a consumer waits for its brokers without end; --timeout-ms ends it
+	// A consumer waits for its brokers indefinitely, unless --timeout-ms is set.
+	props["default.api.timeout.ms"] = "0"
 	if c.client, err = client.New(c.io, bootstrap, props, opts...); err != nil {
 		return err
 	}
@@ -315,8 +325,8 @@ func (c *consoleConsumer) connect(bootstrap string, props map[string]string, opt
 	return nil
 }
 
-// joinGroup adds what makes the client a member of a group whose offsets are committed as a Java consumer does it:
-// every auto.commit.interval.ms, before partitions are given away, and at the end.
+// joinGroup appends the client options for group membership. Like the Java consumer, the client
+// commits every auto.commit.interval.ms, before partitions are revoked, and when it closes.
 func (c *consoleConsumer) joinGroup(opts []kgo.Opt, props map[string]string) ([]kgo.Opt, error) {
 	more, err := client.GroupOptions(props)
 	if err != nil {

@@ -63,8 +63,8 @@ func (f *consumerFlags) check() error {
 	return tool.Require(f.connection.Bootstrap)
 }
 
-// properties are the consumer's settings: file, then --command-property, then the options of the tool, as Kafka
-// merges them.
+// properties returns the consumer's settings. As in Kafka, --command-property overrides the file,
+// and the tool's own options override both.
 func (f *consumerFlags) properties() (map[string]string, error) {
 	props, group, err := f.settings()
 	if err != nil {
@@ -91,7 +91,7 @@ func (f *consumerFlags) properties() (map[string]string, error) {
 		props["group.id"] = group
 		return props, nil
 	}
-	// A group that nobody asked for keeps no offsets.
+	// Without a group id, generate a random group, which by default commits no offsets.
 	props["group.id"] = "console-consumer-" + strconv.Itoa(rand.IntN(100_000))
 	if _, set := props["enable.auto.commit"]; !set {
 		props["enable.auto.commit"] = "false"
@@ -99,7 +99,7 @@ func (f *consumerFlags) properties() (map[string]string, error) {
 	return props, nil
 }
 
-// startOffset is where --partition begins.
+// startOffset returns the offset at which to start reading with --partition.
 func (f *consumerFlags) startOffset() (kgo.Offset, error) {
 	text := "latest"
 	if f.offset.Seen() {

@@ -13,20 +13,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// positions are the offsets that a group's member is to commit: the one after the last record it has printed, and, as
-// a Java consumer commits it too, the one where it began. They are used by the consumer's own goroutine and by the
-// group's callbacks, which run while no batch is being printed.
+// positions tracks the offset to commit for each assigned partition. That is the offset after the
+// last printed record or, as in the Java consumer, the starting offset if nothing has been printed.
+// Both the consumer's goroutine and the rebalance callbacks use it; the callbacks never run while a
+// batch is being printed.
 type positions struct {
 	mu sync.Mutex
 	at map[string]map[int32]position
-	// lost are the positions of partitions that were taken away before they could be committed, as when the
-	// coordinator is restarted. If they come back, what has been printed is not printed again.
+	// lost holds the positions of partitions that were lost before they could be committed, for
+	// example when the coordinator restarted. If such a partition is assigned again, its records
+	// are not printed twice.
 	lost map[string]map[int32]position
 }
 
 type position struct {
 	next      kgo.EpochOffset
-	committed int64 // -1: nothing
+	committed int64 // the last committed offset, or -1
 }
 
 func newPositions() *positions {
@@ -42,7 +44,7 @@ func (p *positions) begin(topic string, partition int32, next kgo.EpochOffset, c
 	p.at[topic][partition] = position{next, committed}
 }
 
-// printed moves a partition past a record.
+// printed advances the position of r's partition past r.
 func (p *positions) printed(r *kgo.Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -53,7 +55,7 @@ func (p *positions) printed(r *kgo.Record) {
 	}
 }
 
-// uncommitted are the positions that have moved since they were committed.
+// uncommitted returns the positions that have moved since they were committed.
 func (p *positions) uncommitted() map[string]map[int32]kgo.EpochOffset {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -85,7 +87,7 @@ func (p *positions) committed(offsets map[string]map[int32]kgo.EpochOffset) {
 	}
 }
 
-// revoke forgets partitions that were committed and given away.
+// revoke drops the positions of revoked partitions. The caller has already committed them.
 func (p *positions) revoke(partitions map[string][]int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -104,7 +106,7 @@ func (p *positions) forget() {
 	clear(p.lost)
 }
 
-// lose keeps the positions of partitions that are gone without a commit.
+// lose moves the positions of lost partitions, which could not be committed, to p.lost.
 func (p *positions) lose(partitions map[string][]int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,7 +125,8 @@ func (p *positions) lose(partitions map[string][]int32) {
 	}
 }
 
-// found takes back the position of a lost partition if nobody has committed a later one meanwhile.
+// found returns the saved position of a lost partition that was assigned again, unless the group
+// has committed a later offset meanwhile.
 func (p *positions) found(topic string, partition int32, committed int64) (kgo.EpochOffset, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -132,7 +135,8 @@ func (p *positions) found(topic string, partition int32, committed int64) (kgo.E
 	return at.next, ok && at.next.Offset > committed
 }
 
-// commit commits what has moved. The metadata of a commit is empty, as a Java consumer leaves it.
+// commit commits the positions that have changed. Like the Java consumer, it sends empty commit
+// metadata.
 func (p *positions) commit(ctx context.Context, client *kgo.Client) error {
 	moved := p.uncommitted()
 	if len(moved) == 0 {
@@ -171,8 +175,9 @@ func firstRefusal(resp *kmsg.OffsetCommitResponse) error {
 	return nil
 }
 
-// adjust is called with the offsets that the group has committed for new partitions. Where there is none, it looks
-// up the offset to begin with, so that this offset is known and can be committed.
+// adjust receives the committed offsets of newly assigned partitions, and returns the offsets to
+// start from. For a partition without a committed offset it resolves auto.offset.reset itself, so
+// that the starting offset can be committed.
 func (p *positions) adjust(ctx context.Context, client *kgo.Client, reset client.Reset, committedOnly bool, offsets map[string]map[int32]kgo.Offset) map[string]map[int32]kgo.Offset {
 	var topics []string
 	for topic, partitions := range offsets {
@@ -211,7 +216,7 @@ func (p *positions) adjust(ctx context.Context, client *kgo.Client, reset client
 		for partition, o := range partitions {
 			begin, ok := listed.Lookup(topic, partition)
 			if o.EpochOffset().Offset >= 0 || !ok || begin.Err != nil || begin.Offset < 0 {
-				continue // what could not be looked up the client resolves by itself, later
+				continue // If the lookup failed, franz-go resolves the offset later.
 			}
 			p.begin(topic, partition, kgo.EpochOffset{Epoch: begin.LeaderEpoch, Offset: begin.Offset}, -1)
 			partitions[partition] = kgo.NewOffset().At(begin.Offset)

@@ -1,27 +1,11 @@
-// Package console is kafka-console-producer, kafka-console-consumer and kafka-console-share-consumer.
+// Package console implements kafka-console-producer, kafka-console-consumer and
+// kafka-console-share-consumer, and Confluent's variants for Avro, Protobuf and JSON Schema (see
+// [Format]).
 //
-// All three first wait for their topic, in topic.go. With a schema registry they also have the names of Confluent's tools, in
-// registry.go; registry_settings.go says which settings count for the registry.
+// The producer turns input lines into records with a recordReader, and the consumers print records
+// with a formatter. Users select both by Java class name, which the package maps to built-in
+// implementations.
 //
-// The producer:
-//
-//	producer_options.go  the options
-//	producer.go          sending
-//	producer_lines.go    a line of input as a record
-//	producer_mark.go     a byte-order mark in front of the first line
-//	producer_registry.go keys and values of JSON, encoded with a schema
-//	producer_schema.go   which schema that is
-//
-// The consumer:
-//
-//	consumer_options.go    the options
-//	consumer.go            reading, until there is enough
-//	consumer_positions.go  the offsets that a group commits: those of records that were printed
-//	formatter*.go          how a record is printed
-//
-// The share consumer reads and prints with the consumer's code:
-//
-//	reader_options.go  the options of both
-//	share_options.go   its own options
-//	share.go           which records it accepts, releases and rejects
+// The consumers commit or acknowledge a record only after its output has been flushed. A closed
+// pipe or a full disk therefore never makes the group skip a record.
 package console

@@ -20,7 +20,7 @@ type formatter interface {
 const formatterNames = "DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, " +
 	"GroupMetadataMessageFormatter, TransactionLogMessageFormatter, ShareGroupMessageFormatter or group.share.ShareGroupStateMessageFormatter"
 
-// newFormatter finds Kafka's formatter of this class name and gives it its properties.
+// newFormatter returns the built-in equivalent of a Kafka formatter class, configured with props.
 func newFormatter(class string, props map[string]string, log io.Writer) (formatter, error) {
 	name := class
 	for _, p := range []string{"org.apache.kafka.tools.consumer.", "kafka.tools.", "kafka.coordinator.group.GroupMetadataManager$", "kafka.coordinator.transaction.TransactionLog$"} {
@@ -147,7 +147,7 @@ func (f *defaultFormatter) Write(w io.Writer, r *kgo.Record) error {
 	}
 	if f.epoch {
 		next()
-		line = append(line, "Epoch:NOT_PRESENT"...) // Kafka's tool does not pass it on
+		line = append(line, "Epoch:NOT_PRESENT"...) // Kafka's tool never shows the leader epoch here either.
 	}
 	if f.headers {
 		next()

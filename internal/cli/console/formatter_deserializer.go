@@ -10,10 +10,11 @@ import (
 	"gregor/internal/base/javafloat"
 )
 
-// deserializer turns bytes into what is printed. It is never called for null.
+// deserializer converts a key, value or header to printable text. It is never called for null.
 type deserializer func([]byte) ([]byte, error)
 
-// findDeserializer knows the classes of org.apache.kafka.common.serialization by name.
+// findDeserializer returns the built-in equivalent of a class in
+// org.apache.kafka.common.serialization.
 func findDeserializer(class string) (deserializer, error) {
 	name := strings.TrimPrefix(strings.TrimSpace(class), "org.apache.kafka.common.serialization.")
 	switch name {
@@ -34,7 +35,7 @@ func findDeserializer(class string) (deserializer, error) {
 	case "BooleanDeserializer":
 		return sized(name, 1, func(b []byte) string { return strconv.FormatBool(b[0] == 1) }), nil
 	case "UUIDDeserializer":
-		return func(b []byte) ([]byte, error) { return b, nil }, nil // its bytes are the text
+		return func(b []byte) ([]byte, error) { return b, nil }, nil // Kafka serializes a UUID as text.
 	case "VoidDeserializer":
 		return func(b []byte) ([]byte, error) {
 			return nil, fmt.Errorf("Data should be null for a VoidDeserializer.") //nolint:staticcheck // Kafka's words

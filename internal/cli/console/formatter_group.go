@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The formatters of this file print the records of __consumer_offsets as one JSON object each, without a line end
-// between them, as Kafka's do. A record of another type is passed over.
+// The formatters in this file print each record of __consumer_offsets as a JSON object. Like
+// Kafka's formatters, they print no newline between records, and skip records of other types.
 
 // offsetsFormatter prints committed offsets (record types 0 and 1).
 type offsetsFormatter struct{}
@@ -22,7 +22,8 @@ type offsetsFormatter struct{}
 // groupFormatter prints the states of classic groups (record type 2).
 type groupFormatter struct{}
 
-// coordinatorRecord is the JSON form: the key carries the record's type, the value its version.
+// coordinatorRecord is the JSON form of a coordinator's record. The key includes the record type,
+// and the value includes the version.
 type coordinatorRecord struct {
 	Key   keyJSON    `json:"key"`
 	Value *valueJSON `json:"value"` // null: a tombstone
@@ -45,7 +46,7 @@ func recordType(r *kgo.Record) int16 {
 	return int16(binary.BigEndian.Uint16(r.Key))
 }
 
-// writeCoordinator prints a record, its value read by decode.
+// writeCoordinator prints a coordinator's record as JSON. It calls decode to decode the value.
 func writeCoordinator(w io.Writer, r *kgo.Record, key any, decode func(version int16) (any, error)) error {
 	out := coordinatorRecord{Key: keyJSON{recordType(r), key}}
 	if len(r.Value) >= 2 {
@@ -84,7 +85,7 @@ func (offsetsFormatter) Write(w io.Writer, r *kgo.Record) error {
 	})
 }
 
-// offsetValue is OffsetCommitValue with the fields of its version.
+// offsetValue decodes an OffsetCommitValue, and returns the fields that exist in its version.
 func offsetValue(value []byte) (any, error) {
 	var v kmsg.OffsetCommitValue
 	if err := v.ReadFrom(value); err != nil {
@@ -130,7 +131,7 @@ func (groupFormatter) Write(w io.Writer, r *kgo.Record) error {
 	})
 }
 
-// groupValue is GroupMetadataValue with the fields of its version.
+// groupValue decodes a GroupMetadataValue, and returns the fields that exist in its version.
 func groupValue(value []byte) (any, error) {
 	var v kmsg.GroupMetadataValue
 	if err := v.ReadFrom(value); err != nil {
@@ -159,7 +160,8 @@ func groupValue(value []byte) (any, error) {
 	}, nil
 }
 
-// orderedJSON is an object whose fields keep their order; one that its version does not have is left out.
+// orderedJSON is a JSON object that keeps the order of its fields. It omits the fields whose has is
+// false.
 type orderedJSON []struct {
 	name  string
 	value any

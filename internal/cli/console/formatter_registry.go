@@ -15,10 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// errNotSkipped marks a failure that is not the record's. To skip for it would commit or reject every record without printing one.
+// errNotSkipped marks a failure that the record did not cause, such as an unreachable registry. The
+// consumer must not skip the record, or it would commit or reject all records without printing any.
 var errNotSkipped = errors.New("the record stays unread")
 
-// newRegistryFormatter is newFormatter with Confluent's formatters and deserializers, and with schema.registry.url.
+// newRegistryFormatter is like newFormatter, but also supports Confluent's formatters and
+// deserializers, which use a schema registry.
 func newRegistryFormatter(ctx context.Context, class string, props map[string]string, kafka kafkaClient, log io.Writer) (formatter, error) {
 	isConfluents := typeOfClass(formatterClass, class) != ""
 	if isConfluents {
@@ -56,11 +58,12 @@ func (f *defaultFormatter) decodeWith(key, value *schemaColumn) {
 	f.valueSchemas = value
 }
 
-// schemaColumn prints keys or values as JSON.
+// schemaColumn decodes the keys or the values of records with their schemas, and prints them as
+// JSON.
 type schemaColumn struct {
 	side        string // key or value
 	decode      func(serde.Part) (serde.Decoded, error)
-	needsSchema bool // otherwise data without a known schema is printed as it is
+	needsSchema bool // If false, data without a known schema is printed unchanged.
 	printID     bool
 	idSeparator string
 }

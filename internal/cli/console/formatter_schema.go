@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// schemaFormatter prints records of an internal topic as one JSON object each, in Kafka's form. It is the names of the
-// records that it prints, as package recordjson has them without Key or Value; it passes over all others.
+// schemaFormatter prints records of an internal topic as JSON objects, in Kafka's format. It lists
+// the record types to print, by their names in package recordjson without the suffix Key or Value.
+// Other records are skipped.
 type schemaFormatter []string
 
 func (f schemaFormatter) Write(w io.Writer, r *kgo.Record) error {

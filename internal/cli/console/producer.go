@@ -46,7 +46,7 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	// A producer waits for its brokers as long as max.block.ms says.
+	// Limit the wait for the first broker connection to max.block.ms.
 	props["default.api.timeout.ms"] = strconv.FormatInt(maxBlock.Milliseconds(), 10)
 	cl, err := client.New(io, f.connection.Bootstrap.Value(), props, opts...)
 	if err != nil {
@@ -114,8 +114,8 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 		record *kgo.Record
 		err    error
 	}
-	// A read from a terminal cannot be cancelled, so it has a goroutine of its own, which ends with the input, or with the
-	// process after Ctrl-C.
+	// Read in a separate goroutine, because a read from a terminal cannot be cancelled. After
+	// Ctrl-C that goroutine may stay blocked until the process exits.
 	lines := make(chan line)
 	gone := make(chan struct{})
 	defer close(gone)
@@ -164,15 +164,17 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 	return p.finish(ctx, nil)
 }
 
-// finish waits until what was sent is acknowledged. readErr is why the input has ended early.
+// finish waits until all sent records are acknowledged. readErr is the error that ended the input
+// early, if any.
 func (p *consoleProducer) finish(ctx context.Context, readErr error) error {
 	if ctx.Err() != nil {
-		readErr = nil // it only repeats that
+		readErr = nil // The read failed only because of the interruption.
 	}
 	return tool.OrInterrupted(ctx, errors.Join(readErr, p.sender.Flush()))
 }
 
-// waitForTopic waits max.block.ms for the topic: brokers make it on demand if they are set to.
+// waitForTopic waits up to max.block.ms for the topic to exist. The brokers create it if
+// auto.create.topics.enable is set.
 func (p *consoleProducer) waitForTopic(ctx context.Context, topic string) error {
 	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
 	defer cancel()
@@ -195,7 +197,7 @@ func (p *consoleProducer) warn(format string, args ...any) {
 	fmt.Fprintf(p.io.Err, format, args...)
 }
 
-// log reports a record that could not be sent, as Kafka's tool does: on standard error, and goes on.
+// log reports a failed record on standard error. As in Kafka's tool, the producer then continues.
 func (p *consoleProducer) log(r *kgo.Record, err error) {
 	if err == nil {
 		return
@@ -209,7 +211,7 @@ func (p *consoleProducer) log(r *kgo.Record, err error) {
 	p.warn("ERROR Error when sending message to topic %s with key: %s, value: %s with error: %s\n", r.Topic, size(r.Key), size(r.Value), sendError(r, err))
 }
 
-// sendError adds to Kafka's text what to change.
+// sendError returns Kafka's message for a failed record, with advice for common causes.
 func sendError(r *kgo.Record, err error) string {
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):

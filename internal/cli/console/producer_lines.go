@@ -12,12 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// lineReader makes one record of each line, as org.apache.kafka.tools.LineMessageReader does: headers, key and value
-// separated by configurable words.
+// lineReader turns each input line into a record, like org.apache.kafka.tools.LineMessageReader.
+// The separators between headers, key and value are configurable.
 type lineReader struct {
-	in      *bufio.Reader
-	pending [][]byte // lines already read: a carriage return alone ends a line too
-	prompt  func()   // called before a line is waited for
+	in *bufio.Reader
+	// pending holds lines that were read ahead. One read can yield several lines, because a lone \r
+	// also ends a line.
+	pending [][]byte
+	prompt  func() // called before a line is waited for
 	number  int
 
 	topic                                 string
@@ -132,7 +134,8 @@ func (r *lineReader) parse(line []byte) (*kgo.Record, error) {
 
 func (r *lineReader) isNull(text string) bool { return r.hasNullMarker && text == r.nullMarker }
 
-// cut takes what is before the separator; nil if there is none and that is no error.
+// cut splits rest at separator. A missing separator is an error unless ignore.error is set, in
+// which case the first result is nil.
 func (r *lineReader) cut(line []byte, rest, separator, name string) (*string, string, error) {
 	before, after, found := strings.Cut(rest, separator)
 	if found {

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/cli/input"
 )
 
-// markWarner passes on what it reads, and warns if that begins with a byte-order mark. Editors and PowerShell write one, and
-// Kafka's console producer sends it as part of the first record.
+// markWarner is a reader that warns if the input starts with a byte-order mark. Some editors and
+// PowerShell write such a mark, and Kafka's console producer sends it as part of the first record.
 type markWarner struct {
 	io.Reader
 	log   io.Writer
@@ -47,7 +47,9 @@ func (r *markRemover) Read(p []byte) (n int, err error) {
 	return r.text.Read(p)
 }
 
-// withoutMark waits for no more than the first character, unless the input is UTF-16, which nobody types.
+// withoutMark returns the input as UTF-8 without a byte-order mark. It blocks only for the first
+// character, so interactive input works. UTF-16 input, which is never interactive, is read
+// completely.
 func withoutMark(in *bufio.Reader) (io.Reader, error) {
 	first, err := in.Peek(1)
 	if err != nil {

@@ -57,8 +57,8 @@ func buildConsoleProducer(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// properties are the producer's settings: file, then --command-property, then the options of the tool, as Kafka
-// merges them.
+// properties returns the producer's settings. As in Kafka, --command-property overrides the file,
+// and the tool's own options override both.
 func (f *producerFlags) properties() (map[string]string, error) {
 	props, err := f.connection.Properties()
 	if err != nil {

@@ -21,7 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// encoder turns the text of a key or value into its bytes, and perhaps into a header that names their schema.
+// encoder serializes the text of a key or value. header is set if the schema's id is sent in a
+// record header.
 type encoder func(text []byte) (data, header []byte, err error)
 
 // encodingReader encodes the keys and values of a lineReader.
@@ -30,7 +31,8 @@ type encodingReader struct {
 	key, value encoder
 }
 
-// newEncodingReader takes schemas of any type if kind is "".
+// newEncodingReader returns a reader that encodes lines with schemas of the given kind. An empty
+// kind allows any schema type.
 func newEncodingReader(ctx context.Context, lines *lineReader, kind schema.Type, props map[string]string, log io.Writer) (*encodingReader, error) {
 	if err := checkSupported(props); err != nil {
 		return nil, err
@@ -52,7 +54,7 @@ func newEncodingReader(ctx context.Context, lines *lineReader, kind schema.Type,
 	return r, nil
 }
 
-// Next leaves out blank lines, which are no JSON.
+// Next returns the next record. It skips blank lines, which are not valid JSON.
 func (r *encodingReader) Next() (*kgo.Record, error) {
 	for {
 		line, err := r.lines.line()
@@ -113,7 +115,7 @@ func keyEncoder(ctx context.Context, choice schemaChoice) (encoder, error) {
 	if registry.Code(err) != registry.SubjectNotFound || choice.isExplicit() {
 		return encode, err
 	}
-	if choice.kind == "" { // the plain producer
+	if choice.kind == "" { // kafka-console-producer sends keys as text by default.
 		return asText, nil
 	}
 	return nil, fmt.Errorf("%w, or for keys of text key.serializer=org.apache.kafka.common.serialization.StringSerializer", err)

@@ -16,14 +16,15 @@ import (
 	"gregor/internal/registry/serde"
 )
 
-// schemaChoice finds the schema of keys or of values, as the properties of Confluent's console producers say.
+// schemaChoice selects the schema for keys or for values, based on the properties of Confluent's
+// console producers.
 type schemaChoice struct {
 	registry *registry.Client
 	serde    *serde.Serde
 	props    map[string]string
 	topic    string
 	side     string      // key or value
-	kind     schema.Type // "" if any will do
+	kind     schema.Type // the required schema type, or "" for any
 }
 
 func (c schemaChoice) get(name string) string { return strings.TrimSpace(c.props[c.side+"."+name]) }
@@ -38,11 +39,11 @@ func (c schemaChoice) has(names ...string) bool {
 func (c schemaChoice) isGiven() bool    { return c.has("schema", "schema.file", "schema.id") }
 func (c schemaChoice) isExplicit() bool { return c.isGiven() || c.has("subject", "schema.version") }
 
-// serializerSettings are those of Confluent's serializers.
+// serializerSettings holds the parsed settings of Confluent's serializers.
 type serializerSettings struct {
 	serde.EncoderOptions
 	register, normalize, useLatest bool
-	useName                        string // an id or a guid
+	useName                        string // the id or GUID of the schema to use
 }
 
 func (c schemaChoice) settings() (s serializerSettings, err error) {
@@ -100,7 +101,9 @@ func (c schemaChoice) encoder(ctx context.Context) (encoder, error) {
 	return e.Encode, nil
 }
 
-// registeringEncoder registers at the first line that fits. A schema with a mistake would otherwise stand in the way of its correction.
+// registeringEncoder returns an encoder that registers the schema only when the first line matches
+// it. If a faulty schema were registered right away, the compatibility check could reject its
+// corrected version.
 func (c schemaChoice) registeringEncoder(ctx context.Context, subject string, given registry.Schema, parsed schema.Parsed, s serializerSettings) encoder {
 	var e *serde.Encoder
 	return func(text []byte) (data, header []byte, err error) {
@@ -122,7 +125,7 @@ func (c schemaChoice) registeringEncoder(ctx context.Context, subject string, gi
 	}
 }
 
-// registered finds a schema without a change to the registry.
+// registered looks up an existing schema version, without registering anything.
 func (c schemaChoice) registered(ctx context.Context, subject string, given registry.Schema, s serializerSettings) (registry.Version, error) {
 	switch {
 	case c.has("schema.version"):
@@ -162,7 +165,7 @@ func (c schemaChoice) checkType(v registry.Version) error {
 	return nil
 }
 
-// given returns the schema in the properties. parsed is nil if they have none.
+// given returns the schema that the properties specify. parsed is nil if they specify none.
 func (c schemaChoice) given(ctx context.Context) (given registry.Schema, parsed schema.Parsed, err error) {
 	switch {
 	case c.isGiven() && !c.has("schema.id"):

@@ -11,8 +11,9 @@ import (
 // readerFlags are the options that the consumer and the share consumer have in common.
 type readerFlags struct {
 	*tool.Flags
-	connection                                           *client.Connection
-	topic, group, skipErrors                             *tool.Flag // each tool declares these in its own words
+	connection *client.Connection
+	// Each tool declares these with its own help text.
+	topic, group, skipErrors                             *tool.Flag
 	maxMessages, timeout                                 *tool.Flag
 	formatter, formatterProperty, formatterConfig        *tool.Flag
 	keyDeserializer, valueDeserializer, property, events *tool.Flag
@@ -32,7 +33,8 @@ func (f *readerFlags) declareCommon() {
 	f.events = f.Switch("enable-systest-events", "Print shutdown_complete at the end (for Kafka's system tests).")
 }
 
-// settings are those of the file and of --command-property, and the group that they or --group name, if any.
+// settings merges the properties file with --command-property. It also returns the group id from
+// these or from --group, if any.
 func (f *readerFlags) settings() (props map[string]string, group string, err error) {
 	fromFile, err := f.connection.Properties()
 	if err != nil {
@@ -70,7 +72,7 @@ func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO, kafka kafkaC
 	return newRegistryFormatter(ctx, f.formatter.Value(), props, kafka, io.Err)
 }
 
-// newConsumer makes a consumer. The caller sets its print, and connects it.
+// newConsumer creates a consumer. The caller must set its print field and call connect.
 func (f *readerFlags) newConsumer(ctx context.Context, io tool.IO, props map[string]string) (*consoleConsumer, error) {
 	print, err := f.formatterFor(ctx, io, kafkaClient{f.connection.Bootstrap.Value(), props})
 	if err != nil {

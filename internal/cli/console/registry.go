@@ -8,24 +8,24 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Format is a type of schemas, with Confluent's names for it.
+// Format is a schema type, with the names that Confluent uses for it.
 type Format struct {
 	kind       schema.Type
-	title      string // in sentences
-	word       string // in the names of tools
-	subpackage string // of its Java classes
-	class      string // in the names of those
+	title      string // the name in help texts
+	word       string // the name in kafka-NAME-console-producer
+	subpackage string // the Java subpackage of Confluent's classes
+	class      string // the name within Confluent's class names
 	extension  string
 }
 
-// The formats.
+// These are the supported schema formats.
 var (
 	Avro       = Format{schema.Avro, "Avro", "avro", "", "Avro", ".avsc"}
 	Protobuf   = Format{schema.Protobuf, "Protobuf", "protobuf", "protobuf.", "Protobuf", ".proto"}
 	JSONSchema = Format{schema.JSON, "JSON Schema", "json-schema", "json.", "JsonSchema", ".json"}
 )
 
-// The patterns of Confluent's classes.
+// These format strings yield Confluent's class names; see Format.className.
 const (
 	readerClass       = "io.confluent.kafka.formatter.%s%sMessageReader"
 	formatterClass    = "io.confluent.kafka.formatter.%s%sMessageFormatter"
@@ -35,7 +35,8 @@ const (
 
 func (f Format) className(pattern string) string { return fmt.Sprintf(pattern, f.subpackage, f.class) }
 
-// typeOfClass is "" unless the class is one of Confluent's.
+// typeOfClass returns the schema type of a Confluent class that matches pattern, or "" for any
+// other class.
 func typeOfClass(pattern, class string) schema.Type {
 	for _, f := range []Format{Avro, Protobuf, JSONSchema} {
 		if f.className(pattern) == strings.TrimSpace(class) {
@@ -45,7 +46,7 @@ func typeOfClass(pattern, class string) schema.Type {
 	return ""
 }
 
-// ProducerCommand is the console producer with another default for --line-reader.
+// ProducerCommand returns the console producer with another default for --line-reader.
 func (f Format) ProducerCommand() tool.Command {
 	c := f.command("producer", "Encode each line of JSON with "+f.title+", and send it to a topic.")
 	c.Build = func(flags *tool.Flags) tool.Action {
@@ -61,7 +62,7 @@ func (f Format) ProducerCommand() tool.Command {
 	return c
 }
 
-// ConsumerCommand is the console consumer with another default for --formatter.
+// ConsumerCommand returns the console consumer with another default for --formatter.
 func (f Format) ConsumerCommand() tool.Command {
 	c := f.command("consumer", "Print records that were encoded with "+f.title+" as JSON.")
 	c.Build = func(flags *tool.Flags) tool.Action {

@@ -11,14 +11,15 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// kafkaClient is how a tool reaches its brokers.
+// kafkaClient holds the settings of a tool's connection to the brokers.
 type kafkaClient struct {
 	bootstrap string
 	props     map[string]string
 }
 
-// registrySettings lays the properties of a reader or formatter over those of the Kafka client, whose file often has the registry's
-// settings too. A login goes to no other host than the one that it was written for.
+// registrySettings merges the properties of a reader or formatter (own) over the Kafka client's
+// properties, which often include the registry's settings. It inherits credentials only if they
+// were configured for the registry's host.
 func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 	theirURL, ownURL := k.props[client.RegistryURLKey], own[client.RegistryURLKey]
 	prefixes := []string{"sasl.", "config.providers"}
@@ -36,7 +37,7 @@ func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 	return props
 }
 
-// checkSupported refuses the settings of Confluent's serializers whose effect these tools lack.
+// checkSupported rejects the settings of Confluent's serializers that these tools do not implement.
 func checkSupported(props map[string]string) error {
 	if len(tool.Below(props, "ssl.")) > 0 && len(tool.Below(props, client.RegistryPrefix+"ssl.")) == 0 && props["security.protocol"] == "" {
 		return errors.New("ssl.* has no effect on a reader or formatter; write schema.registry.ssl.* for the registry, or use --command-config for the brokers")
@@ -53,7 +54,7 @@ func checkSupported(props map[string]string) error {
 	return nil
 }
 
-// boolean refuses other words than true and false, as Confluent's serializers do.
+// boolean parses a boolean property. Like Confluent's serializers, it accepts only true and false.
 func boolean(props map[string]string, key string, fallback bool) (bool, error) {
 	text, isSet := props[key]
 	switch word := strings.ToLower(strings.TrimSpace(text)); {

@@ -89,7 +89,8 @@ func (s *shareConsumer) warnOfRefusals(_ *kgo.Client, results kgo.ShareAckResult
 	}
 }
 
-// whyNotAcknowledged explains an error that the client library makes up by itself, for records of a session that it has given up.
+// whyNotAcknowledged explains a failed acknowledgement. franz-go itself generates
+// INVALID_SHARE_SESSION_EPOCH for the records of a share session that it has abandoned.
 func whyNotAcknowledged(err error) string {
 	if errors.Is(err, kerr.InvalidShareSessionEpoch) {
 		return "the session with their broker has ended, for example because the broker did not answer in time."

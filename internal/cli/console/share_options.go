@@ -50,7 +50,7 @@ func (f *shareFlags) check() error {
 	return tool.Require(f.connection.Bootstrap)
 }
 
-// acknowledgement is what the broker is told about a printed record.
+// acknowledgement returns the acknowledgement type for printed records: accept, release or reject.
 func (f *shareFlags) acknowledgement() kgo.AckStatus {
 	switch {
 	case f.release.Seen():

@@ -17,11 +17,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// maxClosing is how long a broker may close new connections before this is no restart, but a listener with other security settings.
+// maxClosing is how long a broker may keep closing new connections before the tool blames
+// mismatched security settings rather than a restart.
 const maxClosing = time.Second
 
-// awaitTopic asks for a topic's metadata until the topic exists or the context ends; then the error is the
-// context's. It says once on standard error what it waits for, and returns the number of partitions.
+// awaitTopic polls the metadata until the topic exists, and returns its number of partitions. It
+// warns once on standard error while it waits. If ctx ends first, it returns the context's error.
 func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, io tool.IO) (partitions int, err error) {
 	warned, closingSince := false, time.Time{}
 	for {
@@ -39,7 +40,7 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 		_, closing := errors.AsType[*kgo.ErrFirstReadEOF](err)
 		if closing && closingSince.IsZero() {
 			closingSince = time.Now()
-		} else if neterr.IsRefused(err) || errors.As(err, &code) { // it was a restart
+		} else if neterr.IsRefused(err) || errors.As(err, &code) { // The broker was only restarting.
 			closingSince = time.Time{}
 		}
 		switch {
@@ -60,7 +61,8 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 	}
 }
 
-// whyNotCreated adds the controller's reason, such as a cordon, to the bare error code of a Metadata response. It creates nothing.
+// whyNotCreated explains why a topic was not created automatically. Metadata returns only an error
+// code, so it sends a validate-only CreateTopics request to get the controller's message.
 func whyNotCreated(ctx context.Context, cl *kgo.Client, topic string, code error) error {
 	answers, _ := kadm.NewClient(cl).ValidateCreateTopics(ctx, -1, -1, nil, topic)
 	if answer := answers[topic]; errors.Is(answer.Err, code) && answer.ErrMessage != "" {
@@ -69,8 +71,9 @@ func whyNotCreated(ctx context.Context, cl *kgo.Client, topic string, code error
 	return code
 }
 
-// whyNotAvailable gives the reason for the wait. A connection that is broken off does not end the wait, because a proxy does that
-// while its broker is away. So the warning must name the other cause.
+// whyNotAvailable returns the reason to print while the tool waits for a topic. The tool keeps
+// waiting after a broken connection, because a proxy may drop connections while its broker is down.
+// The warning therefore also mentions the other possible cause, a wrong security.protocol.
 func whyNotAvailable(err error) string {
 	if tool.IsBrokenOff(err) {
 		return tool.BrokenOff

@@ -17,13 +17,14 @@ import (
 const (
 	bitnamiPrefix     = "KAFKA_CFG_"
 	bitnamiDataDir    = "/bitnami/kafka/data"
-	bitnamiMountedDir = "/bitnami/kafka/config" // the image copies it to bitnamiConfigDir
+	bitnamiMountedDir = "/bitnami/kafka/config" // Bitnami's image copies these files to bitnamiConfigDir.
 	bitnamiConfigDir  = "/opt/bitnami/kafka/config"
 	bitnamiOldDir     = "/opt/bitnami/kafka/conf"
 	bitnamiScriptsDir = "/docker-entrypoint-initdb.d"
 )
 
-// bitnamiVariables are the variables of Bitnami's image that are no properties.
+// bitnamiVariables lists the variables of Bitnami's image that do not map directly to broker
+// properties.
 var bitnamiVariables = []string{
 	"KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS", "KAFKA_BROKER_USER", "KAFKA_BROKER_PASSWORD",
 	"KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD",
@@ -34,7 +35,7 @@ var bitnamiVariables = []string{
 	"KAFKA_KRAFT_CLUSTER_ID", "KAFKA_KRAFT_VERSION", "KAFKA_INITIAL_CONTROLLERS", "KAFKA_SKIP_KRAFT_STORAGE_INIT", "KAFKA_MOUNTED_CONF_DIR",
 	"KAFKA_EXTRA_FLAGS", "KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND", "KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND",
 	"KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND", "KAFKA_INITIAL_CONTROLLERS_COMMAND",
-	// These only fill in the sample files of clients, or say what process.roles says.
+	// These variables only affect Bitnami's sample client files, or duplicate process.roles.
 	"KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_LISTENER", "KAFKA_CLIENT_SASL_MECHANISM", "KAFKA_ENABLE_KRAFT",
 }
 
@@ -43,7 +44,8 @@ func isBitnamiVariable(name string) bool {
 		strings.HasPrefix(name, "KAFKA_TLS_") && strings.HasSuffix(name, "_AUTH")
 }
 
-// readFileVariables replaces each NAME_FILE by NAME, with the text of the file.
+// readFileVariables replaces each supported variable NAME_FILE in env with a variable NAME that
+// holds the file's content.
 func readFileVariables(env map[string]string, root string) error {
 	others := []string{"KAFKA_OPTS", "KAFKA_HEAP_OPTS", "JAVA_TOOL_OPTIONS", "KAFKA_CLUSTER_ID"}
 	for _, variable := range sortedNames(env) {
@@ -66,7 +68,7 @@ func readFileVariables(env map[string]string, root string) error {
 	return nil
 }
 
-// below returns where a path of the container is.
+// below resolves an absolute container path against root. It returns a relative path unchanged.
 func below(root, path string) string {
 	if !strings.HasPrefix(path, "/") {
 		return path
@@ -74,15 +76,17 @@ func below(root, path string) string {
 	return filepath.Join(root, path)
 }
 
-// bitnami does what the scripts of Bitnami's image do.
+// bitnami emulates the startup scripts of Bitnami's image.
 type bitnami struct {
 	*Settings
-	env     map[string]string
-	dirs    []string // of the configuration; the first that has a file counts
-	hasFile bool     // a server.properties is mounted, so the image would add no defaults
+	env map[string]string
+	// dirs lists the configuration directories in search order.
+	dirs    []string
+	hasFile bool // a server.properties is mounted, so the image would add no defaults
 }
 
-// readBitnami adds the properties of KAFKA_CFG_* and of a mounted file. It returns nil if nothing is written for Bitnami's image.
+// readBitnami adds the properties from KAFKA_CFG_* and from a mounted file. It returns nil if the
+// container has no Bitnami-specific variables or files.
 func (s *Settings) readBitnami(env map[string]string) (*bitnami, error) {
 	b := &bitnami{Settings: s, env: env}
 	for _, dir := range []string{cmp.Or(env["KAFKA_MOUNTED_CONF_DIR"], bitnamiMountedDir), bitnamiConfigDir, bitnamiOldDir} {
@@ -101,7 +105,7 @@ func (s *Settings) readBitnami(env map[string]string) (*bitnami, error) {
 	return b, b.addFile()
 }
 
-// find returns the path of a file of the configuration, or "".
+// find searches the configuration directories for a file, and returns its path or "".
 func (b *bitnami) find(name string) string {
 	for _, dir := range b.dirs {
 		if path := filepath.Join(dir, name); exists(path) {
@@ -111,7 +115,8 @@ func (b *bitnami) find(name string) string {
 	return ""
 }
 
-// mounted returns where a file is that Bitnami's image would have copied to this path.
+// mounted maps a path in bitnamiConfigDir to the mounted file that Bitnami's image would have
+// copied there. It returns other paths unchanged.
 func (b *bitnami) mounted(path string) string {
 	name, ok := strings.CutPrefix(path, bitnamiConfigDir+"/")
 	if !ok {
@@ -169,14 +174,16 @@ func (b *bitnami) addProperties() error {
 	return nil
 }
 
-// areOpen reports whether the listeners are just one named PLAINTEXT, and no variable gives it another protocol.
+// areOpen reports whether listeners consists of a single listener named PLAINTEXT, which no
+// variable maps to a secure protocol.
 func (b *bitnami) areOpen(listeners string) bool {
 	maps := strings.ToUpper("," + b.env[bitnamiPrefix+"LISTENER_SECURITY_PROTOCOL_MAP"])
 	isRemapped := strings.Contains(strings.ReplaceAll(maps, " ", ""), ",PLAINTEXT:S")
 	return !isRemapped && slices.Equal(b.listenersIn(listeners), []listener{{"PLAINTEXT", "PLAINTEXT"}})
 }
 
-// conflict refuses two values of a setting about security, because the one that loses could be the stricter one.
+// conflict handles two sources that set key to different values. For a security setting it returns
+// an error, because the ignored value could be the stricter value. Otherwise it only warns.
 func (b *bitnami) conflict(key, winner, loser string) error {
 	if config.IsAboutSecurity(key) || key == "listeners" {
 		return fmt.Errorf("%s and %s have different values for %s; remove one of them", winner, loser, key)
@@ -185,7 +192,8 @@ func (b *bitnami) conflict(key, winner, loser string) error {
 	return nil
 }
 
-// require sets a protection that a variable asks for. In Bitnami's image such a variable overrides KAFKA_CFG_*.
+// require sets a security property that variable requests, and reports a conflict if the property
+// has another value. In Bitnami's image the variable would override KAFKA_CFG_*.
 func (b *bitnami) require(key, value, variable string) error {
 	if other, ok := b.Properties[key]; ok && !strings.EqualFold(strings.TrimSpace(other), value) {
 		return b.conflict(key, cmp.Or(b.variables[key], "server.properties"), variable)
@@ -216,7 +224,8 @@ func (b *bitnami) addFile() error {
 	return nil
 }
 
-// configure adds what the other variables and the mounted files ask for. It changes no property that has been set.
+// configure derives the defaults and the TLS, SASL and ZooKeeper settings from Bitnami's own
+// variables and the mounted files. Explicitly set properties take precedence.
 func (b *bitnami) configure() error {
 	for key, value := range b.Properties {
 		if strings.HasSuffix(key, ".location") {
@@ -234,7 +243,7 @@ func (b *bitnami) configure() error {
 	return nil
 }
 
-// addDefaults adds those of the sample server.properties that Bitnami's image begins with, where a single broker needs them.
+// addDefaults adds the settings from Bitnami's sample server.properties that a single broker needs.
 func (b *bitnami) addDefaults() {
 	for key, value := range singleNode() {
 		if strings.HasSuffix(key, ".replication.factor") || strings.HasSuffix(key, ".min.isr") {
@@ -249,7 +258,8 @@ func (b *bitnami) addDefaults() {
 	}
 }
 
-// prepareFormat chooses how empty directories are formatted. As in Bitnami's image, data keeps its cluster id.
+// prepareFormat chooses how empty directories are formatted. As in Bitnami's image, the cluster id
+// of existing data overrides the variables.
 func (b *bitnami) prepareFormat() error {
 	if b.Properties["process.roles"] == "" {
 		return nil
@@ -274,12 +284,13 @@ func (b *bitnami) prepareFormat() error {
 		return nil
 	}
 	b.InitialControllers = b.env["KAFKA_INITIAL_CONTROLLERS"]
-	// Several controllers that each format themselves as the only voter would be several clusters.
+	// Format as standalone only if there is a single controller. Several standalone controllers
+	// would each form their own cluster.
 	b.Standalone = b.InitialControllers == "" && len(splitList(b.Properties["controller.quorum.bootstrap.servers"])) == 1
 	return nil
 }
 
-// warnUnused warns about those of the variables that are set.
+// warnUnused warns that the given variables have no effect, if they are set.
 func (b *bitnami) warnUnused(why string, variables ...string) {
 	for _, name := range variables {
 		if b.env[name] != "" {
@@ -288,7 +299,8 @@ func (b *bitnami) warnUnused(why string, variables ...string) {
 	}
 }
 
-// oneOf returns the value of a variable as allowed spells it. The first of allowed is the default.
+// oneOf returns the element of allowed that equals the variable's value, ignoring case. allowed[0]
+// is the default.
 func (b *bitnami) oneOf(variable string, allowed ...string) (string, error) {
 	value := cmp.Or(strings.TrimSpace(b.env[variable]), allowed[0])
 	i := slices.IndexFunc(allowed, func(a string) bool { return strings.EqualFold(a, value) })

@@ -14,13 +14,15 @@ import (
 
 const jaasFile = "kafka_jaas.conf"
 
-// ScramUser is a user that a new cluster has from its start.
+// ScramUser is a SCRAM credential that is stored when a new cluster is formatted.
 type ScramUser struct{ Mechanism, Name, Password string }
 
-// user is one that variables name. Bitnami's image gives a user without a password a well-known one. This one never does.
+// user is an account defined by environment variables. Bitnami's image substitutes a well-known
+// password for a missing one, but gregor never does.
 type user struct{ name, password, variable string }
 
-// logins are the users of the variables. One without a password does not exist.
+// logins contains the accounts that the variables define. An account without a password is treated
+// as absent.
 type logins struct {
 	clients            []user
 	broker, controller user
@@ -46,7 +48,7 @@ func (b *bitnami) readLogins() (logins, error) {
 	return l, nil
 }
 
-// addLogins gives each listener with SASL the users of the variables.
+// addLogins configures each SASL listener with the users from the environment.
 func (b *bitnami) addLogins() error {
 	users, err := b.readLogins()
 	if err != nil {
@@ -79,7 +81,8 @@ func (b *bitnami) addLogins() error {
 	return b.checkScramUsers()
 }
 
-// checkScramUsers refuses passwords that are placeholders. They are in no property, so the check of the settings does not see them.
+// checkScramUsers rejects SCRAM passwords that are unresolved placeholders. These passwords are not
+// stored in properties, so the usual validation of settings misses them.
 func (b *bitnami) checkScramUsers() error {
 	for _, u := range b.ScramUsers {
 		if err := config.CheckScramPassword(b.Properties, u.Mechanism, u.Password); err != nil {
@@ -89,7 +92,8 @@ func (b *bitnami) checkScramUsers() error {
 	return nil
 }
 
-// useJAASFile reports whether there is a login configuration file. As in Bitnami's image, a mounted one overrides KAFKA_OPTS.
+// useJAASFile selects the JAAS file, and reports whether there is any. As in Bitnami's image, a
+// mounted file overrides KAFKA_OPTS.
 func (b *bitnami) useJAASFile() bool {
 	const option = " -D" + sasl.LoginConfigKey + "="
 	named, _ := jvm.Read(jvm.Broker, func(name string) string { return b.env[name] }).Property(sasl.LoginConfigKey)
@@ -106,7 +110,8 @@ func (b *bitnami) isInterBroker(l listener) bool {
 }
 
 func (b *bitnami) addListenerLogins(l listener, users logins, hasJAASFile bool) error {
-	var own user // as whom this node logs in at the same listener of others
+	// own is the account with which this node logs in to the same listener on other nodes.
+	var own user
 	var ownMechanism string
 	accepted := users.clients
 	switch {
@@ -127,7 +132,8 @@ func (b *bitnami) addListenerLogins(l listener, users logins, hasJAASFile bool) 
 		b.addScramUsers(ownMechanism, own)
 		accepted = append(slices.Clone(accepted), own)
 	}
-	// A mounted file replaces the variables. Any other one counts where they have no user.
+	// A mounted kafka_jaas.conf overrides the variables. Any other JAAS file applies only if the
+	// variables define no user for this listener.
 	if b.find(jaasFile) != "" || hasJAASFile && len(accepted) == 0 {
 		return nil
 	}
@@ -151,7 +157,8 @@ func isScram(mechanism string) bool {
 	return mechanism == sasl.ScramSHA256 || mechanism == sasl.ScramSHA512
 }
 
-// addScramUsers adds users if the mechanism is one of SCRAM. Of two with the same name the later one counts.
+// addScramUsers records SCRAM credentials for users, replacing earlier credentials of the same
+// name. It ignores other mechanisms.
 func (b *bitnami) addScramUsers(mechanism string, users ...user) {
 	if !isScram(mechanism) {
 		return
@@ -162,7 +169,7 @@ func (b *bitnami) addScramUsers(mechanism string, users ...user) {
 	}
 }
 
-// loginModule writes a value of sasl.jaas.config.
+// loginModule builds a value for sasl.jaas.config.
 func loginModule(mechanism string, own user, accepted []user) string {
 	quote := func(s string) string {
 		return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace(s) + `"`

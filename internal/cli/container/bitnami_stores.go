@@ -74,7 +74,8 @@ func (b *bitnami) addClientAuth() error {
 	return nil
 }
 
-// addAuth lets a property stand that is at least as strict as the variable.
+// addAuth sets an ssl.client.auth property from a variable. It keeps an existing value that is at
+// least as strict.
 func (b *bitnami) addAuth(key, auth, variable string) error {
 	if auth == "none" || strings.EqualFold(strings.TrimSpace(b.Properties[key]), "required") {
 		b.setDefault(key, auth, variable)
@@ -87,7 +88,8 @@ func (b *bitnami) isOnlyController() bool {
 	return strings.TrimSpace(b.Properties["process.roles"]) == "controller"
 }
 
-// setsAny reports whether one of the keys is set for all listeners, or for each one that needs it.
+// setsAny reports whether every listener selected by needs has at least one of keys, either
+// globally or with the listener's prefix.
 func (b *bitnami) setsAny(needs func(listener) bool, keys ...string) bool {
 	return !slices.ContainsFunc(b.listeners(), func(l listener) bool {
 		return needs(l) && !slices.ContainsFunc(keys, func(key string) bool { return b.Properties[key] != "" || b.Properties[l.prefix()+key] != "" })
@@ -136,7 +138,8 @@ func (b *bitnami) addTrustStore(kind string) error {
 		b.setDefault("ssl.truststore.type", kind, "KAFKA_TLS_TYPE")
 		return nil
 	}
-	// Without a trust store, every public authority could issue the certificate of a client.
+	// Client authentication requires a trust store. Without one, a certificate from any public CA
+	// would be accepted.
 	asksForCertificates := func(l listener) bool {
 		auth := b.Properties[l.prefix()+"ssl.client.auth"]
 		if !l.usesSASL() {
@@ -150,7 +153,8 @@ func (b *bitnami) addTrustStore(kind string) error {
 	return nil
 }
 
-// trustStore returns the file that a variable names, or else the mounted one, or "".
+// trustStore returns the path that variable specifies. If the variable is unset, it returns the
+// path of the mounted file, or "".
 func (b *bitnami) trustStore(variable, file string) string {
 	path := b.env[variable]
 	if path == "" {

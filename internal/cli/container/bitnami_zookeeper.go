@@ -9,7 +9,7 @@ import (
 	"gregor/internal/auth/sasl"
 )
 
-// addZooKeeper adds TLS and the login of the connection to ZooKeeper.
+// addZooKeeper adds the TLS and SASL settings for the connection to ZooKeeper.
 func (b *bitnami) addZooKeeper() error {
 	protocol, err := b.oneOf("KAFKA_ZOOKEEPER_PROTOCOL", "PLAINTEXT", "SASL", "SSL", "SASL_SSL")
 	if err != nil || b.Properties["zookeeper.connect"] == "" {
@@ -30,8 +30,8 @@ func (b *bitnami) addZooKeeper() error {
 	return nil
 }
 
-// addZooKeeperStores never turns off the check of the host name: KAFKA_ZOOKEEPER_TLS_VERIFY_HOSTNAME=false does not do that in
-// Bitnami's image either.
+// addZooKeeperStores adds the TLS settings for the connection to ZooKeeper. As in Bitnami's image,
+// KAFKA_ZOOKEEPER_TLS_VERIFY_HOSTNAME=false does not disable host name verification.
 func (b *bitnami) addZooKeeperStores() error {
 	kind, err := b.oneOf("KAFKA_ZOOKEEPER_TLS_TYPE", "JKS", "PEM")
 	if err != nil {

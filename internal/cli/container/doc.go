@@ -1,14 +1,8 @@
-// Package container reads the settings of a node from the variables and directories of the container images of Apache Kafka,
-// Confluent and Bitnami.
+// Package container derives a node's settings from the environment variables and mounted files that
+// the container images of Apache Kafka, Confluent and Bitnami accept, so that gregor's image can
+// replace them. Start at [Read].
 //
-//	settings.go           where settings come from, and the defaults
-//	variables.go          variables as properties; key stores and their passwords
-//	mounted.go            the other files beside a mounted server.properties
-//	listeners.go          the listeners that the properties name
-//	bitnami.go            Bitnami's variables, directories and defaults
-//	bitnami_logins.go     its users and passwords
-//	bitnami_stores.go     its certificates
-//	bitnami_zookeeper.go  its connection to ZooKeeper
-//	registry.go           the schema registry and the console
-//	zookeeper.go          the variables of ZooKeeper's images, which are refused
+// The package departs from these images where security is at stake. A variable that requests TLS or
+// a login is applied, refused or reported in a warning. Conflicting security settings for Bitnami's
+// image are an error, and there are no default passwords.
 package container

@@ -9,18 +9,21 @@ import (
 	"strings"
 )
 
-// listener has its name and protocol in upper case. Package config checks them later.
+// listener is a listener's name and security protocol, in upper case. Package config validates them
+// later.
 type listener struct{ name, protocol string }
 
 func (l listener) usesTLS() bool  { return strings.HasSuffix(l.protocol, "SSL") }
 func (l listener) usesSASL() bool { return strings.HasPrefix(l.protocol, "SASL_") }
 func (l listener) prefix() string { return "listener.name." + strings.ToLower(l.name) + "." }
 
+// splitList is like properties.List, but also splits at semicolons and white space.
 func splitList(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ';' || r <= ' ' })
 }
 
-// listeners returns those of this node, and those at which it reaches the controllers.
+// listeners returns the node's own listeners, and the listeners through which it reaches the
+// controllers.
 func (s *Settings) listeners() []listener {
 	return s.listenersIn(cmp.Or(s.Properties["listeners"], "PLAINTEXT") + "," + s.Properties["controller.listener.names"])
 }
@@ -47,7 +50,8 @@ func (s *Settings) isController(l listener) bool {
 	return slices.Contains(splitList(strings.ToUpper(s.Properties["controller.listener.names"])), l.name)
 }
 
-// deriveListeners opens the ports of the advertised listeners, if a variable names only those.
+// deriveListeners derives listeners from advertised.listeners if only the latter is set, and by a
+// variable. The node then binds the same ports on all interfaces.
 func (s *Settings) deriveListeners() {
 	if variable := s.variables["advertised.listeners"]; variable != "" && s.Properties["listeners"] == "" {
 		host := regexp.MustCompile(`://[^,]*:`)
@@ -55,8 +59,9 @@ func (s *Settings) deriveListeners() {
 	}
 }
 
-// requireCertificates honours ssl.client.auth=required in a variable that has one underscore where the name of its listener needs two
-// or three. Other such variables only get a warning: the images ignore them, and here they could replace a stricter setting.
+// requireCertificates applies a listener's ssl.client.auth=required even if the variable misspells
+// the listener name, with _ instead of __ or ___. Other misspelled variables only cause a warning:
+// the original images ignore them, and applying them could override a stricter setting.
 func (s *Settings) requireCertificates() {
 	const key = "ssl.client.auth"
 	for _, l := range s.listeners() {
@@ -70,7 +75,8 @@ func (s *Settings) requireCertificates() {
 	}
 }
 
-// refusePlaintext honours a variable of Bitnami's older images.
+// refusePlaintext rejects plaintext broker listeners if ALLOW_PLAINTEXT_LISTENER, a variable of
+// Bitnami's older images, forbids them.
 func (s *Settings) refusePlaintext(env map[string]string) error {
 	const variable = "ALLOW_PLAINTEXT_LISTENER"
 	if env[variable] == "" || isYes(env[variable]) {

@@ -17,7 +17,8 @@ func LinkMounted(root string) error {
 		return err
 	}
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "..") { // Kubernetes keeps the versions of a ConfigMap there
+		// Skip ..data and similar entries, in which Kubernetes stores the versions of a ConfigMap.
+		if strings.HasPrefix(e.Name(), "..") {
 			continue
 		}
 		link := filepath.Join(root, configDir, e.Name())

@@ -11,8 +11,10 @@ import (
 
 const registryKey = "schema.registry.listener"
 
-// onlyOpensHTTP reports whether the properties do nothing but turn on the schema registry or the console of a container. Then the node
-// keeps the defaults of a single node. web.listener alone does not count: containers with only that have their data in another directory.
+// onlyOpensHTTP reports whether the properties do nothing but enable the schema registry or the
+// console. Such a container still gets the single-node defaults. web.listener alone does not
+// qualify, because the defaults would change the data directory of existing containers that set
+// only web.listener.
 func (s *Settings) onlyOpensHTTP() bool {
 	for key := range s.Properties {
 		if !strings.HasPrefix(key, "schema.registry.") && !strings.HasPrefix(key, "web.") {
@@ -22,8 +24,9 @@ func (s *Settings) onlyOpensHTTP() bool {
 	return s.Properties[registryKey] != "" || s.Properties["web.console"] == "insecure"
 }
 
-// refuseRegistryImage refuses the variables with which the image of Confluent's registry protects its port, if this node has a registry.
-// Those for its connection to Kafka have nothing to protect here.
+// refuseRegistryImage rejects the security variables of Confluent's Schema Registry image if this
+// node runs a registry, because gregor does not apply them. It allows SCHEMA_REGISTRY_KAFKASTORE_*,
+// which configures a connection to Kafka that the built-in registry does not need.
 func (s *Settings) refuseRegistryImage(env map[string]string) error {
 	if s.Properties[registryKey] == "" {
 		return nil

@@ -23,28 +23,31 @@ const (
 	secretsDir = "/etc/kafka/secrets"
 	volumeDir  = "/var/lib/kafka/data"
 
-	// defaultClusterID is that of Apache Kafka's image. Volumes that it has written have this id.
+	// defaultClusterID is the default of Apache Kafka's image, so volumes formatted by that image
+	// have this id.
 	defaultClusterID = "5L6g3nShT-eMCtK--X86sw"
 )
 
-// Settings are what a container asks of its node.
+// Settings is the node configuration derived from a container's environment and mounted files.
 type Settings struct {
-	Properties map[string]string // with Java's options
+	Properties map[string]string // broker properties and JVM options
 	Warnings   []config.Warning
 	LogLevel   string
 
-	// These are for empty directories.
-	ClusterID          string // "": nothing is formatted, and the nodes choose an id
+	// The following fields control how empty log directories are formatted.
+	ClusterID          string // If empty, nothing is formatted and the nodes choose an id.
 	InitialControllers string // the voters of a dynamic quorum, as for kafka-storage
 	Standalone         bool   // this node is the only voter of a dynamic quorum
 	ScramUsers         []ScramUser
 
-	root      string
-	variables map[string]string // the variable of each property that has one
+	root string
+	// variables maps a property to the variable that set it, if any.
+	variables map[string]string
 }
 
-// Read reads variables, each NAME=VALUE, and the files below root. Variables win over a mounted server.properties. Without both, the
-// settings are those of a single node.
+// Read derives the settings from environ, a list of NAME=VALUE pairs, and from the files below
+// root. Variables override /mnt/shared/config/server.properties. If no properties are given at all,
+// Read returns the settings of a single-node cluster.
 func Read(environ []string, root string) (*Settings, error) {
 	env := byName(environ)
 	if err := readFileVariables(env, root); err != nil {
@@ -117,7 +120,8 @@ func (s *Settings) set(key, value, variable string) {
 	s.variables[key] = variable
 }
 
-// setDefault sets a property that nobody has set. variable is "" if none has asked for it.
+// setDefault sets a property unless it is already set. variable is the source of the value, or ""
+// for a built-in default.
 func (s *Settings) setDefault(key, value, variable string) {
 	if _, ok := s.Properties[key]; !ok {
 		s.set(key, value, variable)
@@ -128,7 +132,8 @@ func (s *Settings) warn(variable, message string) {
 	s.Warnings = append(s.Warnings, config.Warning{Key: variable, Message: message})
 }
 
-// WithVariables adds to warnings about settings the variables that have made them, and the container's own warnings.
+// WithVariables returns s.Warnings followed by warnings. To each warning about a security setting
+// it adds the name of the variable that set it.
 func (s *Settings) WithVariables(warnings []config.Warning) []config.Warning {
 	all := slices.Clone(s.Warnings)
 	for _, w := range warnings {
@@ -140,7 +145,7 @@ func (s *Settings) WithVariables(warnings []config.Warning) []config.Warning {
 	return all
 }
 
-// Explain adds to an error about a setting where that setting is made.
+// Explain adds the source of the offending setting to a configuration error.
 func (s *Settings) Explain(err error) error {
 	if bad, ok := errors.AsType[*config.Error](err); ok && s.variables[bad.Key] != "" {
 		return fmt.Errorf("%s: %w", s.variables[bad.Key], err)
@@ -148,8 +153,9 @@ func (s *Settings) Explain(err error) error {
 	return fmt.Errorf("%w (settings come from KAFKA_* variables and %s/server.properties)", err, mountedDir)
 }
 
-// dataDir chooses the first of dirs, which is that of the image that the settings are written for, because users mount volumes there.
-// A read-only container has only this image's volume. Data that is in one of them always decides.
+// dataDir chooses the default log directory. It prefers an entry of dirs that is already formatted.
+// Otherwise it takes dirs[0], the default of the emulated image, where users mount their volumes.
+// If that path is read-only, it falls back to volumeDir.
 func dataDir(root string, dirs []string) string {
 	for _, dir := range dirs {
 		if exists(filepath.Join(root, dir, logfile.MetaPropertiesFile)) {
@@ -163,7 +169,8 @@ func dataDir(root string, dirs []string) string {
 	return first
 }
 
-// exists is also true for a file that this user may not see, so that whoever reads it reports that.
+// exists is like vfs.Exists, but also returns true for an inaccessible file. The later attempt to
+// read the file then reports the error.
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return !errors.Is(err, fs.ErrNotExist)

@@ -35,7 +35,8 @@ func isEmptyListeners(key, value string) bool {
 	return value == "" && (key == "listeners" || key == "advertised.listeners")
 }
 
-// propertyName maps KAFKA_A_B__C___D to a.b_c-d. Variables for Java and its logging are no properties.
+// propertyName maps KAFKA_A_B__C___D to a.b_c-d. It returns false for variables that are not broker
+// properties, such as JVM and log4j options.
 func propertyName(variable string) (string, bool) {
 	name, ok := strings.CutPrefix(variable, "KAFKA_")
 	switch name {
@@ -53,7 +54,7 @@ func dotted(name string) string {
 	return strings.NewReplacer("___", "-", "__", "_", "_", ".").Replace(strings.ToLower(name))
 }
 
-// warnAboutPrefix warns about a variable that would set something about security if it began with KAFKA_.
+// warnAboutPrefix warns about a variable that names a security setting but lacks the prefix KAFKA_.
 func (s *Settings) warnAboutPrefix(variable string) {
 	key := dotted(variable)
 	_, afterPrefix, _ := strings.Cut(key, ".")
@@ -65,8 +66,9 @@ func (s *Settings) warnAboutPrefix(variable string) {
 	}
 }
 
-// propertyValue reads a value as in a properties file, with escapes and continued lines, because Apache Kafka's image writes it into one.
-// Other line breaks stay in the value: they never begin another setting.
+// propertyValue decodes the escapes and line continuations in a variable's value, because Apache
+// Kafka's image writes the value into a properties file. Other line breaks remain part of the
+// value, and cannot start another setting.
 func propertyValue(text string) (string, error) {
 	oneLine := strings.NewReplacer(`\\`, `\\`, "\\\r\n", "\\\n", "\\\n", "\\\n", "\n", `\n`, "\r", `\r`)
 	parsed, err := properties.Parse([]byte("value=" + oneLine.Replace(strings.TrimRight(text, "\r\n"))))
@@ -82,7 +84,8 @@ var secretKeys = []struct{ from, to string }{
 	{"ssl.truststore.credentials", "ssl.truststore.password"},
 }
 
-// addSecrets turns the names of files into the locations and passwords of key stores, for all listeners or for one.
+// addSecrets replaces the secretKeys, global or per listener, with the key store locations and
+// passwords that they refer to.
 func (s *Settings) addSecrets() error {
 	for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
 		for _, secret := range secretKeys {
@@ -92,7 +95,8 @@ func (s *Settings) addSecrets() error {
 			}
 			variable, file := s.variables[key], s.Properties[key]
 			delete(s.Properties, key)
-			// Confluent's image ignores these variables of a listener, so files that work there give its location and password too.
+			// An explicit per-listener location or password wins, because Confluent's image ignores
+			// the per-listener FILENAME and CREDENTIALS variables.
 			_, isSet := s.Properties[prefix+secret.to]
 			if variable == "" || file == "" || prefix != "" && isSet {
 				continue
@@ -111,7 +115,7 @@ func (s *Settings) addSecrets() error {
 	return nil
 }
 
-// maxSecretBytes is larger than any store.
+// maxSecretBytes limits the size of a secret file. It exceeds any realistic key store.
 const maxSecretBytes = 16 << 20
 
 // readSecret returns the text of a file, without the line breaks at its end.
@@ -122,7 +126,7 @@ func readSecret(path string) (string, error) {
 	}
 	text, err := properties.Decode(data)
 	if err != nil {
-		text = string(data) // a store is no text
+		text = string(data) // Key stores are binary.
 	}
 	return strings.TrimRight(text, "\r\n"), nil
 }

@@ -7,7 +7,7 @@ import (
 
 // zooKeeperVariable is a variable of the ZooKeeper images of Confluent, Bitnami or Apache.
 type zooKeeperVariable struct {
-	name    string // with _ at the end, all that begin so
+	name    string // A name that ends in _ is a prefix.
 	asksFor protection
 	instead string
 }
@@ -40,7 +40,8 @@ var zooKeeperVariables = []zooKeeperVariable{
 	{"ZOO_MY_ID", noProtection, "clientPort"},
 }
 
-// setIn returns the name under which the variable is set, or "". One that turns a protection off counts as not set.
+// setIn returns the name under which the variable is set in env, or "". A security variable with
+// the value no, false or 0 counts as unset.
 func (v zooKeeperVariable) setIn(env map[string]string) string {
 	for _, name := range sortedNames(env) {
 		value := strings.ToLower(strings.TrimSpace(env[name]))
@@ -52,7 +53,8 @@ func (v zooKeeperVariable) setIn(env map[string]string) string {
 	return ""
 }
 
-// refuseZooKeeperImage refuses to start an open broker in a container that has only the variables of a ZooKeeper server.
+// refuseZooKeeperImage returns an error if the container is configured as a ZooKeeper server.
+// Otherwise it would start an unsecured broker by mistake.
 func refuseZooKeeperImage(env map[string]string) error {
 	for _, v := range zooKeeperVariables {
 		if name := v.setIn(env); name != "" {
@@ -63,11 +65,11 @@ func refuseZooKeeperImage(env map[string]string) error {
 	return nil
 }
 
-// ZooKeeperProtection says what the settings of a ZooKeeper server ask for.
+// ZooKeeperProtection lists the security features that a ZooKeeper server's settings enable.
 type ZooKeeperProtection struct{ TLS, Logins, RequiresLogin bool }
 
-// CheckZooKeeper refuses a variable of a ZooKeeper image that asks for a protection which the settings of the server do not give.
-// No such variable is read as a setting.
+// CheckZooKeeper returns an error if a variable of a ZooKeeper image requests a security feature
+// that the server's settings do not enable. gregor never applies these variables.
 func CheckZooKeeper(environ []string, has ZooKeeperProtection) error {
 	env := byName(environ)
 	given := map[protection]bool{noProtection: true, encryption: has.TLS, login: has.Logins, requiredLogin: has.RequiresLogin}

@@ -24,7 +24,8 @@ func saveBundle(path string, r doctor.Report) error {
 	return nil
 }
 
-// bundleFiles has the bytes of each file, or a value to write as JSON.
+// bundleFiles maps each file name in the support bundle to its content: either bytes, or a value to
+// encode as JSON.
 func bundleFiles(r doctor.Report) map[string]any {
 	files := maps.Clone(r.Bundle.Files)
 	files["findings.txt"] = []byte(text(r.Lines()))

@@ -1,6 +1,3 @@
-// Package doctor is the command gregor doctor. The checks are in internal/admin/doctor.
-//
-//	options.go  the command, its options and exit codes
-//	print.go    reports and errors for a terminal
-//	bundle.go   --bundle
+// Package doctor implements the options, output and exit codes of gregor doctor, and writes its
+// support bundle. The checks themselves are in internal/admin/doctor.
 package doctor

@@ -24,7 +24,7 @@ const (
 	exitNotChecked = 4
 )
 
-// Command is gregor doctor.
+// Command returns the command gregor doctor.
 func Command() tool.Command {
 	return tool.Command{Name: "doctor", Summary: "Check a running cluster, and say what to do about each finding.", Build: build}
 }

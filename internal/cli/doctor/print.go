@@ -12,7 +12,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// text ends each line, and escapes its control characters.
+// text joins lines into newline-terminated text, with control characters escaped.
 func text(lines []string) string {
 	var out strings.Builder
 	for _, line := range lines {
@@ -21,7 +21,8 @@ func text(lines []string) string {
 	return out.String()
 }
 
-// fitAdvice names the commands of this installation in the findings about a single thing.
+// fitAdvice adapts the script names in the advice to this installation. It skips findings with a
+// list of affected items.
 func fitAdvice(r doctor.Report) {
 	for _, check := range r.Checks {
 		for i, f := range check.Findings {

@@ -22,10 +22,11 @@ type dumpedText struct {
 	json bool // the text is JSON
 }
 
-// decoder turns a record into text, unless it is a control record.
+// decoder converts the key and value of a record to text. It is not called for control records.
 type decoder func(r record.Record) (key, payload *dumpedText, err error)
 
-// plainDecoder is for topics of users.
+// plainDecoder returns the decoder for ordinary topics, which decodes keys and values
+// independently.
 func plainDecoder(key, value func([]byte) (string, error)) decoder {
 	return func(r record.Record) (k, v *dumpedText, err error) {
 		if r.Key != nil {
@@ -46,7 +47,7 @@ func plainDecoder(key, value func([]byte) (string, error)) decoder {
 	}
 }
 
-// fieldDecoder finds one of the decoders that Kafka brings along by its class name.
+// fieldDecoder returns the built-in equivalent of one of Kafka's decoder classes.
 func fieldDecoder(class string) (func([]byte) (string, error), error) {
 	switch class[strings.LastIndex(class, ".")+1:] {
 	case "StringDecoder":
@@ -72,7 +73,8 @@ func fieldDecoder(class string) (func([]byte) (string, error), error) {
 }
 
 func metadataDecoder(r record.Record) (key, payload *dumpedText, err error) {
-	// Kafka's words for what is no metadata record at all: every record begins with this frame version.
+	// Every metadata record starts with frame version 1. For anything else, print Kafka's error
+	// message.
 	if frame, n := binary.Uvarint(r.Value); n > 0 && frame != 1 {
 		return nil, &dumpedText{text: fmt.Sprintf("Error at %d, skipping. Could not deserialize metadata record due to unknown frame version %d(only frame version 1 is supported)", r.Offset, frame)}, nil
 	}
@@ -83,7 +85,7 @@ func metadataDecoder(r record.Record) (key, payload *dumpedText, err error) {
 	return nil, &dumpedText{v.JSON(), true}, nil
 }
 
-// remoteMetadataDecoder is for __remote_log_metadata, whose records have no keys.
+// remoteMetadataDecoder decodes the records of __remote_log_metadata, which have no keys.
 func remoteMetadataDecoder(r record.Record) (key, payload *dumpedText, err error) {
 	decoded, err := catalog.Decode(r.Value)
 	if err != nil {
@@ -92,7 +94,7 @@ func remoteMetadataDecoder(r record.Record) (key, payload *dumpedText, err error
 	return nil, &dumpedText{text: decoded.String()}, nil
 }
 
-// coordinatorDecoder is for the topics of the coordinators.
+// coordinatorDecoder decodes the records of a group, transaction or share coordinator.
 type coordinatorDecoder struct {
 	topic string // for the message about a missing key
 	types recordjson.Types

@@ -1,9 +1,6 @@
-// Package dumplog is kafka-dump-log: it prints what is in the files of a log directory, and checks them.
+// Package dumplog implements kafka-dump-log, which prints and verifies segments, indexes and
+// snapshots. It only reads.
 //
-//	options.go  the options
-//	dumplog.go  one file after the other
-//	segment.go  .log files and snapshots of the metadata
-//	index.go    indexes and producer snapshots
-//	decoder.go  records of the internal topics
-//	print.go    the output as text and as JSON
+// A dumper parses each file, a decoder turns the keys and values into text, and a printer writes
+// the result in Kafka's text format or as JSON.
 package dumplog

@@ -30,7 +30,8 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 		maxMessageSize: int64(f.maxMessageSize.Int()), maxBytes: int64(f.maxBytes.Int()), errors: dumpErrors{},
 	}
 	d.warn = func(text string) {
-		_ = out.Flush() // so that the two streams keep their order on a terminal
+		// Flush first, so that standard output and standard error appear in order on a terminal.
+		_ = out.Flush()
 		fmt.Fprintln(io.Err, text)
 	}
 	if f.JSON() {
@@ -70,7 +71,7 @@ type dumper struct {
 	errors                 dumpErrors
 }
 
-// dump prints one file; known is false when its name says nothing about what it is.
+// dump prints one file. known is false if the file's suffix is not recognized.
 func (d *dumper) dump(file string) (known bool, err error) {
 	read := map[string]func(string) error{
 		".log": d.dumpSegment, ".checkpoint": d.dumpSegment, ".index": d.dumpOffsetIndex, ".timeindex": d.dumpTimeIndex,

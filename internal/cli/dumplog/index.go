@@ -36,7 +36,7 @@ func (x offsetIndex) entry(i int) (offset, position int64) {
 	return x.base + int64(uint32(e.Offset)), int64(uint32(e.Position))
 }
 
-// lookup is the position of the last entry that is not behind offset.
+// lookup returns the file position of the last index entry at or before offset.
 func (x offsetIndex) lookup(offset int64) int64 {
 	i := sort.Search(x.entries(), func(i int) bool { o, _ := x.entry(i); return o > offset })
 	if i == 0 {
@@ -46,10 +46,11 @@ func (x offsetIndex) lookup(offset int64) int64 {
 	return position
 }
 
-// sanityCheck is the check of a broker that starts.
+// sanityCheck performs the checks that a Kafka broker applies to an offset index at startup.
 func (x offsetIndex) sanityCheck(file string) error {
 	if n := x.entries(); n > 0 {
-		// An entry cannot lie below the base offset by its form; Kafka's check of that is for a file of another name.
+		// Entries are relative to the base offset, so this check rarely fails. It mirrors Kafka's
+		// check.
 		if last, _ := x.entry(n - 1); last < x.base {
 			return fmt.Errorf("Corrupt index found, index file (%s) has non-zero size but the last offset is %d which is less than the base offset %d", file, last, x.base) //nolint:staticcheck // Kafka's words
 		}
@@ -79,7 +80,7 @@ func (d *dumper) dumpOffsetIndex(file string) error {
 	log := siblingFile(file, ".log")
 	for i := range x.entries() {
 		offset, position := x.entry(i)
-		// A file of fixed length may end in zeros after a crash.
+		// Index files are preallocated, so they may end in zeros after a crash.
 		if offset == x.base && i > 0 {
 			return nil
 		}
@@ -97,13 +98,13 @@ func (d *dumper) dumpOffsetIndex(file string) error {
 	return nil
 }
 
-// siblingFile is the file of the same segment with another suffix.
+// siblingFile returns the file of the same segment with another suffix.
 func siblingFile(file, suffix string) string {
 	dot := strings.LastIndex(file, ".")
 	return file[:dot] + suffix
 }
 
-// lastOffsetAt is the last offset of the batch at a position of a log.
+// lastOffsetAt returns the last offset of the batch at a position of a log.
 func lastOffsetAt(log string, position, maxSize int64) (int64, error) {
 	r, _, err := openSegment(log, position, maxSize)
 	if err != nil {
@@ -183,8 +184,9 @@ func (d *dumper) dumpTimeIndex(file string) error {
 	return nil
 }
 
-// batchWith finds the first batch from position on that reaches offset: its
-// last offset and the largest timestamp of its records. -1 if there is none.
+// batchWith scans a segment from position for the first batch whose last offset is at least offset.
+// It returns that batch's last offset and largest record timestamp, or -1 if there is no such
+// batch.
 func batchWith(log string, position, offset int64) (last, maxTimestamp int64, err error) {
 	r, _, err := openSegment(log, position, math.MaxInt32)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"gregor/internal/coordinator/recordjson"
 )
 
-// printer prints what is found, in order: for every file begin, then
-// titles, batches with their records, or entries, then finish; end at last.
+// printer formats a dump. For each file the dumper calls begin, then the methods for the content in
+// file order, then finish. It calls end after the last file.
 type printer interface {
 	begin(file string)
 	title(line string)
@@ -107,18 +107,18 @@ func (p *textPrinter) record(b *dumpedBatch, r *dumpedRecord) {
 	p.w.WriteByte('\n')
 }
 
-// jsonPrinter prints one array with an object for each file, a batch or entry a line.
+// jsonPrinter prints a JSON array with one object per file, and one line per batch or index entry.
 type jsonPrinter struct {
 	w       *bufio.Writer
 	files   int
-	list    string // the list that is open in the current file
+	list    string // the name of the JSON array that is being written
 	items   int
 	current *dumpedBatch
 }
 
 func (p *jsonPrinter) put(v any) {
 	b, err := json.Marshal(v)
-	if err != nil { // only our own types are printed
+	if err != nil { // The types of this package always marshal.
 		panic("cli: " + err.Error())
 	}
 	p.w.Write(b)
@@ -181,7 +181,8 @@ func (p *jsonPrinter) finish() {
 
 func (p *jsonPrinter) end() { p.w.WriteString("\n]\n") }
 
-// MarshalJSON leaves out what is not there and puts in as JSON what was printed as JSON.
+// MarshalJSON omits absent fields, and embeds a key or payload that is already JSON without quoting
+// it.
 func (r *dumpedRecord) MarshalJSON() ([]byte, error) {
 	m := struct {
 		Offset     int64    `json:"offset"`
@@ -213,12 +214,15 @@ func (t *dumpedText) forJSON() any {
 	return t.text
 }
 
-// dumpErrors are what a dump reports on standard error at the end: for every kind and file, pairs of numbers.
+// dumpErrors collects the inconsistencies to print on standard error after the dump. It maps each
+// kind and file to pairs of conflicting offsets or timestamps.
 type dumpErrors map[dumpErrorKind]map[string][][2]int64
 
 type dumpErrorKind struct {
 	title, line string
-	sorted      int // by the first number: 1 up, -1 down, 0 as found
+	// sorted orders the pairs by their first number: 1 is ascending, -1 is descending, and 0 keeps
+	// the file order.
+	sorted int
 }
 
 var (

@@ -47,8 +47,8 @@ type dumpedRecord struct {
 	ValueSize     int
 	Sequence      int32
 	HeaderKeys    []string
-	Legacy        *legacyFields // of formats 0 and 1
-	Control       string        // what a control record says, in Kafka's words
+	Legacy        *legacyFields // set only for message formats 0 and 1
+	Control       string        // Kafka's description of a control record
 	Key, Payload  *dumpedText
 }
 
@@ -57,7 +57,7 @@ type legacyFields struct {
 	crc   uint32
 }
 
-// segmentName is what the name of a .log or .checkpoint file says.
+// segmentName returns the heading for a .log or .checkpoint file, with the offset from its name.
 func segmentName(file string) (string, error) {
 	name := filepath.Base(file)
 	if name == "bootstrap.checkpoint" {
@@ -76,7 +76,7 @@ func segmentName(file string) (string, error) {
 	return fmt.Sprintf("Log starting offset: %d", start), err
 }
 
-// startOffset is the number that the names of a segment's files begin with.
+// startOffset parses the base offset from the name of a segment's file.
 func startOffset(file string) (int64, error) {
 	digits, _, _ := strings.Cut(filepath.Base(file), ".")
 	n, err := strconv.ParseInt(digits, 10, 64)
@@ -140,7 +140,7 @@ func (d *dumper) dumpSegment(file string) error {
 	return nil
 }
 
-// opened is a record with what formats 0 and 1 say beside it.
+// opened is a decoded record, with the additional fields of message formats 0 and 1.
 type opened struct {
 	record record.Record
 	legacy *legacyFields
@@ -263,7 +263,7 @@ func controlText(r record.Record) (string, error) {
 		}
 		versions := recordjson.Records()[c.schema].Versions
 		s := versions[int16(r.Value[0])<<8|int16(r.Value[1])]
-		if s == nil { // a later version: read as far as we know it
+		if s == nil { // Decode an unknown version as the latest known version.
 			s = versions[int16(len(versions)-1)]
 		}
 		json, err := recordjson.RecordJSON(s, r.Value, nil)
@@ -282,8 +282,8 @@ func controlText(r record.Record) (string, error) {
 	return fmt.Sprintf("controlType: %s(%d)", kind, int16(kind)), nil
 }
 
-// segmentReader gives the batches of a file one after the other; a batch is
-// valid until the next one.
+// segmentReader reads the batches of a file in order. Each batch is valid only until the following
+// call of next.
 type segmentReader struct {
 	file *os.File
 	r    *bufio.Reader
@@ -291,7 +291,8 @@ type segmentReader struct {
 	buf  []byte
 }
 
-// openSegment begins at a position and goes no further than limit bytes. size is how many bytes that is.
+// openSegment opens a file for reading at most limit bytes from position. size is the number of
+// bytes in that range.
 func openSegment(file string, position, limit int64) (r *segmentReader, size int64, err error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -314,10 +315,10 @@ func openSegment(file string, position, limit int64) (r *segmentReader, size int
 
 func (s *segmentReader) close() { _ = s.file.Close() }
 
-// next returns io.EOF at the end and before a batch that is not all there, as
-// Kafka does: what is left counts as trailing bytes.
+// next returns the next batch. It returns io.EOF at the end of the file and before an incomplete
+// batch, which counts as trailing bytes, as in Kafka.
 func (s *segmentReader) next() ([]byte, error) {
-	const head = 17 // up to and with the magic
+	const head = 17 // the header up to and including the magic byte
 	if s.left < head {
 		return nil, io.EOF
 	}

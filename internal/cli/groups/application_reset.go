@@ -99,9 +99,10 @@ func (f *applicationReset) topicsToDelete(ctx context.Context, c *groupsClient, 
 	return named, nil
 }
 
-// withoutTopicsOfOthers protects the applications whose ids begin with this one's. Kafka's tool goes by the name alone, so with
-// the application "billing" it also deletes billing-v2-totals-changelog, the state of "billing-v2". The only sign of such an
-// application is its group.
+// withoutTopicsOfOthers removes the topics of other applications whose ids start with this
+// application's id. Kafka's tool checks only the prefix, so resetting "billing" would also delete
+// billing-v2-totals-changelog, the state of "billing-v2". The other applications are detected by
+// their groups.
 func (f *applicationReset) withoutTopicsOfOthers(ctx context.Context, c *groupsClient, topics []string) ([]string, error) {
 	if len(topics) == 0 {
 		return nil, nil

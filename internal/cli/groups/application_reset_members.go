@@ -55,7 +55,8 @@ func (a applicationMembers) activeError() error {
 		"You can use option '--force' to remove active members from the group.", a.group, strings.Join(members, ", "))
 }
 
-// remove is --force. A member that has left in the meantime is no error.
+// remove removes all members from the group, for --force. It ignores members that have already
+// left.
 func (a applicationMembers) remove(ctx context.Context, c *groupsClient) error {
 	if len(a.list) == 0 {
 		return nil

@@ -18,10 +18,10 @@ type partitionOffsets = map[ident.TopicPartition]int64
 // applicationOffsets is the plan for the offsets of an application.
 type applicationOffsets struct {
 	group            string
-	starts, ends     partitionOffsets // of the logs
+	starts, ends     partitionOffsets // the log start and end offsets
 	planned          partitionOffsets
 	hasMissingTopics bool
-	text             strings.Builder // printed when the whole reset is planned
+	text             strings.Builder // buffered output, printed after all planning has succeeded
 }
 
 func (p *applicationOffsets) addLine(format string, args ...any) {
@@ -155,7 +155,8 @@ func (p *applicationOffsets) moveTo(offsets partitionOffsets, partitions []ident
 	}
 }
 
-// moveNear plans the nearest offset that the log has. Kafka's tool also prints its remarks for the start and the end themselves.
+// moveNear plans offset for a partition, clamped to the log's range. Like Kafka's tool, it prints a
+// remark even if offset equals the start or the end.
 func (p *applicationOffsets) moveNear(offset int64, tp ident.TopicPartition) {
 	switch {
 	case offset >= p.ends[tp]:

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// ApplicationResetCommand is kafka-streams-application-reset.
+// ApplicationResetCommand returns the command kafka-streams-application-reset.
 func ApplicationResetCommand() tool.Command {
 	return tool.Command{
 		Name: "streams-application-reset", Script: "kafka-streams-application-reset",
@@ -59,7 +59,9 @@ func (f *applicationReset) check(io tool.IO) error {
 	if f.id.Value() == "" {
 		return tool.Usagef("--application-id is empty. Give the application.id of the application.")
 	}
-	if len(f.Rest) > 0 { // it may be an input topic, which would then be deleted as an internal one
+	// A stray argument may be meant as an input topic. If it were ignored, that topic could be
+	// deleted as an internal topic.
+	if len(f.Rest) > 0 {
 		return tool.Usagef("Nothing was done, because an argument belongs to no option. Separate topics with commas, without spaces.")
 	}
 	for _, alternatives := range [][]*tool.Flag{

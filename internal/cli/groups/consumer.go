@@ -40,7 +40,7 @@ func buildConsumerGroups(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// check repeats Kafka's rules of which options go together.
+// check rejects the same combinations of options as Kafka's tool.
 func (f *consumerTool) check() error {
 	if !f.validateRegex.Seen() {
 		if err := tool.Require(f.connection.Bootstrap); err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// askCoordinator sends a request about one group to its coordinator; the client library cannot route all of them. check
-// finds the group's error in a response.
+// askCoordinator sends a request to a group's coordinator, for request types that franz-go cannot
+// route itself. check extracts the group's error from the response.
 func askCoordinator[R kmsg.Response](ctx context.Context, c *groupsClient, group string, req kmsg.Request, check func(R) error) (resp R, at groupCoordinator, err error) {
 	err = client.AwaitCoordinator(ctx, "group", func() error {
 		answer, from, err := c.askOnce(ctx, group, req)
@@ -42,7 +42,7 @@ func (c *groupsClient) askOnce(ctx context.Context, group string, req kmsg.Reque
 	return resp, at, err
 }
 
-// notAnswered is the error for a response that leaves out the group that was asked for.
+// notAnswered returns the error for a response that leaves out the group that was asked for.
 func notAnswered(group string) error {
 	return fmt.Errorf("the coordinator's response does not have group %s; see the broker's log", group)
 }

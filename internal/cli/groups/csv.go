@@ -12,11 +12,13 @@ import (
 	"gregor/internal/cli/input"
 )
 
-// The file of --reset-offsets --from-file is what --export prints: topic,partition,offset, or
-// group,topic,partition,offset. People look at it in a spreadsheet and save it again, which changes separators, quotes and
-// encoding, and adds empty cells. Numbers that it changed are refused: the original value is lost.
+// --reset-offsets --from-file reads the CSV that --export prints: topic,partition,offset or
+// group,topic,partition,offset. Users often edit it in a spreadsheet, so the parser accepts other
+// separators, quotes and encodings, and empty cells. It rejects numbers that a spreadsheet has
+// reformatted, because their exact value is lost.
 
-// csvField quotes text where Kafka's tool does: what is longer than 24 characters, or has one up to the comma in ASCII.
+// csvField quotes text in the same cases as Kafka's tool: if it is longer than 24 characters, or
+// contains a character at or below ',' in ASCII.
 func csvField(text string) string {
 	if len(utf16.Encode([]rune(text))) <= 24 && !strings.ContainsFunc(text, func(r rune) bool { return r <= ',' }) {
 		return text
@@ -43,7 +45,9 @@ func parsePlan(text string, groups []string) ([]plannedOffset, error) {
 	r.FieldsPerRecord = -1
 	r.TrimLeadingSpace = r.Comma != '\t'
 	var plan []plannedOffset
-	lines := map[plannedOffset]int{} // without the offset
+	// lines maps each group and partition to its line number, to detect duplicates. The keys have
+	// no offset.
+	lines := map[plannedOffset]int{}
 	for {
 		row, err := r.Read()
 		if err == io.EOF {
@@ -81,8 +85,8 @@ func parsePlan(text string, groups []string) ([]plannedOffset, error) {
 
 const planForm = "topic,partition,offset or group,topic,partition,offset, as --export prints them"
 
-// csvSeparator is what stands between the values: spreadsheets write semicolons where a comma is the decimal sign, and
-// tabs into "Unicode text".
+// csvSeparator detects the field separator. Spreadsheets write semicolons in locales with a decimal
+// comma, and tabs when saving as "Unicode text".
 func csvSeparator(text string) rune {
 	for line := range strings.Lines(text) {
 		if rest, ok := strings.CutPrefix(line, "sep="); ok && len(strings.TrimRight(rest, "\n")) == 1 {
@@ -117,7 +121,7 @@ func trimCells(row []string) []string {
 	return row
 }
 
-// isCSVHead tells whether the row has names of columns, or is the "sep=;" of a spreadsheet.
+// isCSVHead reports whether row is a header: column names, or a spreadsheet's "sep=;" line.
 func isCSVHead(row []string) bool {
 	if strings.HasPrefix(row[0], "sep=") {
 		return true

@@ -31,8 +31,9 @@ func (f *consumerTool) runDelete(ctx context.Context, c *groupsClient) error {
 	return nil
 }
 
-// deletable are the chosen groups that are empty and of the tool's kind: DeleteGroups would delete a group of any kind. The
-// others have failed in d; foreign is the format of the reason for a group that is not of the kind.
+// deletable returns the selected groups that are empty and of this tool's kind, because
+// DeleteGroups would delete a group of any kind. It records the other groups as failed in d.
+// foreign is the format of the error for a group of the wrong kind.
 func (f *options) deletable(ctx context.Context, c *groupsClient, foreign string) (groups []string, d deletion, err error) {
 	chosen, err := f.chosen(ctx, c)
 	if err != nil {
@@ -78,7 +79,8 @@ func (d *deletion) run(ctx context.Context, c *groupsClient, groups []string) er
 	return nil
 }
 
-// print reports the result. end follows the list of a partial success: only one of Kafka's tools has a full stop there.
+// print reports the result. After a partial success, end is appended to the list of deleted groups,
+// because Kafka's tools differ in their punctuation.
 func (d *deletion) print(io tool.IO, k kind, end string) {
 	if len(d.failed) == 0 {
 		fmt.Fprintf(io.Out, "Deletion of requested %s groups (%s) was successful.\n", k.name, quoted(d.deleted))

@@ -11,15 +11,15 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// groupDescription is a group as --describe shows it, whatever protocol it speaks, and its form with --output json.
+// groupDescription is the output of --describe for a group of any protocol, in both text and JSON.
 type groupDescription struct {
 	Group       string           `json:"group"`
 	Type        string           `json:"type"`
-	Protocol    string           `json:"protocolType,omitempty"` // of a classic group: consumer, connect, ...
+	Protocol    string           `json:"protocolType,omitempty"` // only for classic groups: consumer, connect, ...
 	State       string           `json:"state"`
 	Assignor    string           `json:"assignor"`
 	Coordinator groupCoordinator `json:"coordinator"`
-	Epoch       *int32           `json:"epoch,omitempty"` // groups of the newer protocol (KIP-848)
+	Epoch       *int32           `json:"epoch,omitempty"` // nil for classic groups
 	TargetEpoch *int32           `json:"targetEpoch,omitempty"`
 	Members     []groupMember    `json:"members"`
 	Offsets     []groupOffset    `json:"offsets,omitempty"`
@@ -43,7 +43,9 @@ type groupMember struct {
 	Epoch      *int32             `json:"epoch,omitempty"`
 	Assignment map[string][]int32 `json:"assignment"`
 	Target     map[string][]int32 `json:"targetAssignment,omitempty"`
-	Upgraded   *bool              `json:"upgraded,omitempty"` // in a group of KIP-848: the member speaks that protocol
+	// Upgraded reports whether a member of a KIP-848 group uses the new protocol. It is nil in
+	// classic groups.
+	Upgraded *bool `json:"upgraded,omitempty"`
 }
 
 func (m groupMember) partitions() int {
@@ -54,7 +56,8 @@ func (m groupMember) partitions() int {
 	return n
 }
 
-// describeBatch is how many groups share their requests. Each batch is printed before the next, so memory stays small.
+// describeBatch is the number of groups that are described together. Each batch is printed before
+// the next is fetched, which bounds memory use.
 const describeBatch = 500
 
 func (f *consumerTool) runDescribe(ctx context.Context, c *groupsClient) error {
@@ -98,7 +101,7 @@ func (f *consumerTool) printGroups(io tool.IO, groups []groupDescription) {
 	}
 }
 
-// escapeNames makes the names that clients chose fit into a table.
+// escapeNames escapes control characters in client-chosen names, which would break the table.
 func (g *groupDescription) escapeNames() {
 	g.Group, g.Assignor = tool.Cell(g.Group), tool.Cell(g.Assignor)
 	for i := range g.Members {
@@ -111,7 +114,8 @@ func (g *groupDescription) escapeNames() {
 	}
 }
 
-// announce says what state the group is in if that matters, and whether its table is to be printed.
+// announce prints a notice if the group is not stable, and reports whether the group's table should
+// be printed.
 func (g groupDescription) announce(io tool.IO, rows int) bool {
 	switch g.State {
 	case "Dead":
@@ -137,7 +141,7 @@ func (g groupDescription) printMembers(io tool.IO, verbose bool) {
 	t := newTable(
 		growing("GROUP", 15), growing("CONSUMER-ID", 15), growing("GROUP-INSTANCE-ID", 17).when(static),
 		growing("HOST", 15), growing("CLIENT-ID", 15), fixed("#PARTITIONS", 15),
-		last("").when(!verbose), // Kafka's short lines end with a space
+		last("").when(!verbose), // Without --verbose, Kafka's lines end with a space.
 		fixed("CURRENT-EPOCH", 15).when(verbose), growing("CURRENT-ASSIGNMENT", 20).when(verbose),
 		fixed("TARGET-EPOCH", 15).when(verbose), growing("TARGET-ASSIGNMENT", 20).when(verbose),
 		last("UPGRADED").when(verbose && upgraded && classic),
@@ -149,7 +153,7 @@ func (g groupDescription) printMembers(io tool.IO, verbose bool) {
 	fmt.Fprint(io.Out, "\n", t)
 }
 
-// assignmentText is topic:0,1;other:2.
+// assignmentText formats an assignment as topic:0,1;other:2.
 func assignmentText(assignment map[string][]int32) string {
 	var parts []string
 	for topic, partitions := range assignment {

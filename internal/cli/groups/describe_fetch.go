@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describeGroups asks for groups of the protocol of KIP-848, and then for the rest as classic groups.
+// describeGroups describes groups with ConsumerGroupDescribe (KIP-848), and falls back to
+// DescribeGroups for classic groups.
 func (c *groupsClient) describeGroups(ctx context.Context, names []string) ([]groupDescription, error) {
 	var found map[string]groupDescription
 	var missing map[string]string
@@ -52,8 +53,9 @@ func (c *groupsClient) describeGroups(ctx context.Context, names []string) ([]gr
 	return groups, nil
 }
 
-// describeConsumerGroups finds the groups of KIP-848 among the names. missing has the broker's words about the others,
-// which tell a group of another type from one that does not exist.
+// describeConsumerGroups describes the KIP-848 groups among names. missing holds the broker's error
+// message for each other name, which distinguishes a group of another type from a nonexistent
+// group.
 func (c *groupsClient) describeConsumerGroups(ctx context.Context, names []string) (found map[string]groupDescription, missing map[string]string, err error) {
 	found, missing = map[string]groupDescription{}, map[string]string{}
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()

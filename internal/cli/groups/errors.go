@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// failure prints an error as Kafka's tools print it. Most of them end with exit code 0 if a broker answered with it. A
-// cluster that cannot be reached is exit code 1, and so is a result that is missing where JSON was asked for.
+// failure prints an error and chooses the exit code. Like Kafka's tools, it yields 0 for an error
+// that a broker returned, unless k.refusalFails is set. The exit code is 1 if the cluster is
+// unreachable, and with --output json.
 func (k kind) failure(io tool.IO, err error) error {
 	prefix := "Executing " + k.name + " group command failed due to "
 	var usage *tool.UsageError
@@ -35,12 +36,12 @@ func (k kind) failure(io tool.IO, err error) error {
 
 func printGroupError(io tool.IO, message string) { fmt.Fprintln(io.Failures(), "\nError: "+message) }
 
-// answeredError is a broker's answer in its own words.
+// answeredError is a broker's error, reduced to the message to print.
 type answeredError struct{ message string }
 
 func (e *answeredError) Error() string { return e.message }
 
-// groupError is what a broker answered about a group.
+// groupError is the error code and message that a broker returned for a group.
 type groupError struct {
 	err     error
 	message string
@@ -55,7 +56,7 @@ func (e *groupError) Error() string {
 
 func (e *groupError) Unwrap() error { return e.err }
 
-// refusal is the error in a response; nil for code 0.
+// refusal converts a response's error code and message to an error. It returns nil for code 0.
 func refusal(code int16, message *string) error {
 	err := kerr.ErrorForCode(code)
 	if err == nil {

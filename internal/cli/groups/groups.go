@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// actions are what each of the three tools does in its own way.
+// actions contains the operations that differ between the tools for consumer, share and streams
+// groups.
 type actions interface {
 	runList(context.Context, *groupsClient) error
 	runDescribe(context.Context, *groupsClient) error
@@ -59,7 +60,7 @@ type groupsClient struct {
 	io    tool.IO
 }
 
-// chosen are the groups that --group or --all-groups names.
+// chosen returns the groups that --group or --all-groups names.
 func (f *options) chosen(ctx context.Context, c *groupsClient) ([]string, error) {
 	if !f.allGroups.Seen() {
 		return sortedSet(f.group.Values()), nil
@@ -75,5 +76,5 @@ func (f *options) chosen(ctx context.Context, c *groupsClient) ([]string, error)
 	return groups, nil
 }
 
-// sortedSet has each name once, in order.
+// sortedSet returns the distinct names in sorted order.
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// jsonList prints a list in parts. The text is the same as that of tool.PrintJSON for the whole list.
+// jsonList prints a JSON array incrementally. The output equals the output of tool.PrintJSON for
+// the whole array.
 type jsonList struct {
 	out   io.Writer
 	begun bool
@@ -24,7 +25,7 @@ func (l *jsonList) add(groups []groupDescription) error {
 	}
 	text := bytes.TrimSuffix(l.part.Bytes(), []byte(jsonListEnd))
 	if l.begun {
-		text[0] = ',' // in place of the bracket
+		text[0] = ',' // Replace the opening bracket, to continue the array.
 	}
 	l.begun = true
 	_, err := l.out.Write(text)

@@ -70,13 +70,13 @@ func buildGroups(f *tool.Flags) tool.Action {
 	}
 }
 
-// isConsumerGroup tells whether --consumer keeps a group.
+// isConsumerGroup reports whether a group matches the filter --consumer.
 func isConsumerGroup(g Listing) bool {
 	return g.Type == "Consumer" || g.Type == "Classic" && (g.ProtocolType == "" || g.ProtocolType == "consumer")
 }
 
 func printAllGroups(io tool.IO, groups []Listing) {
-	width := 20 // of every column, as Kafka has it
+	width := 20 // As in Kafka, all columns have the same width.
 	for _, g := range groups {
 		width = max(width, len(tool.Cell(g.Group)))
 	}

@@ -1,13 +1,13 @@
 package groups
 
-// kind is the groups that one tool works on, and what the shared code must know about that tool.
+// kind describes the type of group that a tool handles, and how that tool differs from the others.
 type kind struct {
-	name           string // in messages
+	name           string // the group type as it appears in messages
 	states         []string
 	has            func(Listing) bool
 	topicOption    string
 	relativeResets bool // the tool has --shift-by and --by-duration
-	refusalFails   bool // a broker's refusal is exit code 1, not 0
+	refusalFails   bool // whether a broker's error yields exit code 1 instead of 0
 }
 
 func consumerKind() kind {
@@ -32,5 +32,5 @@ func streamsKind() kind {
 	}
 }
 
-// inactive tells whether a group in this state has no members, so that its offsets may be set.
+// inactive reports whether a group in this state has no members, so that its offsets may be set.
 func inactive(state string) bool { return state == "Empty" || state == "Dead" }

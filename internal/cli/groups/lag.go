@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// groupOffset is one partition that the group has an offset of, or that a member reads. Nil: there is none.
+// groupOffset is a group's position in a partition that is assigned or has a committed offset.
+// Pointer fields are nil if the value is unavailable.
 type groupOffset struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
@@ -38,8 +39,9 @@ func (c *groupsClient) addOffsets(ctx context.Context, g *groupDescription) erro
 	return err
 }
 
-// addAllOffsets asks each coordinator and each leader once for all groups. It reads the ends of the logs after the committed
-// offsets, so that a consumer's progress meanwhile gives no negative lag.
+// addAllOffsets adds the offsets and lag of several groups, with one request per coordinator and
+// leader. It fetches the log end offsets after the committed offsets, so that concurrent progress
+// cannot yield a negative lag.
 func (c *groupsClient) addAllOffsets(ctx context.Context, groups []groupDescription) (err error) {
 	names, rows := make([]string, len(groups)), make([][]groupOffset, len(groups))
 	for i, g := range groups {
@@ -48,7 +50,8 @@ func (c *groupsClient) addAllOffsets(ctx context.Context, groups []groupDescript
 	fetched := c.FetchManyOffsets(ctx, names...)
 	for i := range groups {
 		committed, ok := fetched[names[i]]
-		// The request for one group has the exact error. It is also the only one that brokers before Kafka 3.0 know.
+		// Fall back to a single-group OffsetFetch. It returns the exact error, and brokers before
+		// Kafka 3.0 support no other form.
 		if !ok || committed.Err != nil || errors.Is(committed.Fetched.Error(), kerr.TopicAuthorizationFailed) {
 			if committed.Fetched, err = c.FetchOffsets(ctx, names[i]); err != nil {
 				return err
@@ -67,8 +70,8 @@ func (c *groupsClient) addAllOffsets(ctx context.Context, groups []groupDescript
 	return nil
 }
 
-// offsetRows lists the partitions that members read, the member with the most first, and then the partitions that
-// only have a committed offset.
+// offsetRows lists the assigned partitions, starting with the member that has the most, followed by
+// the unassigned partitions that have a committed offset.
 func (g *groupDescription) offsetRows(committed kadm.OffsetResponses) []groupOffset {
 	count := 0
 	for _, partitions := range committed {
@@ -127,7 +130,7 @@ func sortOffsets(rows []groupOffset) {
 	})
 }
 
-// listFor looks up offsets in the topics of the rows.
+// listFor calls list to fetch the offsets of all topics that occur in tables.
 func listFor(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), tables ...[]groupOffset) (kadm.ListedOffsets, error) {
 	topics := map[string]bool{}
 	for _, rows := range tables {
@@ -154,7 +157,7 @@ func (g groupDescription) printOffsets(io tool.IO, verbose bool) {
 		group, topic = max(group, len(g.Group)), max(topic, len(r.Topic))
 		member, host = max(member, len(r.MemberID)), max(host, len(r.Host))
 	}
-	// This may print millions of lines, so it does without fmt, and writes the table at once.
+	// This table may have millions of lines, so avoid fmt and write the table in one call.
 	const epochColumn = 3
 	widths := [...]int{group, topic, 10, 15, 15, 15, 15, member, host}
 	text := make([]byte, 0, (len(g.Offsets)+1)*(group+topic+member+host+100))

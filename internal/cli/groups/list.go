@@ -92,7 +92,7 @@ func (f *options) runList(ctx context.Context, c *groupsClient) error {
 	return nil
 }
 
-// printNames prints a list that needs no table.
+// printNames prints one group name per line, or the groups as JSON.
 func (f *options) printNames(io tool.IO, groups []Listing) error {
 	if f.JSON() {
 		return tool.PrintJSON(io.Out, append([]Listing{}, groups...))
@@ -103,7 +103,7 @@ func (f *options) printNames(io tool.IO, groups []Listing) error {
 	return nil
 }
 
-// oneOfList reads a list of names in any case, as Kafka does.
+// oneOfList parses a comma-separated list of names from valid. Like Kafka, it ignores case.
 func oneOfList(what, text string, valid []string) ([]string, error) {
 	if text == "" {
 		return nil, nil
@@ -119,8 +119,8 @@ func oneOfList(what, text string, valid []string) ([]string, error) {
 	return names, nil
 }
 
-// listGroups asks every broker for the groups it coordinates, and keeps those of one kind, by name. The brokers
-// filter if they know how to; the rest is done here.
+// listGroups returns the groups of one kind, sorted by name. It applies the state and type filters
+// itself too, because older brokers ignore them.
 func (c *groupsClient) listGroups(ctx context.Context, k kind, states, types []string) ([]Listing, error) {
 	all, err := ListAll(ctx, c.kafka, states, types)
 	if err != nil {
@@ -161,7 +161,7 @@ func containsFold(list []string, word string) bool {
 	return slices.ContainsFunc(list, func(v string) bool { return strings.EqualFold(v, word) })
 }
 
-// capital is the form in which Kafka prints a group's type: Classic, Consumer, Share.
+// capital returns the form in which Kafka prints a group's type: Classic, Consumer, Share.
 func capital(word string) string {
 	if word == "" {
 		return ""

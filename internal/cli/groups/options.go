@@ -50,7 +50,8 @@ func newOptions(flags *tool.Flags, k kind) *options {
 	f.toCurrent = f.Switch("to-current", "Reset to the current offset, or the latest if there is none.")
 	f.toOffset = f.Long("to-offset", "offset", "Reset to this offset.")
 	f.toDatetime = f.String("to-datetime", "datetime", "Reset to the first record of this time or later: YYYY-MM-DDThh:mm:ss.sss, with or without a zone (without: UTC).")
-	f.byDuration, f.shiftBy = new(tool.Flag), new(tool.Flag) // never seen, unless they are declared
+	// Tools without these options get placeholders whose Seen method always returns false.
+	f.byDuration, f.shiftBy = new(tool.Flag), new(tool.Flag)
 	if k.relativeResets {
 		f.byDuration = f.String("by-duration", "duration", "Reset to the first record of the last PnDTnHnMnS, for example PT1H.")
 		f.shiftBy = f.Long("shift-by", "number", "Move the committed offset by this many records. A negative number moves it back.")
@@ -71,7 +72,8 @@ func without(flags []*tool.Flag, one *tool.Flag) []*tool.Flag {
 	return slices.DeleteFunc(flags, func(g *tool.Flag) bool { return g == one })
 }
 
-// checkCommon has the rules of all three tools. moreViews are what else --describe can show in this tool.
+// checkCommon validates the options that the three group tools share. moreViews are the tool's
+// additional options for --describe, such as --topology.
 func (f *options) checkCommon(moreViews ...*tool.Flag) error {
 	for _, action := range []*tool.Flag{f.describe, f.delete, f.reset} {
 		if err := needsOneOf(action, f.allGroups, f.group); err != nil {
@@ -108,7 +110,8 @@ func (f *options) checkCommon(moreViews ...*tool.Flag) error {
 	return tool.Exclude(f.topic, f.list, f.describe)
 }
 
-// checkResetMode is for the tools in which a dry run is not the default.
+// checkResetMode requires --execute or --dry-run with --reset-offsets, for the tools that do not
+// default to a dry run.
 func (f *options) checkResetMode() error {
 	if f.reset.Seen() && !anySeen(f.execute, f.dryRun) {
 		return tool.Usagef("Option [reset-offsets] takes the option: [execute] or [dry-run]")
@@ -116,7 +119,7 @@ func (f *options) checkResetMode() error {
 	return nil
 }
 
-// checkOneGroup is for an action that cannot work on several groups.
+// checkOneGroup returns an error if action is combined with more than one --group.
 func (f *options) checkOneGroup(action *tool.Flag) error {
 	if action.Seen() && len(f.group.Values()) > 1 {
 		return tool.Usagef("Found multiple arguments for option group, but you asked for only one. --%s works on one group at a time.", action.Name())

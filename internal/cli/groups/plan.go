@@ -7,7 +7,7 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// plannedOffset is one line of a reset's plan, and its form with --output json.
+// plannedOffset is one line of a reset's plan. It is also the format of --output json.
 type plannedOffset struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -42,7 +42,7 @@ func (f *options) printPlan(io tool.IO, plan []plannedOffset, single bool, layou
 	return nil
 }
 
-// planTable is the layout for consumer groups and share groups.
+// planTable formats the reset plan of consumer groups or share groups.
 func planTable(plan []plannedOffset) string {
 	if len(plan) == 0 {
 		return ""

@@ -18,11 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// resetter resets the offsets of one group, or only plans it. file is what --from-file has, for all groups.
+// resetter plans the offset reset of one group, and applies it unless this is a dry run. file is
+// the content of --from-file, for all groups.
 type resetter func(ctx context.Context, c *groupsClient, group string, file []plannedOffset) ([]plannedOffset, error)
 
-// currentOffsets fetches where a group is: its committed offsets, or the start offsets of a share group.
-// A partition of a share group that has no start offset yet has -1.
+// currentOffsets fetches a group's committed offsets, or a share group's start offsets. A start
+// offset that is not yet initialized is -1.
 type currentOffsets func(ctx context.Context, group string) (map[ident.TopicPartition]int64, error)
 
 // resetEach runs --reset-offsets for the chosen groups, and prints the plan.
@@ -70,7 +71,8 @@ func (f *consumerTool) resetGroup(ctx context.Context, c *groupsClient, group st
 	return lines, c.commitPlan(ctx, group, lines)
 }
 
-// mayReset tells whether the group has no members, and prints an error if it has.
+// mayReset reports whether a group is inactive, so that its offsets may be reset. Otherwise it
+// prints an error.
 func mayReset(io tool.IO, group, state string) bool {
 	if !inactive(state) {
 		printGroupError(io, fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state))
@@ -78,7 +80,8 @@ func mayReset(io tool.IO, group, state string) bool {
 	return inactive(state)
 }
 
-// stateOf is Dead for a group that does not exist: its offsets may be set too.
+// stateOf returns a group's state. A nonexistent group counts as Dead, so that its offsets can be
+// set.
 func (c *groupsClient) stateOf(ctx context.Context, group string) (string, error) {
 	described, err := c.describeGroups(ctx, []string{group})
 	if errors.Is(err, kerr.GroupIDNotFound) {
@@ -124,7 +127,7 @@ func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, 
 	return lines, nil
 }
 
-// resetScope are the partitions that --all-topics or --topic names.
+// resetScope returns the partitions that --all-topics or --topic names.
 func (f *options) resetScope(ctx context.Context, c *groupsClient, group string, current currentOffsets) ([]ident.TopicPartition, error) {
 	if !f.allTopics.Seen() {
 		return c.expandTopics(ctx, f.topic.Values(), true)
@@ -140,7 +143,7 @@ func (f *options) resetScope(ctx context.Context, c *groupsClient, group string,
 	return all, nil
 }
 
-// committed are the group's committed offsets.
+// committed returns the group's committed offsets.
 func (c *groupsClient) committed(ctx context.Context, group string) (map[ident.TopicPartition]int64, error) {
 	responses, err := c.FetchOffsets(ctx, group)
 	if err != nil {
@@ -155,7 +158,8 @@ func (c *groupsClient) committed(ctx context.Context, group string) (map[ident.T
 	return offsets, nil
 }
 
-// expandTopics reads topic and topic:0,1,2. A topic that does not exist is an error, or comes back as partition -1.
+// expandTopics expands arguments of the form topic or topic:0,1,2 to partitions. A nonexistent
+// topic is an error if mustExist is set, and otherwise yields partition -1.
 func (c *groupsClient) expandTopics(ctx context.Context, args []string, mustExist bool) ([]ident.TopicPartition, error) {
 	var found []ident.TopicPartition
 	var whole []string
@@ -199,7 +203,8 @@ func (c *groupsClient) expandTopics(ctx context.Context, args []string, mustExis
 	return found, nil
 }
 
-// scenario fills in the new offset of every partition.
+// scenario stores each partition's new offset in wanted, according to the reset option, such as
+// --to-earliest.
 func (f *options) scenario(ctx context.Context, c *groupsClient, group string, current currentOffsets, partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
 	switch {
 	case f.toOffset.Seen():
@@ -242,7 +247,8 @@ func (f *options) scenario(ctx context.Context, c *groupsClient, group string, c
 		}
 		return c.clamp(ctx, wanted)
 	}
-	var none []ident.TopicPartition // --to-current
+	// The remaining case is --to-current. none collects the partitions without a committed offset.
+	var none []ident.TopicPartition
 	for _, tp := range partitions {
 		if at, ok := committed[tp]; ok && at >= 0 {
 			wanted[tp] = at
@@ -253,7 +259,7 @@ func (f *options) scenario(ctx context.Context, c *groupsClient, group string, c
 	return fill(ctx, c.ListEndOffsets, none, wanted)
 }
 
-// fill looks up an offset of every partition.
+// fill fetches an offset for each partition with list, and stores it in wanted.
 func fill(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
 	if len(partitions) == 0 {
 		return nil
@@ -275,7 +281,7 @@ func fill(ctx context.Context, list func(context.Context, ...string) (kadm.Liste
 	return nil
 }
 
-// missingPartition is a partition that was named and does not exist.
+// missingPartition is the error for a requested partition that does not exist.
 type missingPartition struct{ ident.TopicPartition }
 
 func (e *missingPartition) Error() string {
@@ -292,7 +298,8 @@ func topicsOf(partitions []ident.TopicPartition) []string {
 	return topics
 }
 
-// fillAfter looks up the first offset at a time or later; a partition that has none gets its end.
+// fillAfter stores in wanted the offset of each partition's first record at or after the given
+// time, or the log end offset if there is no such record.
 func (c *groupsClient) fillAfter(ctx context.Context, at time.Time, partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
 	listed, err := c.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topicsOf(partitions)...)
 	if err != nil {
@@ -308,7 +315,7 @@ func (c *groupsClient) fillAfter(ctx context.Context, at time.Time, partitions [
 			return &groupError{err: o.Err}
 		}
 		wanted[tp] = o.Offset
-		// The client answers with the end when there is no such record; then the timestamp is missing.
+		// If no record is recent enough, kadm returns the log end offset with a negative timestamp.
 		if o.Timestamp < 0 {
 			late = append(late, tp)
 			fmt.Fprintf(c.io.Out, "\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n", tp.Partition, tp.Topic)
@@ -317,7 +324,8 @@ func (c *groupsClient) fillAfter(ctx context.Context, at time.Time, partitions [
 	return fill(ctx, c.ListEndOffsets, late, wanted)
 }
 
-// clamp moves offsets that the partitions do not have to the nearest that they have.
+// clamp limits each offset in wanted to the range between the partition's log start and end
+// offsets.
 func (c *groupsClient) clamp(ctx context.Context, wanted map[ident.TopicPartition]int64) error {
 	var partitions []ident.TopicPartition
 	for tp := range wanted {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shareGroup is a share group as --describe shows it, and its form with --output json.
+// shareGroup is a share group as --describe shows it. It is also the format of --output json.
 type shareGroup struct {
 	groupDescription
 	Offsets []shareOffset `json:"offsets,omitempty"`

@@ -16,7 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shareOffset is where a share group is in one partition. Nil: the broker does not know yet.
+// shareOffset is a share group's position in one partition. Pointer fields are nil while the broker
+// has no value.
 type shareOffset struct {
 	ident.TopicPartition
 	Start       *int64 `json:"startOffset"`
@@ -24,7 +25,7 @@ type shareOffset struct {
 	Lag         *int64 `json:"lag"`
 }
 
-// known is nil for the negative number that stands for "none" in a response.
+// known returns a pointer to n, or nil if n is negative, which means "none" in a response.
 func known[T int32 | int64](n T) *T {
 	if n < 0 {
 		return nil
@@ -32,7 +33,7 @@ func known[T int32 | int64](n T) *T {
 	return &n
 }
 
-// shareOffsets are all partitions of a share group, in order.
+// shareOffsets returns the offsets of a share group, sorted by partition.
 func (c *groupsClient) shareOffsets(ctx context.Context, group string) ([]shareOffset, error) {
 	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}
@@ -63,7 +64,7 @@ func (c *groupsClient) shareOffsets(ctx context.Context, group string) ([]shareO
 	return offsets, nil
 }
 
-// startOffsets are the currentOffsets of a share group.
+// startOffsets implements currentOffsets for a share group.
 func (c *groupsClient) startOffsets(ctx context.Context, group string) (map[ident.TopicPartition]int64, error) {
 	offsets, err := c.shareOffsets(ctx, group)
 	starts := map[ident.TopicPartition]int64{}
@@ -80,7 +81,8 @@ func (f *shareTool) runReset(ctx context.Context, c *groupsClient) error {
 	return f.resetEach(ctx, c, f.resetGroup, planTable)
 }
 
-// resetGroup also creates a group, so that its first member begins at the chosen offsets.
+// resetGroup resets the start offsets of a share group. A nonexistent group is created, so that its
+// first member starts at the chosen offsets.
 func (f *shareTool) resetGroup(ctx context.Context, c *groupsClient, group string, file []plannedOffset) ([]plannedOffset, error) {
 	switch g, err := c.describeShareGroup(ctx, group); {
 	case errors.Is(err, kerr.GroupIDNotFound):

@@ -19,7 +19,7 @@ func (f *streamsTool) runDelete(ctx context.Context, c *groupsClient) error {
 	if err != nil {
 		return err
 	}
-	// Only the group knows its topics, so they are looked up before it is deleted.
+	// Look up the internal topics first, because their list is deleted together with the group.
 	internal := map[string][]string{}
 	if f.allInternalTopics.Seen() {
 		for _, group := range groups {
@@ -74,11 +74,13 @@ func (f *streamsTool) deleteAfterReset(ctx context.Context, c *groupsClient, g s
 	return nil
 }
 
-// internalSuffix is how the names end that Kafka Streams gives to its topics. They begin with the application's id.
+// internalSuffix matches the endings of the internal topic names of Kafka Streams. These names
+// start with the application id.
 var internalSuffix = regexp.MustCompile(`-(changelog|repartition|subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
 
-// ownTopics keeps the topics that the application made for itself, and reports the others. A member can declare any topic
-// as internal, and that must not make an operator delete it.
+// ownTopics returns the topics whose names show that the application created them, and warns about
+// the rest. A member can declare any topic as internal, which must not trick an operator into
+// deleting that topic.
 func (g streamsGroup) ownTopics(io tool.IO, topics []string) []string {
 	var own []string
 	for _, topic := range topics {
@@ -91,7 +93,8 @@ func (g streamsGroup) ownTopics(io tool.IO, topics []string) []string {
 	return own
 }
 
-// deleteTopics returns the topics that were not deleted, and the first reason.
+// deleteTopics deletes topics. It returns the topics that could not be deleted, and the first
+// error.
 func (c *groupsClient) deleteTopics(ctx context.Context, topics []string) (failed []string, err error) {
 	if len(topics) == 0 {
 		return nil, nil

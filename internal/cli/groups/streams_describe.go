@@ -52,8 +52,8 @@ func (f *streamsTool) runDescribe(ctx context.Context, c *groupsClient) error {
 	return incomplete
 }
 
-// addStreamsOffsets adds the partitions that active tasks read, and those that only have a committed offset. Without a
-// committed offset the whole partition is lag.
+// addStreamsOffsets adds the offsets of the partitions that active tasks read or that have a
+// committed offset. Without a committed offset, all records of the partition count as lag.
 func (c *groupsClient) addStreamsOffsets(ctx context.Context, g *streamsGroup) error {
 	readers := groupDescription{Group: g.Group}
 	for _, m := range g.Members {
@@ -75,7 +75,9 @@ func (c *groupsClient) addStreamsOffsets(ctx context.Context, g *streamsGroup) e
 	for _, o := range readers.Offsets {
 		start, exists := starts.Lookup(o.Topic, o.Partition)
 		if o.Committed == nil && !exists {
-			continue // a subtopology has as many tasks as its largest topic has partitions
+			// The partition does not exist. A subtopology has one task per partition of its largest
+			// topic, so its smaller topics lack some partitions.
+			continue
 		}
 		if o.Committed == nil && o.End != nil && start.Err == nil {
 			o.Lag = new(*o.End - start.Offset)
@@ -115,7 +117,8 @@ func (g streamsGroup) printMembers(io tool.IO, verbose bool) {
 	fmt.Fprint(io.Out, t)
 }
 
-// text is "ACTIVE: 0:[0,1]; 1:[0]; STANDBY: 1:[1]; ", with a prefix in front of each role.
+// text formats the tasks as "ACTIVE: 0:[0,1]; 1:[0]; STANDBY: 1:[1]; ", with prefix before each
+// role.
 func (t tasks) text(prefix string) string {
 	var text strings.Builder
 	role := func(name string, partitions map[string][]int32) {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// streamsGroup is a streams group as its coordinator describes it, and its form with --output json.
+// streamsGroup is a streams group as its coordinator describes it. It is also the format of --output json.
 type streamsGroup struct {
 	groupDescription
 	Members        []streamsMember `json:"members"`
@@ -32,7 +32,7 @@ type streamsMember struct {
 	Target        tasks  `json:"targetAssignment"`
 }
 
-// tasks are partitions by subtopology.
+// tasks maps subtopology ids to partitions, for each task role.
 type tasks struct {
 	Active  map[string][]int32 `json:"active"`
 	Standby map[string][]int32 `json:"standby"`
@@ -100,7 +100,8 @@ func (g *streamsGroup) addTopics(subtopologies []kmsg.StreamsGroupDescribeRespon
 			internal = append(internal, t.Topic)
 		}
 	}
-	// An optimized table uses its input topic as its changelog. That topic is still the user's.
+	// An optimized KTable uses its input topic as its changelog. That topic belongs to the user, so
+	// it is not internal.
 	internal = slices.DeleteFunc(internal, func(topic string) bool { return slices.Contains(input, topic) })
 	g.InputTopics, g.InternalTopics = sortedSet(input), sortedSet(internal)
 }

@@ -49,7 +49,7 @@ func (f *streamsTool) resetGroup(ctx context.Context, c *groupsClient, group str
 	return lines, f.deleteAfterReset(ctx, c, g)
 }
 
-// committed are the group's committed offsets; with --all-input-topics only those of input topics.
+// committed returns the group's committed offsets; with --all-input-topics only those of input topics.
 func (f *streamsTool) committed(ctx context.Context, c *groupsClient, g streamsGroup) (map[ident.TopicPartition]int64, error) {
 	offsets, err := c.committed(ctx, g.Group)
 	if f.allTopics.Seen() {

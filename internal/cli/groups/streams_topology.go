@@ -10,14 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// What a coordinator says about the description of a topology (KIP-1331).
+// These status codes say whether the coordinator has a description of the group's topology
+// (KIP-1331).
 const (
 	topologyNotStored = 1
 	topologyFailed    = 2
 	topologyAvailable = 3
 )
 
-// subtopology is a connected part of a topology, and its form with --output json.
+// subtopology is a connected part of a topology. It is also the format of --output json.
 type subtopology struct {
 	ID     string         `json:"id"`
 	Global bool           `json:"globalStore,omitempty"`
@@ -28,7 +29,7 @@ type topologyNode struct {
 	Name         string   `json:"name"`
 	Type         string   `json:"type"`
 	SourceTopics []string `json:"sourceTopics,omitempty"`
-	SinkTopic    string   `json:"sinkTopic,omitempty"` // none if the application chooses it for each record
+	SinkTopic    string   `json:"sinkTopic,omitempty"` // empty if the application chooses the topic per record
 	Stores       []string `json:"stores,omitempty"`
 	Successors   []string `json:"successors,omitempty"`
 	Predecessors []string `json:"predecessors,omitempty"`
@@ -42,13 +43,13 @@ func topologyOf(d *kmsg.StreamsGroupDescribeResponseGroupTopologyDescription) []
 	for _, s := range d.Subtopologies {
 		parts = append(parts, subtopology{ID: s.SubtopologyID, Nodes: nodesOf(s.Nodes...)})
 	}
-	for _, s := range d.GlobalStores { // the protocol gives them no id
+	for _, s := range d.GlobalStores { // Global stores have no id in the protocol, so number them.
 		parts = append(parts, subtopology{ID: strconv.Itoa(len(parts)), Global: true, Nodes: nodesOf(s.Source, s.Processor)})
 	}
 	return parts
 }
 
-// nodesOf adds the predecessors, which the protocol leaves out.
+// nodesOf converts topology nodes, and computes their predecessors, which the protocol omits.
 func nodesOf(described ...kmsg.TopologyDescriptionNode) []topologyNode {
 	predecessors := map[string][]string{}
 	for _, n := range described {

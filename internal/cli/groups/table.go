@@ -19,16 +19,16 @@ func fixed(name string, width int) column { return column{name: name, width: wid
 
 func growing(name string, least int) column { return column{name: name, width: least, grows: true} }
 
-// last is a column without padding.
+// last returns a column without padding.
 func last(name string) column { return column{name: name} }
 
-// when hides the column unless shown. Rows have a cell for it in any case.
+// when hides the column unless shown is true. Rows must still include a cell for a hidden column.
 func (c column) when(shown bool) column {
 	c.hidden = !shown
 	return c
 }
 
-// table is a line of names and a line for each row, with one space between columns.
+// table is a text table with a header line, and one space between columns.
 type table struct {
 	columns []column
 	rows    [][]string
@@ -72,7 +72,7 @@ func dash[T any](v *T) string {
 	if v == nil {
 		return "-"
 	}
-	if offset, ok := any(v).(*int64); ok { // most cells of large tables
+	if offset, ok := any(v).(*int64); ok { // This is a fast path for the most common cell type.
 		return strconv.FormatInt(*offset, 10)
 	}
 	return fmt.Sprint(*v)

@@ -13,15 +13,16 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// The files of kafka-reassign-partitions, kafka-leader-election and kafka-delete-records follow Kafka's rules. Errors have
-// Kafka's text, and the line. What the files ask for cannot be undone, so two mistakes that Kafka ignores are refused: a
-// field that appears twice, and a field whose name differs from a known one only in upper and lower case.
+// This file parses the JSON input of kafka-reassign-partitions, kafka-leader-election and
+// kafka-delete-records. Errors use Kafka's text, plus the line number. These operations cannot be
+// undone, so the parser rejects two mistakes that Kafka ignores: a duplicate field, and a known
+// field name in the wrong case.
 
 // Value is a value of a JSON file: nil, a bool, a json.Number, a string, a []Value or an Object.
 type Value struct {
 	value any
 	file  *file
-	at    int // where its text begins
+	at    int // the byte offset of the value in the file
 	end   int
 }
 
@@ -32,7 +33,7 @@ type Object struct {
 
 type file struct{ path, text string }
 
-// Errorf says where the value is.
+// Errorf returns an error that starts with the value's file name and line number.
 func (v Value) Errorf(format string, args ...any) error {
 	err := LineErrorf(lineAt(v.file.text, v.at), format, args...)
 	if v.file.path == "" {
@@ -41,7 +42,7 @@ func (v Value) Errorf(format string, args ...any) error {
 	return FileError(v.file.path, err)
 }
 
-// String is the value's own text on one line.
+// String returns the value's JSON text, compacted to one line.
 func (v Value) String() string {
 	var b bytes.Buffer
 	if err := json.Compact(&b, []byte(v.file.text[v.at:v.end])); err != nil {
@@ -79,7 +80,7 @@ func ParseJSON(path, text string) (Object, error) {
 	return v.object()
 }
 
-// jsonMistake says what to do about a syntax error where that is known.
+// jsonMistake describes a JSON syntax error, with advice for common mistakes.
 func jsonMistake(text string, at int, err error) string {
 	r, _ := utf8.DecodeRuneInString(text[at:])
 	before := strings.TrimRight(text[:at], " \t\n")
@@ -137,7 +138,7 @@ func (f *file) next(d *json.Decoder) (Value, error) {
 	default:
 		return v, nil
 	}
-	_, err = d.Token() // ] or }
+	_, err = d.Token() // Consume the closing bracket or brace.
 	v.end = int(d.InputOffset())
 	if o, ok := v.value.(*Object); ok {
 		o.Value = v
@@ -186,7 +187,7 @@ func (v Value) number(bits int, kind string) (int64, error) {
 	return 0, v.Errorf("Expected `%s` value, received %s", kind, v)
 }
 
-// Optional is the field of that name, if it is there.
+// Optional returns the named field, and whether it exists.
 func (o Object) Optional(name string) (Value, bool, error) {
 	if v, ok := o.fields[name]; ok {
 		return v, true, nil
@@ -224,7 +225,7 @@ func (o Object) Partition() (p ident.TopicPartition, err error) {
 	return p, err
 }
 
-// Version is the field of that name, 1 if it is not there, and must be 1.
+// Version checks that the field "version" is 1 or absent.
 func (o Object) Version() error {
 	v, ok, err := o.Optional("version")
 	if err != nil || !ok {
@@ -237,7 +238,7 @@ func (o Object) Version() error {
 	return err
 }
 
-// Objects are the elements of an array of objects; none if the field is not there.
+// Objects returns the elements of the named array of objects, or nil if the field is absent.
 func (o Object) Objects(name string) ([]Object, error) {
 	v, ok, err := o.Optional(name)
 	if err != nil || !ok {
@@ -246,7 +247,7 @@ func (o Object) Objects(name string) ([]Object, error) {
 	return ListOf(v, Value.object)
 }
 
-// ListOf reads an array whose elements are all of one kind.
+// ListOf converts each element of the JSON array v with the function each.
 func ListOf[T any](v Value, each func(Value) (T, error)) ([]T, error) {
 	list, err := v.list()
 	if err != nil {
@@ -261,7 +262,7 @@ func ListOf[T any](v Value, each func(Value) (T, error)) ([]T, error) {
 	return out, nil
 }
 
-// JSONText is a value as JSON on one line.
+// JSONText encodes v as JSON on one line.
 func JSONText(v any) string {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

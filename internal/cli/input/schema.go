@@ -11,8 +11,9 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// SchemaType returns the type that the user has named, or else the one of the file's extension. An Avro record is known by its text,
-// because people save it as .json too. Other schemas, such as {"type":"string"}, can be of either type.
+// SchemaType returns the schema type named by the user, or else infers it from the file's
+// extension. It recognizes Avro records by their content, because users also save them as .json.
+// Simple schemas such as {"type":"string"} are valid as both Avro and JSON Schema.
 func SchemaType(named, path, text string) (schema.Type, error) {
 	if named != "" {
 		t := schema.Type(strings.ToUpper(named))
@@ -22,9 +23,10 @@ func SchemaType(named, path, text string) (schema.Type, error) {
 		return t, nil
 	}
 	var top struct{ Type, Schema string }
-	_ = json.Unmarshal([]byte(text), &top) // whoever parses the schema says what is wrong with it
+	_ = json.Unmarshal([]byte(text), &top) // The schema's parser reports syntax errors later.
 	switch extension := strings.ToLower(filepath.Ext(path)); {
-	case top.Schema != "" && top.Type == "": // as a JSON Schema it would be valid, and accept everything
+	case top.Schema != "" && top.Type == "":
+		// A request body would be a valid JSON Schema that accepts everything.
 		return "", errors.New(`this looks like a request to a registry, which has the schema in its field "schema"`)
 	case extension == ".avsc", slices.Contains([]string{"record", "enum", "fixed"}, top.Type):
 		return schema.Avro, nil

@@ -30,7 +30,8 @@ func ReadText(path string) (string, error) {
 // FileError puts the file's name before a lineError.
 func FileError(path string, err error) error { return fmt.Errorf("%s %w", path, err) }
 
-// lineError is a mistake in a user's file. It reads "FILE line 3: what is wrong" after the file's name.
+// lineError is an error in one line of an input file. With FileError it reads "FILE line 3:
+// message".
 type lineError struct {
 	line    int
 	message string
@@ -58,7 +59,8 @@ func DecodeText(data []byte) (string, error) {
 	return text, nil
 }
 
-// byteOrder returns nil for UTF-8, and the data after the byte-order mark.
+// byteOrder detects UTF-16 and returns its byte order, or nil for UTF-8. It also returns data
+// without any byte-order mark.
 func byteOrder(data []byte) (binary.ByteOrder, []byte) {
 	switch {
 	case bytes.HasPrefix(data, []byte("\xef\xbb\xbf")):
@@ -67,7 +69,8 @@ func byteOrder(data []byte) (binary.ByteOrder, []byte) {
 		return binary.LittleEndian, data[2:]
 	case bytes.HasPrefix(data, []byte("\xfe\xff")):
 		return binary.BigEndian, data[2:]
-	// These files begin with ASCII, whose other half is 0 in UTF-16, and hold no 0 in UTF-8.
+	// Without a mark, detect UTF-16 by a zero byte in the first character. The input files start
+	// with an ASCII character, and UTF-8 text contains no zero bytes.
 	case len(data) >= 2 && data[0] != 0 && data[1] == 0:
 		return binary.LittleEndian, data
 	case len(data) >= 2 && data[0] == 0 && data[1] != 0:
@@ -87,5 +90,5 @@ func invalidUTF8(text string) int {
 	return -1
 }
 
-// lineAt is the number of the line that holds the byte at this place.
+// lineAt returns the line number, counted from 1, of the byte offset at.
 func lineAt(text string, at int) int { return 1 + strings.Count(text[:min(at, len(text))], "\n") }

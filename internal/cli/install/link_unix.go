@@ -8,7 +8,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// linkName is the file name of the link for a script.
+// linkName returns the file name of the link for a script.
 func linkName(script string) string { return script }
 
 func createLink(program, link string) error { return os.Symlink(targetOf(program, link), link) }

@@ -15,7 +15,7 @@ import (
 
 // Only administrators may create symbolic links on Windows, so a link is a batch file that runs the program.
 
-// linkName is the file name of the link for a script.
+// linkName returns the file name of the link for a script.
 func linkName(script string) string { return strings.TrimSuffix(script, ".sh") + ".bat" }
 
 func createLink(program, link string) error {
@@ -47,7 +47,8 @@ func batchFile(program, link string) ([]byte, error) {
 	return text, nil
 }
 
-// inOEMCodePage encodes a text as cmd.exe reads batch files, and reports whether the code page has all its characters.
+// inOEMCodePage encodes text in the OEM code page, which cmd.exe uses for batch files. It reports
+// whether all characters could be encoded.
 func inOEMCodePage(text string) ([]byte, bool) {
 	const oemCodePage = 1
 	wide := utf16.Encode([]rune(text))

@@ -13,10 +13,10 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// ErrCodePage is returned on Windows if a batch file cannot name the program.
+// ErrCodePage is returned on Windows if the executable's path cannot be encoded in a batch file.
 var ErrCodePage = errors.New("the path has characters that the code page of batch files lacks")
 
-// LinksCommand is `gregor links`. scripts returns the file names of Kafka's scripts.
+// LinksCommand returns the command `gregor links`. scripts returns the file names of Kafka's scripts.
 func LinksCommand(scripts func() []string) tool.Command {
 	return tool.Command{
 		Name: "links", Summary: "Create links to this program under the names of Kafka's scripts.", NoArgs: true,
@@ -73,7 +73,8 @@ func runLinks(dir string, names []string, remove bool, io tool.IO) error {
 	return err
 }
 
-// withoutConfluents leaves out the names without .sh that are taken: Confluent's tools may be installed in the same directory.
+// withoutConfluents drops the names without .sh that other files already use, because Confluent's
+// tools may be installed in the same directory.
 func withoutConfluents(program, dir string, names []string, io tool.IO) (free []string) {
 	for _, name := range names {
 		file := filepath.Join(dir, name)
@@ -86,8 +87,9 @@ func withoutConfluents(program, dir string, names []string, io tool.IO) (free []
 	return free
 }
 
-// Link creates the missing links to a program in dir, and returns their number. If another file has one of the names, it creates none.
-// The links are relative, so a tree with both can be moved.
+// Link creates the missing links to program in dir, and returns how many it created. If another
+// file uses any of the names, it creates no links. The links are relative, so they keep working
+// when moved together with the program.
 func Link(program, dir string, names []string) (int, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return 0, err
@@ -109,7 +111,8 @@ func Link(program, dir string, names []string) (int, error) {
 	return len(missing), nil
 }
 
-// targetOf returns the path of the program from the directory of a link. It is absolute if there is no other, as on another drive.
+// targetOf returns the program's path relative to the link's directory. If no relative path exists,
+// as across Windows drives, it returns the absolute path.
 func targetOf(program, link string) string {
 	dir, err := filepath.Abs(filepath.Dir(link))
 	if err != nil {

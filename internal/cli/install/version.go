@@ -10,7 +10,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// VersionCommand is `gregor version`.
+// VersionCommand returns the command `gregor version`.
 func VersionCommand() tool.Command {
 	return tool.Command{Name: "version", Summary: "Print the version of gregor, and the release of Kafka that it supports.", NoArgs: true, Build: buildVersion}
 }

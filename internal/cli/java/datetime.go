@@ -11,8 +11,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Times and durations as java.text.SimpleDateFormat and java.time.Duration read them in Kafka's tools. Where Java misreads
-// a text (+0130 as +01:00, a year 20 as the year 20), this reads it correctly, or refuses it.
+// Kafka's tools parse times with java.text.SimpleDateFormat. Where Java misreads the input, such as
+// the zone +0130 as +01:00 or a two-digit year literally, this parser reads it correctly or rejects
+// it.
 
 var isoDatetime = regexp.MustCompile(`^(\d+)-(\d\d?)-(\d\d?)T(\d\d?):(\d\d?)(?::(\d\d?)(?:\.(\d+))?)?(?:(Z)|([-+])(\d\d)(?::?(\d\d))?)?$`)
 
@@ -35,7 +36,7 @@ func ParseDatetime(text string) (time.Time, error) {
 	if m[7] != "" && len(m[7]) < 3 {
 		return bad("needs three digits after the dot: they are milliseconds")
 	}
-	var n [12]int // the numbers of the expression's groups
+	var n [12]int // the numeric value of each submatch
 	for i, word := range m {
 		n[i], _ = strconv.Atoi(word)
 	}

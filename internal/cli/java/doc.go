@@ -1,6 +1,3 @@
-// Package java reads and prints values as Java does, for tools whose output is compared with that of Kafka's.
-//
-//	datetime.go  java.text.SimpleDateFormat; duration.go: java.time.Duration
-//	float.go     Float and Double as text
-//	text.go      bytes that are no UTF-8
+// Package java parses and formats times, durations, numbers and text as Java does, so that the
+// tools accept the same input and print the same output as Kafka's.
 package java

@@ -47,7 +47,8 @@ func ParseDuration(text string) (time.Duration, error) {
 	return time.Duration(total.Int64()), nil
 }
 
-// BeforeEpoch refuses a time before 1970: in the protocol such numbers stand for other things, like the latest offset.
+// BeforeEpoch returns the error for a time before 1970. In ListOffsets, negative timestamps have
+// special meanings, such as the latest offset.
 func BeforeEpoch(text string) error {
 	return fmt.Errorf("%q is before 1970, the earliest time in Kafka. To get the first record, use the earliest offset", text)
 }

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/base/javafloat"
 )
 
-// Fixed prints a number with so many decimals, and what is no number in Java's words.
+// Fixed formats v with the given number of decimals. It spells NaN and the infinities as Java does.
 func Fixed(v float64, decimals int) string {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
 		return javafloat.Format(v, 64)

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// Text is bytes as Java's String reads UTF-8: what cannot be a character becomes one U+FFFD for each longest
-// beginning of a character (Go's conversion has one for each byte), and a surrogate one for its three bytes.
+// Text decodes UTF-8 as Java's String constructor does. It replaces a truncated sequence or an
+// encoded surrogate with a single U+FFFD, whereas Go would yield one U+FFFD per byte.
 func Text(b []byte) string {
 	if utf8.Valid(b) {
 		return string(b)
@@ -23,14 +23,15 @@ func Text(b []byte) string {
 	return out.String()
 }
 
-// malformed is how many bytes at the front Java takes for one that is not a character.
+// malformed returns the length of the invalid sequence at the start of b, which Java replaces with
+// one U+FFFD.
 func malformed(b []byte) int {
 	lead := b[0]
 	if len(b) == 1 || lead < 0xe0 || lead > 0xf4 || !continues(b[1]) ||
 		lead == 0xe0 && b[1] < 0xa0 || lead == 0xf0 && b[1] < 0x90 || lead == 0xf4 && b[1] >= 0x90 {
 		return 1
 	}
-	if lead < 0xf0 && len(b) > 2 && continues(b[2]) { // complete, so it is a surrogate
+	if lead < 0xf0 && len(b) > 2 && continues(b[2]) { // A complete but invalid 3-byte sequence is a surrogate.
 		return 3
 	}
 	if lead < 0xf0 || len(b) == 2 || !continues(b[2]) {

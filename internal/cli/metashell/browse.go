@@ -2,8 +2,8 @@ package metashell
 
 import "strings"
 
-// visit calls do for each node that the targets name, or for the working directory if there are none. missing is the format of the
-// line about a target that names nothing.
+// visit calls do for each node that matches a target, or for the working directory if there are no
+// targets. missing is the format of the message for a target without matches.
 func (s *shell) visit(targets []string, missing string, do func(target string, m match)) {
 	if len(targets) == 0 {
 		targets = []string{"."}

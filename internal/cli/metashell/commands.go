@@ -14,7 +14,7 @@ type shell struct {
 	root        node
 	out         *bufio.Writer
 	interactive bool
-	columns     int // of the terminal; 0 without one
+	columns     int // the terminal's width, or 0 without a terminal
 	workingDir  []string
 	history     []string
 	exited      bool
@@ -25,7 +25,7 @@ func (s *shell) printf(format string, args ...any) { fmt.Fprintf(s.out, format, 
 type command struct {
 	name, arguments  string
 	minArgs, maxArgs int
-	onCommandLine    bool // it also works outside of a dialogue
+	onCommandLine    bool // whether the command also works non-interactively
 	run              func(s *shell, args []string)
 	summary          string
 }
@@ -46,7 +46,7 @@ func commands() []command {
 	}
 }
 
-// commandNames are those of the commands that this shell offers.
+// commandNames returns the names of the commands that are available in the shell's current mode.
 func (s *shell) commandNames() (names []string) {
 	for _, c := range commands() {
 		if s.interactive || c.onCommandLine {

@@ -1,14 +1,8 @@
-// Package metashell is kafka-metadata-shell: the metadata of a cluster as a tree of directories and files.
+// Package metashell implements kafka-metadata-shell, which presents a cluster's metadata as a tree
+// of directories and files. The function load replays a snapshot and log segments into an image,
+// and rootNode builds the tree from that image.
 //
-// It only reads. Unlike Kafka's tool it does not lock the log directory, so it works beside a running node and never keeps one from
-// starting. The files do not tell what is committed, so the last records of a controller's log may still be replaced.
-//
-//	options.go   the command line
-//	files.go     which snapshot and which segments are read
-//	replay.go    from their batches to an image
-//	tree.go      the image as a tree; texts.go: what its files contain
-//	glob.go      paths with wildcards
-//	commands.go  the table of commands, and their help
-//	browse.go    cat, cd, find and tree; ls.go: ls
-//	dialogue.go  commands from standard input; terminal.go: line editing and completion
+// The shell only reads. Unlike Kafka's tool it does not lock the log directory, so it works next to
+// a running node and never prevents a node from starting. The files do not record the high
+// watermark, so the shell may show the effect of uncommitted records.
 package metashell

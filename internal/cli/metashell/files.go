@@ -12,16 +12,17 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Where a log directory has the metadata, with controllers and on ZooKeeper.
+// zookeeperCopy is the file in a log directory that holds the metadata of a cluster on ZooKeeper.
 const (
 	zookeeperCopy = "gregor-metadata.checkpoint"
 )
 
-// logFile is a segment with its first offset, or a snapshot with the first offset after it.
+// logFile is a segment or a snapshot of the metadata log. offset is a segment's base offset, or the
+// first offset after a snapshot.
 type logFile struct {
 	path   string
 	offset int64
-	epoch  int32 // of a snapshot
+	epoch  int32 // set only for snapshots
 }
 
 // load reads the metadata at a path that the user has named.
@@ -37,7 +38,8 @@ func load(ctx context.Context, path string, warnings io.Writer) (state, error) {
 	return loaded, nil
 }
 
-// metadataIn returns the place of the metadata if path is a log directory, and else path.
+// metadataIn returns the path of the metadata log or snapshot inside a log directory. It returns
+// any other path unchanged.
 func metadataIn(path string) string {
 	for _, name := range []string{logfile.MetadataTopicDir, zookeeperCopy} {
 		inside := filepath.Join(path, name)
@@ -59,7 +61,8 @@ func (r *replay) readPath(ctx context.Context, path string) error {
 	if !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file. Copy the data into a file, and give --snapshot that.", path)
 	}
-	if segment, ok := asSegment(path); ok && segment.offset > 0 { // it has only the changes since the files before it
+	// A later segment contains only changes, so the preceding snapshot and segments are needed too.
+	if segment, ok := asSegment(path); ok && segment.offset > 0 {
 		return r.readLog(ctx, filepath.Dir(path), segment.offset)
 	}
 	return r.readFile(ctx, path)

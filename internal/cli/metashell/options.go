@@ -8,7 +8,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Command is kafka-metadata-shell.
+// Command returns the command kafka-metadata-shell.
 func Command() tool.Command {
 	return tool.Command{
 		Name: "metadata-shell", Script: "kafka-metadata-shell", Summary: "Browse a snapshot or the log of the cluster's metadata.",

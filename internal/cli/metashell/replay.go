@@ -13,30 +13,34 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// state is an image, and what the shell shows besides.
+// state is a metadata image, plus the details that the shell shows but an image does not store.
 type state struct {
-	image        *metadata.Image
-	timestampMs  int64          // of the last record
-	cordonsKnown map[int32]bool // by broker; an image does not tell "not reported" from "none"
+	image       *metadata.Image
+	timestampMs int64 // the timestamp of the last applied record
+	// cordonsKnown records which brokers have reported their cordoned directories. An image does
+	// not distinguish "not reported" from "none".
+	cordonsKnown map[int32]bool
 }
 
-// position is that of a record in its file.
+// position identifies a record in a segment or snapshot.
 type position struct {
 	offset      int64
 	epoch       int32
 	timestampMs int64
 }
 
-// replay applies the records of one file after the other.
+// replay builds an image from snapshot and segment files. Unlike rebuild.Loader, it reads raw files
+// that the user names, treats a gap as an error, and inspects each record for details that an image
+// omits.
 type replay struct {
 	warnings     io.Writer
 	delta        *metadata.Delta
 	cordonsKnown map[int32]bool
-	applied      position // of the last record in delta
+	applied      position // the last record that was applied to delta
 	next         int64    // the offset that is read next
 	inSnapshot   bool     // between a snapshot's header and its footer
 
-	// The records of a transaction count only when it has ended (KIP-868).
+	// The records of a metadata transaction stay in pending until the transaction ends (KIP-868).
 	inTransaction bool
 	pending       []metadata.Record
 }
@@ -49,7 +53,8 @@ func (r *replay) state() state {
 	return state{r.delta.Image(r.applied.offset, r.applied.epoch), r.applied.timestampMs, r.cordonsKnown}
 }
 
-// continueAfter changes to the offsets of the log. Those inside a snapshot begin at 0.
+// continueAfter positions the replay at the log offset that follows a snapshot. The offsets inside
+// a snapshot file start at 0, and are unrelated to the log's offsets.
 func (r *replay) continueAfter(snapshot logFile) {
 	r.next = snapshot.offset
 	r.applied.offset = snapshot.offset - 1
@@ -86,7 +91,8 @@ func isSnapshotWithoutHeader(path string, sizeBytes, unreadBytes int64) bool {
 	return isSnapshot && unreadBytes == sizeBytes
 }
 
-// readBatches returns the size of a torn write at the end. A bad batch before an intact one is damage, and an error.
+// readBatches applies all batches of a file, and returns the size of any torn write at its end. A
+// bad batch that is followed by an intact batch is damage, and causes an error.
 func (r *replay) readBatches(ctx context.Context, f io.ReaderAt, size int64) (unreadBytes int64, err error) {
 	s := record.NewScanner(f, 1<<20)
 	defer s.Close()
@@ -123,7 +129,7 @@ func (r *replay) readBatch(b record.Batch) error {
 	for rec, err := range b.Records() {
 		switch {
 		case err != nil:
-		case rec.Offset < r.next: // the snapshot has it
+		case rec.Offset < r.next: // The snapshot already includes this record.
 		case b.IsControl():
 			err = r.readControl(rec.Key)
 		default:

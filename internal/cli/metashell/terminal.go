@@ -62,7 +62,8 @@ func (t rawTerminal) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// complete extends the last word of a line as far as all commands or paths that begin with it agree.
+// complete extends the last word of line to the longest common prefix of the matching commands or
+// paths.
 func (s *shell) complete(line string) string {
 	start := strings.LastIndexByte(line, ' ') + 1
 	dir, typed := path.Split(line[start:])

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The texts are those that Java makes of Kafka's objects. An image does not keep the two marks of Kafka 3's migration from
-// ZooKeeper, so they are always false.
+// The functions in this file reproduce the toString output of Kafka's Java objects. An image does
+// not store the two flags of Kafka 3's ZooKeeper migration, so they are always printed as false.
 
 func (s state) brokerEntry(b *metadata.Broker) (string, node) {
 	cordoned := "null"
@@ -38,7 +38,7 @@ func aclEntry(a *metadata.AccessControlEntryRecord) (string, node) {
 		kmsg.ACLOperation(a.Operation), kmsg.ACLPermissionType(a.PermissionType)))
 }
 
-// tokenEntry has Kafka's unbalanced parentheses.
+// tokenEntry formats a delegation token. The unbalanced parentheses match Kafka's output.
 func tokenEntry(t *metadata.DelegationTokenRecord) (string, node) {
 	return t.TokenID, file(fmt.Sprintf("DelegationTokenDatatokenId=%s(owner=%s(tokenRequester=%s(renewers=%s, issueTimestamp=%d, maxTimestamp=%d), expiryTimestamp=%d",
 		t.TokenID, t.Owner, t.Requester, strings.Join(t.Renewers, " "), t.IssueTimestamp, t.MaxTimestamp, t.ExpirationTimestamp))

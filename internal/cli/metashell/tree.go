@@ -15,7 +15,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// node is a file or a directory. A directory makes its entries when it is read, because an image may have a million partitions.
+// node is a file or a directory in the shell's tree. Directories compute their entries on demand,
+// because an image may have a million partitions.
 type node struct {
 	text    string
 	entries func() entries // nil for a file
@@ -46,7 +47,7 @@ func file(content any) node { return node{text: fmt.Sprint(content)} }
 
 func directory(e entries) node { return node{entries: func() entries { return e }} }
 
-// directoryOf has an entry for each item.
+// directoryOf returns a directory with one entry for each item.
 func directoryOf[T any](items iter.Seq[T], entry func(T) (string, node)) node {
 	return node{entries: func() entries {
 		all := entries{}
@@ -136,8 +137,8 @@ func scramNode(image *metadata.Image, mechanism int8) node {
 	return directory(all)
 }
 
-// quotaEntry has a name like clientId(app)_user(alice). Kafka's tool cannot show the quota of a default entity. Here it is
-// user(<default>).
+// quotaEntry returns the tree entry of a quota, with a name such as clientId(app)_user(alice). A
+// default entity, which Kafka's tool cannot show, appears as user(<default>).
 func quotaEntry(q *metadata.Quota) (string, node) {
 	escape := strings.NewReplacer(`\`, `\\`, "(", `\(`, ")", `\)`)
 	var parts []string

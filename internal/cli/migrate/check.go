@@ -62,7 +62,7 @@ func (o *options) report(ctx context.Context, file *tool.Flag) (*report, error) 
 type report struct {
 	ClusterID string    `json:"clusterId,omitempty"`
 	Nodes     []*member `json:"nodes,omitempty"`
-	Problems  []string  `json:"problems"` // they keep a migration from starting
+	Problems  []string  `json:"problems"` // Any problem prevents the migration from starting.
 	Warnings  []string  `json:"warnings"`
 	Steps     []step    `json:"steps"`
 }
@@ -147,7 +147,7 @@ func (g goal) judgeFeatures(r *report, c *cluster) {
 	}
 }
 
-// judgeReplicas finds the topics that need each of their replicas.
+// judgeReplicas warns about topics that cannot accept writes while one of their brokers restarts.
 func (g goal) judgeReplicas(r *report, c *cluster, all []resource) {
 	minISR := map[string]int{}
 	for _, res := range all {

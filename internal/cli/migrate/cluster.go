@@ -7,7 +7,7 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// program is what a node runs.
+// program is the Kafka implementation that a node runs.
 type program string
 
 const (
@@ -19,7 +19,7 @@ const (
 // cluster is the state of a cluster at one moment.
 type cluster struct {
 	id         string
-	nodes      []*member // by id
+	nodes      []*member // sorted by id
 	partitions []partition
 	leader     int32 // the active controller
 	features   map[string]int16
@@ -29,14 +29,18 @@ type cluster struct {
 type member struct {
 	ID         int32   `json:"id"`
 	Address    string  `json:"address"`
-	Program    program `json:"program"` // "": it does not answer
+	Program    program `json:"program"` // empty if the node does not answer
 	Registered bool    `json:"broker"`
 	Voter      bool    `json:"controller"`
 
-	controllerAddress string // of a voter
-	serves            bool   // as a broker that is not fenced
-	behind            bool   // a voter that does not follow the active controller
-	silent            error  // why it does not answer
+	// controllerAddress is the address of the controller listener. It is set only for voters.
+	controllerAddress string
+	// serves is set if the node is a registered broker that is not fenced.
+	serves bool
+	// behind is set if the node is a voter that lags behind the active controller.
+	behind bool
+	// silent is the reason why the node does not answer, or nil.
+	silent error
 }
 
 func (m *member) String() string { return fmt.Sprintf("node %d (%s)", m.ID, m.Address) }
@@ -49,12 +53,14 @@ type partition struct {
 	removing      []int32
 }
 
-// target returns the replicas after a running move.
+// target returns the replicas that the partition will have when its current reassignment, if any,
+// completes.
 func (p partition) target() []int32 {
 	return slices.DeleteFunc(slices.Clone(p.replicas), func(id int32) bool { return slices.Contains(p.removing, id) })
 }
 
-// node returns a node; one without a role if the cluster does not have it.
+// node returns the node with the given id. For an unknown id it returns a placeholder without
+// roles.
 func (c *cluster) node(id int32) *member {
 	for _, m := range c.nodes {
 		if m.ID == id {
@@ -74,7 +80,8 @@ func (c *cluster) replicasOn(id int32) (n int) {
 	return n
 }
 
-// onlyOn counts the partitions of a broker of which no other broker has a replica in sync.
+// onlyOn counts the partitions that have a replica on broker id, and no in-sync replica on any
+// other broker.
 func (c *cluster) onlyOn(id int32) (n int) {
 	for _, p := range c.partitions {
 		if slices.Contains(p.replicas, id) && !slices.ContainsFunc(p.isr, func(other int32) bool { return other != id }) {
@@ -84,10 +91,12 @@ func (c *cluster) onlyOn(id int32) (n int) {
 	return n
 }
 
-// needs reports whether a node has work. A stopped broker without replicas has none.
+// needs reports whether the cluster depends on a node. It does not depend on a stopped broker
+// without replicas.
 func (c *cluster) needs(m *member) bool { return m.Voter || m.serves || c.replicasOn(m.ID) > 0 }
 
-// unhealthy says what must happen before a node may stop; "" if nothing.
+// unhealthy describes the condition to wait for before any node may stop. It returns "" if the
+// cluster is healthy.
 func (c *cluster) unhealthy() string {
 	for _, m := range c.nodes {
 		switch {
@@ -112,7 +121,7 @@ func (c *cluster) unhealthy() string {
 	return ""
 }
 
-// some names the first of many.
+// some abbreviates a non-empty list as "a and 2 more".
 func some(names []string) string {
 	if len(names) == 1 {
 		return names[0]

@@ -8,9 +8,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// cordon keeps new partitions away from the brokers that leave, once their successors serve. The successors are uncordoned,
-// because in a rollback they are the brokers that an earlier run has cordoned. A broker that cannot be cordoned does not stop the
-// migration: its new partitions are moved away again.
+// cordon keeps new partitions off the leaving brokers, once their successors are serving. It first
+// uncordons the successors, because in a rollback an earlier run has cordoned them. If a broker
+// cannot be cordoned, the migration continues, and moves any new partitions away later.
 func (g *guide) cordon(ctx context.Context, c *cluster) {
 	ready := true
 	for _, r := range g.replace {
@@ -36,7 +36,8 @@ func (g *guide) cordon(ctx context.Context, c *cluster) {
 	}
 }
 
-// note reports a refusal. After any other error the next look at the cluster tries again.
+// note records the result of cordoning or uncordoning a broker, and prints advice if the request
+// was refused. Transient errors are retried at the next poll.
 func (g *guide) note(m *member, err error, what, advice string) {
 	refused := leave.IsFinal(err)
 	g.handled[m.ID] = err == nil || refused
@@ -45,7 +46,8 @@ func (g *guide) note(m *member, err error, what, advice string) {
 	}
 }
 
-// forgetCordon deletes the cordon of a broker that has stopped. Its other settings stay, for the way back.
+// forgetCordon deletes the cordon setting of a stopped broker. It keeps the broker's other dynamic
+// settings, which a rollback needs.
 func (g *guide) forgetCordon(ctx context.Context, c *cluster, id int32) {
 	if !leave.CanCordon(c.features) {
 		return

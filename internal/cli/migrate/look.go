@@ -23,18 +23,24 @@ import (
 
 const (
 	answerTimeout = 5 * time.Second
-	behindMs      = 2000 // a voter that has not had the whole metadata log for so long is behind
+	// behindMs is how long ago a voter may have last caught up with the metadata log before it
+	// counts as lagging.
+	behindMs = 2000
 )
 
 var errZooKeeper = errors.New("the metadata of this cluster is in ZooKeeper; use gregor migrate zookeeper")
 
-// nodes asks single nodes, without retries and caches: they would hide that a node has stopped.
+// nodes sends requests to individual nodes. It neither retries nor caches, because that would hide
+// that a node has stopped.
 type nodes struct {
 	brokerProps, controllerProps map[string]string
 
-	clusterID string   // of the first answer
-	brokers   []string // all addresses that were seen; the first one answered last
-	clients   map[string]*kgo.Client
+	// clusterID is the id from the first response. Later responses must match it.
+	clusterID string
+	// brokers lists all broker addresses seen so far, starting with the address that answered most
+	// recently.
+	brokers []string
+	clients map[string]*kgo.Client
 }
 
 // address is a kmsg.Requestor for one node.
@@ -84,9 +90,10 @@ func (n *nodes) close() {
 	clear(n.clients)
 }
 
-// look returns the state of the cluster, from the first broker that knows it.
+// look fetches the state of the cluster from the first broker that can provide it.
 func (n *nodes) look(ctx context.Context) (c *cluster, err error) {
-	n.close() // a node may run another program now, with other versions of the requests
+	// Reconnect, because a node may have switched programs and now support other API versions.
+	n.close()
 	for range n.brokers {
 		if c, err = n.lookFrom(ctx, n.broker()); err == nil {
 			n.identify(ctx, c)
@@ -122,7 +129,7 @@ func versions(ctx context.Context, a address) (*kmsg.ApiVersionsResponse, error)
 	return request.APIVersions(ctx, a, peer.SoftwareName, tool.KafkaVersion, request.CodeOnly)
 }
 
-// identify asks each node what it runs.
+// identify determines from ApiVersions which program each node runs.
 func (n *nodes) identify(ctx context.Context, c *cluster) {
 	var asking sync.WaitGroup
 	for _, m := range c.nodes {
@@ -139,7 +146,9 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 			case peer.HasGregorTag(resp):
 				m.Program = gregor
 			case request.Supports(resp, kmsg.DescribeQuorum, 2) && request.Supports(resp, kmsg.CreateDelegationToken, 0):
-				m.Program = apache // 3.9 or later; gregor's first release had no tokens
+				// This is Kafka 3.9 or later. gregor's first release also lacked the tag, but did
+				// not support delegation tokens.
+				m.Program = apache
 			case request.Supports(resp, kmsg.DescribeQuorum, 0):
 				m.Program = tooOld
 			default:
@@ -221,7 +230,8 @@ func (c *cluster) readVoters(ctx context.Context, a address) error {
 		return err
 	}
 	c.leader = q.LeaderID
-	var nowMs int64 // by the leader's clock
+	// nowMs approximates the current time on the leader's clock.
+	var nowMs int64
 	for _, v := range q.CurrentVoters {
 		nowMs = max(nowMs, v.LastCaughtUpTimestamp)
 	}

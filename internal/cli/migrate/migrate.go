@@ -5,12 +5,12 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// subcommands have names like "migrate check".
+// subcommands returns the subcommands of gregor migrate.
 func subcommands() []tool.Command {
 	return []tool.Command{checkCommand(), runCommand(), znodes.Command(), toControllersCommand()}
 }
 
-// Command is `gregor migrate`.
+// Command returns the command `gregor migrate`.
 func Command() tool.Command {
 	return tool.Family("migrate", "Move a running cluster from Apache Kafka to gregor or back, or from ZooKeeper to controllers", subcommands)
 }

@@ -18,15 +18,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// moveReplicas moves the replicas of all brokers that leave, so that no partition goes from one of them to another. It returns an error
-// only if the migration must end. After any other failure the next look at the cluster tries again.
+// moveReplicas empties all leaving brokers in one plan, so that no replica moves from one leaving
+// broker to another. It returns an error only if the migration must end. Other failures are retried
+// at the next poll.
 func (g *guide) moveReplicas(ctx context.Context, s step, c *cluster) error {
 	goal := plan.Goal{Successors: map[int32]int32{}, FewerRacks: true}
 	for _, r := range g.replace {
 		m := c.node(r.old)
 		if !m.serves && c.onlyOn(m.ID) > 0 {
 			if m.ID == s.Node {
-				return nil // the step waits for its start
+				// The broker is down and has the only in-sync replica of a partition, so wait for
+				// it to restart.
+				return nil
 			}
 			continue
 		}
@@ -61,7 +64,8 @@ func (g *guide) finishMoves(ctx context.Context) {
 	g.moved = true
 }
 
-// execute carries a goal out with connections of its own, because each look of the migration closes the others.
+// execute moves replicas until goal is reached. It uses its own client, because each call of
+// nodes.look closes the shared clients.
 func (g *guide) execute(ctx context.Context, goal plan.Goal, c *cluster) error {
 	kafka, err := client.New(g.io, strings.Join(g.nodes.brokers, ","), client.LimitEachWait(g.nodes.brokerProps))
 	if err != nil {
@@ -92,9 +96,11 @@ func (g goal) hasMovesToTurnBack(c *cluster) bool {
 	return slices.ContainsFunc(c.partitions, func(p partition) bool { return slices.ContainsFunc(p.adding, g.leaves) })
 }
 
-// stuckMoves returns the reassignments that cannot end, because they add a replica to a broker that leaves and is down. run.Cancel does
-// not find those that an earlier release, or a user without the permission for marks, has started. One is left out if its cancellation
-// would give up a new replica that is in sync for an old one that is not.
+// stuckMoves returns the reassignments that cannot complete, because they add a replica to a
+// leaving broker that is down. run.Cancel misses such a reassignment if it is not marked as
+// gregor's, because an earlier release or a user without the necessary permission started it.
+// stuckMoves omits a reassignment if cancelling it would drop a new in-sync replica while an old
+// replica is out of sync.
 func (g goal) stuckMoves(c *cluster) (stuck []ident.TopicPartition) {
 	isLost := func(id int32) bool { return g.leaves(id) && !c.node(id).serves }
 	for _, p := range c.partitions {
@@ -108,7 +114,8 @@ func (g goal) stuckMoves(c *cluster) (stuck []ident.TopicPartition) {
 	return stuck
 }
 
-// cancelMoves ignores the answers for single partitions: a move may be over, and the run that follows names one that is not.
+// cancelMoves cancels the reassignments of partitions. It ignores per-partition errors: the
+// reassignment may already have completed, and otherwise the following run.Execute reports it.
 func cancelMoves(ctx context.Context, broker kmsg.Requestor, partitions []ident.TopicPartition) error {
 	if len(partitions) == 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// options are those that check and run share.
+// options contains the options that `migrate check` and `migrate run` share.
 type options struct {
 	*tool.Flags
 	connection                    *client.Connection
@@ -52,7 +52,7 @@ func (o *options) goal() (goal, error) {
 	return g, nil
 }
 
-// open returns the goal, and the way to the cluster, which the caller closes.
+// open parses the options into a goal and the connections to the cluster. The caller must close n.
 func (o *options) open() (g goal, n *nodes, err error) {
 	if err := tool.Require(o.connection.Bootstrap); err != nil {
 		return g, nil, err

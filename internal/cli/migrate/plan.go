@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// goal is what the user wants.
+// goal describes the migration that the user has requested.
 type goal struct {
 	to       program
 	replace  []replacement
-	parallel int // partitions that move at a time
+	parallel int // the maximum number of concurrent partition moves
 }
 
-// replacement gives the partitions of a broker to a new one.
+// replacement pairs a leaving broker with the new broker that takes over its partitions.
 type replacement struct{ old, new int32 }
 
 func (g goal) leaves(id int32) bool {
@@ -25,8 +25,8 @@ type action string
 const (
 	join       action = "join"       // the user starts a new broker
 	move       action = "move"       // this tool moves the partitions of a broker away
-	stop       action = "leave"      // the user stops that broker
-	unregister action = "unregister" // this tool removes it
+	stop       action = "leave"      // the user stops a replaced broker
+	unregister action = "unregister" // this tool unregisters a replaced broker
 	change     action = "switch"     // the user starts the other program on a node
 )
 
@@ -37,7 +37,7 @@ type step struct {
 	Text   string `json:"text"`
 }
 
-// steps returns what is left to do.
+// steps returns the remaining steps of the migration, in order.
 func (g goal) steps(c *cluster) (list []step) {
 	add := func(a action, m *member, format string, args ...any) {
 		list = append(list, step{a, m.ID, fmt.Sprintf(format, args...)})
@@ -69,7 +69,8 @@ func (g goal) steps(c *cluster) (list []step) {
 			add(unregister, m, "Broker %d is removed from the cluster.", m.ID)
 		}
 	}
-	// Brokers come first and the active controller last, so that there is one election.
+	// Switch the unreachable nodes first, then the brokers, then the voters. The active controller
+	// comes last, so that only one election is needed.
 	rank := func(m *member) int {
 		return slices.Index([]bool{m.Program == "", !m.Voter, m.ID != c.leader, true}, true)
 	}
@@ -86,7 +87,8 @@ func (g goal) steps(c *cluster) (list []step) {
 	return list
 }
 
-// before says what must happen before a step; "" if it can begin. A node stops only while all others can take over.
+// before describes the condition to wait for before s may begin, or returns "". A node may stop
+// only while all other nodes are healthy.
 func (s step) before(c *cluster) string {
 	if m := c.node(s.Node); s.Action == move || s.Action == unregister || !m.serves && m.Program == "" {
 		return ""
@@ -94,12 +96,13 @@ func (s step) before(c *cluster) string {
 	return c.unhealthy()
 }
 
-// isOvertaken reports whether a broker that was to stop has got replicas again. The step then ends, and they are moved first.
+// isOvertaken reports whether the broker that s should stop has been assigned new replicas. In that
+// case the step is abandoned, and the replicas are moved first.
 func (s step) isOvertaken(c *cluster) bool {
 	return s.Action == stop && c.node(s.Node).serves && c.replicasOn(s.Node) > 0
 }
 
-// awaits says what a step that has begun waits for; "" if it is done.
+// awaits describes the condition that a running step waits for. It returns "" if the step is done.
 func (g goal) awaits(s step, c *cluster) string {
 	switch m, n := c.node(s.Node), c.replicasOn(s.Node); {
 	case s.isOvertaken(c):

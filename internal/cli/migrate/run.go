@@ -52,15 +52,17 @@ func runCommand() tool.Command {
 	}}
 }
 
-// guide is one run.
+// guide holds the state of one invocation of `gregor migrate run`.
 type guide struct {
 	goal
 	nodes    *nodes
 	io       tool.IO
 	interval time.Duration
-	handled  map[int32]bool // brokers that were cordoned or uncordoned, or have refused that
-	moved    bool           // moves have been carried to their end
-	said     string
+	// handled contains the brokers for which cordoning or uncordoning has succeeded or was refused.
+	handled map[int32]bool
+	// moved is set once the replica moves have run to completion.
+	moved bool
+	said  string
 }
 
 func (g *guide) run(ctx context.Context) error {
@@ -102,7 +104,8 @@ func (g *guide) run(ctx context.Context) error {
 	}
 }
 
-// await looks at the cluster until nothing is awaited twice in a row: a broker may be a little behind the controller.
+// await polls the cluster until awaited returns "" twice in a row. One poll is not enough, because
+// a broker's metadata may lag behind the controller's.
 func (g *guide) await(ctx context.Context, awaited func(*cluster) (string, error)) error {
 	for good := 0; ; {
 		c, err := g.nodes.look(ctx)
@@ -149,14 +152,15 @@ func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 		g.moved = false
 		err = g.moveReplicas(ctx, s, c)
 		if g.moved {
-			return "", nil // what is from before the moves
+			return "", nil // The moves have completed since awaits was called.
 		}
 		return what, err
 	case s.Action == unregister:
 		g.forgetCordon(ctx, c, s.Node)
 		_, err = leave.Unregister(ctx, g.nodes.broker(), s.Node)
 	case s.Action == change || s.Action == stop:
-		// The user may do the step hours after it was shown.
+		// The user may act hours after the step was shown, so keep checking that stopping the node
+		// is still safe.
 		if m := c.node(s.Node); m.Program != "" {
 			for _, other := range c.nodes {
 				if other.Program == "" && c.needs(other) {

@@ -21,7 +21,7 @@ type resource struct {
 	name    string // "node 1", "topic a"
 	topic   string // "" for a node
 	configs []kmsg.DescribeConfigsResponseResourceConfig
-	node    int32 // its id
+	node    int32 // the node's id; unused for a topic
 }
 
 func (r resource) value(name string) string {
@@ -33,7 +33,7 @@ func (r resource) value(name string) string {
 	return ""
 }
 
-// settings reads those of all topics, and of all nodes that answer.
+// settings fetches the configurations of all topics, and of all nodes that answer.
 func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err error) {
 	describe := func(a address, kind string, req *kmsg.DescribeConfigsRequest) error {
 		resp, err := req.RequestWith(ctx, a)
@@ -77,7 +77,8 @@ func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err e
 	return all, nil
 }
 
-// judgeSettings reports each finding once, however many nodes or topics have it.
+// judgeSettings adds the incompatible settings to the report. Each finding appears once, even if
+// many nodes or topics share it.
 func (g goal) judgeSettings(r *report, c *cluster, all []resource) {
 	where, blocks := map[string][]string{}, map[string]bool{}
 	for _, res := range all {
@@ -95,7 +96,7 @@ func (g goal) judgeSettings(r *report, c *cluster, all []resource) {
 	}
 }
 
-// judgeResource says what will not work with the settings of a node or a topic.
+// judgeResource returns the incompatibilities in the settings of a node or a topic.
 func (g goal) judgeResource(c *cluster, res resource) (found []finding) {
 	scope := config.ScopeTopic
 	if res.topic == "" {
@@ -114,12 +115,14 @@ func (g goal) judgeResource(c *cluster, res resource) (found []finding) {
 	return found
 }
 
-// judgeSetting says why a setting will not work. A secret has no value.
+// judgeSetting explains why a setting will not work after the migration, or returns "". problem is
+// set if the setting blocks the migration. c.Value is nil for a sensitive setting.
 func (g goal) judgeSetting(scope config.Scope, c kmsg.DescribeConfigsResponseResourceConfig) (text string, problem bool) {
 	name, value := c.Name, c.Value
 	k := config.Lookup(scope, name)
 	for rest, ok := strings.CutPrefix(name, "listener.name."); k == nil && ok; {
-		_, rest, ok = strings.Cut(rest, ".") // the listener, and then the mechanism
+		// Strip the listener name first, and the SASL mechanism in the next iteration.
+		_, rest, ok = strings.Cut(rest, ".")
 		k = config.Lookup(scope, rest)
 	}
 	switch {
@@ -151,7 +154,8 @@ func (g goal) judgeSetting(scope config.Scope, c kmsg.DescribeConfigsResponseRes
 	return "", false
 }
 
-// checkFile does the checks of a start. They include what no broker tells a client: keys, certificates and logins.
+// checkFile validates a properties file as a starting node would. This covers keys, certificates
+// and logins, which brokers do not reveal to clients.
 func checkFile(path string) *report {
 	r := newReport()
 	warnings, err := server.Check(path)

@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// judgeSuccessors finds the new brokers that would not keep the records as those do which they replace. It knows only brokers that run
-// already, and may take two paths of one store for two stores. So it only warns, and the step that moves the replicas decides.
+// judgeSuccessors warns about new brokers whose settings could lose records that the replaced
+// brokers retain. It sees only running brokers, and may mistake two paths of one object store for
+// two stores. It therefore only warns; the binding check happens when the replicas are moved.
 func (g goal) judgeSuccessors(r *report, c *cluster, all []resource) {
 	brokers := map[int32]differ.Broker{}
 	topics := map[string]differ.Topic{}

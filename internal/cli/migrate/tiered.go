@@ -21,33 +21,36 @@ const (
 	listenerKey      = "remote.log.metadata.manager.listener.name"
 )
 
-// finding is what will not work on a node or a topic. A problem keeps the migration from starting.
+// finding is an incompatibility of a node or a topic. If problem is set, it prevents the migration
+// from starting.
 type finding struct {
 	text    string
 	problem bool
 }
 
-// storagePrefix and managerPrefix return what the keys of a node's plugins begin with.
+// storagePrefix and managerPrefix return the key prefixes of a node's two tiered storage plugins.
 func (r resource) storagePrefix() string { return cmp.Or(r.value(storagePrefixKey), "rsm.config.") }
 func (r resource) managerPrefix() string { return cmp.Or(r.value(managerPrefixKey), "rlmm.config.") }
 
-// isAboutTiering reports whether judgeTiering judges a setting of a node.
+// isAboutTiering reports whether a node setting belongs to tiered storage, which judgeTiering
+// checks.
 func (r resource) isAboutTiering(name string) bool {
 	return name == pluginClassKey || name == managerClassKey || name == config.StoreURLKey ||
 		strings.HasPrefix(name, r.storagePrefix()) || strings.HasPrefix(name, r.managerPrefix())
 }
 
-// sets reports whether a node has a key that begins with a prefix. Apache Kafka tells the names of a plugin's keys, but no values.
+// sets reports whether a node explicitly sets a key with the given prefix. Apache Kafka returns the
+// names of a plugin's keys, but not their values.
 func (r resource) sets(prefix string) bool {
 	return slices.ContainsFunc(r.configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 		return c.Source != kmsg.ConfigSourceDefaultConfig && strings.HasPrefix(c.Name, prefix)
 	})
 }
 
-// judgeTiering says what will not work with the tiered storage of a node.
+// judgeTiering returns the incompatibilities in a node's tiered storage settings.
 func (g goal) judgeTiering(c *cluster, node resource) []finding {
 	m := c.node(node.node)
-	isController := m.Voter && !m.Registered // it needs no store
+	isController := m.Voter && !m.Registered // A dedicated controller needs no object store.
 	switch {
 	case !strings.EqualFold(node.value(config.TieringKey), "true") || m.Program == g.to || isController:
 		return nil
@@ -83,7 +86,8 @@ func tieringForGregor(node resource) []finding {
 	return []finding{{"Apache Kafka does not tell the settings of its store; run gregor migrate check --config on each broker", false}}
 }
 
-// tieringForApache finds what Apache Kafka needs in a properties file, and gregor does not.
+// tieringForApache reports missing tiered storage settings that Apache Kafka requires and gregor
+// does not.
 func tieringForApache(c *cluster, node resource) []finding {
 	var found []finding
 	lacks := func(format string, args ...any) { found = append(found, finding{fmt.Sprintf(format, args...), true}) }
@@ -98,7 +102,9 @@ func tieringForApache(c *cluster, node resource) []finding {
 	if node.value(listenerKey) == "" && !node.sets(node.managerPrefix()+"remote.log.metadata.common.client.bootstrap.servers") {
 		lacks("Apache Kafka needs %s, to reach %s", listenerKey, ident.RemoteLogTopic)
 	}
-	// gregor goes by the topic. A value under another prefix is not told.
+	// gregor uses the actual partition count of the metadata topic, but Apache Kafka requires this
+	// setting to match it. With a custom prefix the broker hides the value, so it cannot be
+	// checked.
 	key := node.managerPrefix() + "remote.log.metadata.topic.num.partitions"
 	have := c.partitionsOf(ident.RemoteLogTopic)
 	isHidden := node.value(key) == "" && node.sets(key)

@@ -94,7 +94,7 @@ func (f *consumerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	return nil
 }
 
-// consumerPerf is one run.
+// consumerPerf holds the state of one run of kafka-consumer-perf-test.
 type consumerPerf struct {
 	io                tool.IO
 	date              func(time.Time) string
@@ -109,10 +109,11 @@ type consumerPerf struct {
 		records, bytes int64
 	}
 
-	mu        sync.Mutex // rebalances are told on the client's goroutine
+	// mu guards the fields below, which the client's rebalance callbacks update.
+	mu        sync.Mutex
 	joinStart time.Time
-	join      time.Duration // in rebalances, since the start
-	joinRound time.Duration // and since the last report
+	join      time.Duration // total time spent in rebalances
+	joinRound time.Duration // time spent in rebalances since the last report
 }
 
 func (c *consumerPerf) assigned(context.Context, *kgo.Client, map[string][]int32) {
@@ -129,7 +130,8 @@ func (c *consumerPerf) revoked(context.Context, *kgo.Client, map[string][]int32)
 	c.joinStart = time.Now()
 }
 
-// maxPollRecords is Kafka's max.poll.records: the tool may read so many more than it was asked for.
+// maxPollRecords is Kafka's default for max.poll.records. The tool may exceed the requested record
+// count by up to one poll.
 const maxPollRecords = 500
 
 const timeoutWarning = "WARNING: Exiting before consuming the expected number of records: timeout (%d ms) exceeded. You can use the --timeout option to increase the timeout.\n"

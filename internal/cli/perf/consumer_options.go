@@ -52,7 +52,8 @@ func buildConsumerPerf(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// properties are those of the file, of --command-property, and what the tool decides itself.
+// properties merges the properties file, --command-property, and the settings derived from the
+// tool's options.
 func (f *consumerPerfFlags) properties() (map[string]string, error) {
 	props, err := f.connection.Properties()
 	if err != nil {

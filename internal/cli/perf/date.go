@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// javaDateFormat makes a formatter of a pattern of java.text.SimpleDateFormat: the letters for date and time of day,
-// time zones, and text in quotes.
+// javaDateFormat compiles a java.text.SimpleDateFormat pattern to a formatting function. It
+// supports the letters for date, time of day and time zone, and quoted text.
 func javaDateFormat(pattern string) (func(time.Time) string, error) {
 	type part func(time.Time) string
 	var parts []part

@@ -37,7 +37,9 @@ func (f *latencyFlags) run(ctx context.Context, io tool.IO) error {
 	props["acks"] = f.acks.Value()
 	props["linger.ms"] = "0"
 	props["fetch.min.bytes"] = "1"
-	delete(props, "fetch.max.wait.ms") // a waiting fetch is answered when the record arrives
+	// This setting does not affect latency, because the broker answers a waiting fetch as soon as a
+	// record arrives.
+	delete(props, "fetch.max.wait.ms")
 	producing, err := client.ProducerOptions(props)
 	if err != nil {
 		return err
@@ -84,7 +86,7 @@ func (f *latencyFlags) prepareTopic(ctx context.Context, io tool.IO) (kadm.Liste
 			return nil, errors.New(tool.JavaError(err, &created.ErrMessage))
 		}
 	}
-	for { // until the brokers know a new topic
+	for { // Retry until a new topic has reached the brokers.
 		ends, err := admin.ListEndOffsets(ctx, topic)
 		if err == nil {
 			err = ends.Error()
@@ -118,7 +120,8 @@ func (f *latencyFlags) measure(ctx context.Context, io tool.IO, cl *kgo.Client, 
 	return nil
 }
 
-// record fills each field with one capital letter, as Kafka's tool does.
+// record builds the n-th test record. As in Kafka's tool, each field consists of one repeated
+// capital letter.
 func (f *latencyFlags) record(n int) *kgo.Record {
 	field := func(size *tool.Flag) []byte {
 		if size.Int() < 0 {
@@ -179,7 +182,8 @@ func checkReceived(sent *kgo.Record, received []*kgo.Record) error {
 	return nil
 }
 
-// latencySummary sorts the latencies. Kafka's percentiles are whole milliseconds.
+// latencySummary formats the average and the percentiles, and sorts latencies in place. As in
+// Kafka, percentiles are whole milliseconds.
 func latencySummary(latencies []time.Duration) string {
 	if len(latencies) == 0 {
 		return ""

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// LatencyCommand is kafka-e2e-latency.
+// LatencyCommand returns the command kafka-e2e-latency.
 func LatencyCommand() tool.Command {
 	return tool.Command{
 		Name: "e2e-latency", Script: "kafka-e2e-latency", Summary: "Measure how long a record takes from a producer to a consumer.",
@@ -47,7 +47,8 @@ func newLatencyFlags(flags *tool.Flags) *latencyFlags {
 	return f
 }
 
-// withPositionalArguments returns the options that a command line of Kafka 4.1 or earlier stands for.
+// withPositionalArguments converts the positional arguments of Kafka 4.1 and earlier to the
+// equivalent options.
 func (f *latencyFlags) withPositionalArguments(io tool.IO) (*latencyFlags, error) {
 	order := []*tool.Flag{f.connection.Bootstrap, f.topic, f.records, f.acks, f.valueSize, f.connection.Config}
 	switch n := len(f.Rest); {

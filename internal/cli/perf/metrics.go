@@ -12,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// perfMetrics are what --print-metrics prints: those of the Java client's metrics that this client has too.
+// perfMetrics collects the values for --print-metrics: the subset of the Java client's metrics that
+// franz-go can supply.
 type perfMetrics struct {
 	mu                                           sync.Mutex
-	records, batches, plainBytes, sentBytes      int64 // produced
+	records, batches, plainBytes, sentBytes      int64 // totals of the produced batches
 	fetchedRecords, fetchedBatches, fetchedBytes int64
 	bytesOut, bytesIn, requests, responses       int64
 }

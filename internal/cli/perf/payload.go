@@ -16,14 +16,15 @@ import (
 
 // payloads makes the values of records.
 type payloads struct {
-	size  int      // of random ones
-	lines [][]byte // one of these
+	size  int      // the size of randomly generated values
+	lines [][]byte // the values from --payload-file
 	rng   *rand.Rand
-	free  sync.Pool // *[]byte, buffers of sent records
+	free  sync.Pool // reusable *[]byte buffers
 }
 
 func (f *producerPerfFlags) payloads(io tool.IO) (*payloads, error) {
-	p := &payloads{size: f.recordSize.Int(), rng: rand.New(rand.NewPCG(0, 0))} // the same values in every run
+	// A fixed seed makes runs repeatable.
+	p := &payloads{size: f.recordSize.Int(), rng: rand.New(rand.NewPCG(0, 0))}
 	if !f.payloadFile.Seen() {
 		return p, nil
 	}
@@ -57,7 +58,7 @@ func (f *producerPerfFlags) payloads(io tool.IO) (*payloads, error) {
 	return p, nil
 }
 
-// largest is the size of the largest value in bytes.
+// largest returns the size of the largest value in bytes.
 func (p *payloads) largest() int {
 	n := max(p.size, 20)
 	for _, line := range p.lines {
@@ -66,7 +67,8 @@ func (p *payloads) largest() int {
 	return n
 }
 
-// next is the value of record number n. The client keeps it until the record is sent: hand it to release then.
+// next returns the value of record n. Pass the value to release once the client has finished
+// sending the record.
 func (p *payloads) next(n int64) []byte {
 	switch {
 	case p.lines != nil:

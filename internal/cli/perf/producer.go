@@ -31,8 +31,9 @@ func (f *producerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	// The client counts records where Kafka's counts bytes only, and has no batch.size: a batch may be as large as a
-	// request allows, unless batch.size is given.
+	// Kafka's producer limits its buffer only in bytes, so lift franz-go's limit on the record
+	// count. franz-go has no default batch.size either: unless that is set, a batch may fill a
+	// whole request.
 	opts = append(opts, kgo.MaxBufferedRecords(1<<30))
 	if text, set := props["batch.size"]; set {
 		n, err := strconv.ParseInt(text, 10, 32)
@@ -75,7 +76,8 @@ func (f *producerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	return nil
 }
 
-// transaction is the transactional id, "" for none, and how long a transaction lasts.
+// transaction returns the transactional id, or "" without transactions, and the duration of each
+// transaction.
 func (f *producerPerfFlags) transaction(props map[string]string) (id string, duration time.Duration) {
 	id, duration = props["transactional.id"], 3*time.Second
 	if f.transactionalID.Seen() {
@@ -90,7 +92,7 @@ func (f *producerPerfFlags) transaction(props map[string]string) (id string, dur
 	return id, duration
 }
 
-// producerPerf is one run.
+// producerPerf holds the state of one run of kafka-producer-perf-test.
 type producerPerf struct {
 	client                *kgo.Client
 	sender                *client.Sender
@@ -104,7 +106,7 @@ type producerPerf struct {
 	all, steady           *perfStats
 
 	mu     sync.Mutex
-	failed map[string]int64 // how often by error
+	failed map[string]int64 // the number of failures for each error message
 }
 
 func (p *producerPerf) run(ctx context.Context) error {
@@ -112,7 +114,7 @@ func (p *producerPerf) run(ctx context.Context) error {
 	start := time.Now()
 	p.all = newPerfStats(p.io.Out, p.records, p.interval, false, start)
 	limit := throttle{p.rate, start}
-	var begun time.Time // of the open transaction; zero: none is open
+	var begun time.Time // when the open transaction began, or zero if none is open
 	for i := range p.records {
 		if p.sender.Ended() {
 			break
@@ -159,7 +161,8 @@ func (p *producerPerf) send(value []byte, steady *perfStats) {
 	})
 }
 
-// fail reports an error the first time it occurs: a broker that refuses one record mostly refuses all.
+// fail counts a failed record. It prints each distinct error only once, because the same error
+// usually affects all records.
 func (p *producerPerf) fail(err error) {
 	text := tool.Explain(err)
 	p.mu.Lock()

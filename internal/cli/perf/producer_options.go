@@ -32,7 +32,7 @@ func buildProducerPerf(flags *tool.Flags) tool.Action {
 		"kafka-producer-perf-test.sh --bootstrap-server localhost:9092 --topic orders --num-records 100000 --payload-file lines.txt --throughput 5000 --command-property acks=1 compression.type=lz4",
 		"kafka-producer-perf-test.sh --bootstrap-server localhost:9092 --topic orders --num-records 100000 --record-size 1000 --throughput -1 --warmup-records 10000 --print-metrics",
 	}
-	flags.TakesWords() // one option takes several
+	flags.TakesWords() // --producer-props takes several arguments.
 	flags.LastWins()
 	f := &producerPerfFlags{Flags: flags}
 	f.bootstrap = f.String("bootstrap-server", "host:port,...", "The brokers to connect to first. It wins over bootstrap.servers among the properties.")
@@ -55,7 +55,8 @@ func buildProducerPerf(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// properties are those of the file, then of --command-property, then --bootstrap-server.
+// properties merges the properties file, --command-property and --bootstrap-server. Later sources
+// win.
 func (f *producerPerfFlags) properties(io tool.IO) (map[string]string, error) {
 	switch {
 	case f.property.Seen() && f.props.Seen():
@@ -78,7 +79,8 @@ func (f *producerPerfFlags) properties(io tool.IO) (map[string]string, error) {
 			return nil, err
 		}
 	}
-	// One option takes several words: all but the first of them are left over.
+	// These options take several key=value arguments. The parser assigns only the first to the
+	// option, and leaves the others in Rest.
 	words := append(append(f.property.Values(), f.props.Values()...), f.Rest...)
 	for _, word := range words {
 		if strings.Count(word, "=") != 1 || strings.HasPrefix(word, "=") {

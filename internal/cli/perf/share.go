@@ -21,20 +21,20 @@ type sharePerf struct {
 	io       tool.IO
 	date     func(time.Time) string
 	members  []*shareMember
-	records  atomic.Int64 // of all members
+	records  atomic.Int64 // the total consumed by all members
 	printing sync.Mutex
 }
 
-// shareMember is one of the consumers.
+// shareMember is one consumer in the share group under test.
 type shareMember struct {
-	number   int // from 1
+	number   int // the member's position, starting at 1
 	clientID string
 	client   *kgo.Client
 	metrics  perfMetrics
 	consumed progress
 }
 
-// progress is how much was consumed until some time.
+// progress is the total number of records and bytes consumed up to a point in time.
 type progress struct {
 	at             time.Time
 	records, bytes int64
@@ -108,7 +108,8 @@ func (p *sharePerf) consumeAll(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	refused := make(chan error, 1)
-	go func() { // beside the polls, so that --timeout also holds while no broker answers
+	// Check concurrently with the polls, so that --timeout applies even while no broker answers.
+	go func() {
 		if err := p.checkJoin(ctx); err != nil {
 			refused <- err
 			stop()
@@ -133,7 +134,8 @@ func (p *sharePerf) consumeAll(ctx context.Context) error {
 	}
 }
 
-// checkJoin finds the refusals that no poll reports.
+// checkJoin detects login and group errors that franz-go would retry without reporting them in a
+// poll.
 func (p *sharePerf) checkJoin(ctx context.Context) error {
 	cl := p.members[0].client
 	if err := client.CheckAccess(ctx, cl, p.io.Err); err != nil {
@@ -197,7 +199,7 @@ func (p *sharePerf) printTotals(start progress, interrupted bool) {
 	}
 }
 
-// columns has the rates between two times, and the totals at the later one.
+// columns formats the rates between from and to, and the totals at to.
 func (p *sharePerf) columns(from, to progress) string {
 	elapsed := to.at.Sub(from.at)
 	mbPerSecond := float64(to.bytes-from.bytes) / megabyte / elapsed.Seconds()

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// ShareConsumerCommand is kafka-share-consumer-perf-test.
+// ShareConsumerCommand returns the command kafka-share-consumer-perf-test.
 func ShareConsumerCommand() tool.Command {
 	return tool.Command{
 		Name: "share-consumer-perf-test", Script: "kafka-share-consumer-perf-test", Summary: "Measure how fast a share group consumes records.",

@@ -17,15 +17,15 @@ type perfStats struct {
 	mu       sync.Mutex
 	w        io.Writer
 	steady   bool // only records after the warm-up are counted here
-	silent   bool // windows are no longer printed
+	silent   bool // whether the periodic reports are suppressed
 	interval time.Duration
 
 	start     time.Time
-	latencies []int32 // every sampling-th latency
+	latencies []int32 // a sample of the latencies in ms, for percentiles
 	sampling  int64
 	count     int64
 	bytes     int64
-	total     int64 // of latencies
+	total     int64 // the sum of all latencies in ms
 	max       int64
 
 	window struct {
@@ -108,18 +108,18 @@ func (s *perfStats) printTotal(now time.Time) {
 		percentile(0.5), percentile(0.95), percentile(0.99), percentile(0.999))
 }
 
-// preciseMs is a duration in milliseconds with what comes after the point: Kafka rounds down, and divides by zero when a
-// test is over within a millisecond.
+// preciseMs returns d in fractional milliseconds. Kafka rounds down, and so divides by zero if a
+// test takes less than a millisecond.
 func preciseMs(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// throttle says how long a sender has to wait so that no more than rate records a second leave. A rate below 0 is no
-// limit; with 0 nothing leaves after the first record.
+// throttle limits a sender to rate records per second. A negative rate means no limit, and zero
+// blocks after the first record.
 type throttle struct {
 	rate  float64
 	start time.Time
 }
 
-// wait is how long before record number n (from 0) may be followed by the next one.
+// wait returns how long to pause after sending record n, counted from 0.
 func (t throttle) wait(n int64, now time.Time) time.Duration {
 	switch {
 	case t.rate < 0:
@@ -128,7 +128,8 @@ func (t throttle) wait(n int64, now time.Time) time.Duration {
 		return math.MaxInt64
 	}
 	due := t.start.Add(time.Duration(float64(n+1) / t.rate * float64(time.Second)))
-	// Timers are coarse: what is less than two milliseconds is made up for later.
+	// Skip pauses below 2 ms, because timers are too coarse for them. They accumulate into a later,
+	// longer pause.
 	if d := due.Sub(now); d >= 2*time.Millisecond {
 		return d
 	}

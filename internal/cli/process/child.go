@@ -14,16 +14,17 @@ import (
 // its parent. A parent also ends its children this way, because it works on every system.
 const endWithInputEnv = "GREGOR_END_WITH_INPUT"
 
-// Child is a process that this one started and that ends with it.
+// Child is a child process that exits when its parent does.
 type Child struct {
 	Input io.WriteCloser // its standard input
 	Cmd   *exec.Cmd
-	Done  chan struct{} // closed when it has ended; err is set before
-	err   error
+	// Done is closed after the process has exited and err has been set.
+	Done chan struct{}
+	err  error
 }
 
-// Start starts a process whose output goes to w; ended is called when the last of it is written. The command must be one
-// of this program's that obeys endWithInputEnv, or another one that ends with its input.
+// Start starts cmd with its output going to w, and calls ended after the last write. The command
+// must exit when its standard input closes, for example by using EndWithInput.
 func Start(cmd *exec.Cmd, w io.Writer, ended func()) (*Child, error) {
 	c := &Child{Cmd: cmd, Done: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = w, w
@@ -50,7 +51,7 @@ func Start(cmd *exec.Cmd, w io.Writer, ended func()) (*Child, error) {
 // stop asks the process to end.
 func (c *Child) stop() { _ = c.Input.Close() }
 
-// Outcome says how the process ended.
+// Outcome describes how the process exited. Call it only after Done is closed.
 func (c *Child) Outcome() string {
 	if c.err != nil {
 		return c.err.Error()
@@ -58,7 +59,7 @@ func (c *Child) Outcome() string {
 	return "exit status 0"
 }
 
-// Running tells whether the process has not ended yet.
+// Running reports whether the process has not ended yet.
 func (c *Child) Running() bool {
 	select {
 	case <-c.Done:
@@ -68,7 +69,7 @@ func (c *Child) Running() bool {
 	}
 }
 
-// WaitOrKill waits until the process has ended, and kills it when ctx ends before.
+// WaitOrKill waits for the process to exit, and kills it if ctx ends first.
 func (c *Child) WaitOrKill(ctx context.Context) (killed bool) {
 	select {
 	case <-c.Done:
@@ -80,7 +81,8 @@ func (c *Child) WaitOrKill(ctx context.Context) (killed bool) {
 	return true
 }
 
-// EndAll asks all to end and waits for them. It returns the indexes of those that had to be killed after patience.
+// EndAll asks the children to exit, and waits for them. It kills the children that still run after
+// timeout, and returns their indexes.
 func EndAll(children []*Child, patience time.Duration) (killed []int) {
 	for _, c := range children {
 		c.stop()

@@ -5,7 +5,8 @@ import (
 	"syscall"
 )
 
-// ownGroup gives a process a group of its own: Ctrl-C reaches its parent alone, which ends its children itself.
+// ownGroup starts cmd in a new process group. Ctrl-C then reaches only the parent, which stops its
+// children itself.
 func ownGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }

@@ -5,7 +5,7 @@ import "os"
 // readyEnv names the file descriptor on which a server in the background reports that it is ready.
 const readyEnv = "GREGOR_READY_FD"
 
-// tellReady reports to the process that started this one in the background that the server is ready.
+// tellReady notifies the parent's StartDaemon, if any, that this server is ready.
 func tellReady() {
 	if os.Getenv(readyEnv) != "3" {
 		return

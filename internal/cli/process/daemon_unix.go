@@ -17,11 +17,13 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// patience is how long StartDaemon waits. The first nodes of a new cluster wait for those that are started after them.
+// readyTimeout is how long StartDaemon waits for the server to become ready. It cannot wait
+// forever, because the first nodes of a new cluster need nodes that are started later.
 const patience = 10 * time.Second
 
-// StartDaemon starts this program's command again in the background, in a session of its own. It returns when the new
-// process is ready, has ended, or still waits for other nodes after 10 s. What it prints goes to its file in $LOG_DIR.
+// StartDaemon runs a server command of this program in the background, in a new session, and
+// returns an exit code. It returns when the server is ready or has exited, and at the latest after
+// readyTimeout. The server's output goes to a file in $LOG_DIR.
 func StartDaemon(ctx context.Context, command string, name LogName, args []string, io tool.IO) int {
 	return startDaemon(ctx, command, name, args, io, patience)
 }
@@ -60,7 +62,9 @@ func startDaemon(ctx context.Context, command string, name LogName, args []strin
 	defer ready.Close()
 	rest := slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == "-daemon" || a == "--daemon" })
 	cmd := exec.Command(self, append([]string{command}, rest...)...)
-	cmd.Args[0] = filepath.Join(filepath.Dir(self), "gregor") // the file may have the name of a script, which would select the command
+	// Override argv[0]. If the executable is named after a Kafka script, that name would select the
+	// command.
+	cmd.Args[0] = filepath.Join(filepath.Dir(self), "gregor")
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = []*os.File{told}
 	cmd.Env = append(os.Environ(), readyEnv+"=3", logFileEnv+"="+path)
@@ -69,7 +73,8 @@ func startDaemon(ctx context.Context, command string, name LogName, args []strin
 		_ = told.Close()
 		return fail(err)
 	}
-	_ = told.Close() // the child's copy is the last one: the read below ends with the child
+	// Close the parent's copy of the write end, so that the read below returns if the child exits.
+	_ = told.Close()
 	stop := context.AfterFunc(ctx, func() { _ = ready.Close() })
 	defer stop()
 	_ = ready.SetReadDeadline(time.Now().Add(patience))
@@ -85,7 +90,7 @@ func startDaemon(ctx context.Context, command string, name LogName, args []strin
 	_ = cmd.Wait()
 	fmt.Fprintf(io.Err, "%s: the server has ended. The end of %s:\n", command, path)
 	if text, err := os.ReadFile(path); err == nil {
-		if int(from) > len(text) { // it was rotated
+		if int(from) > len(text) { // The log file was rotated.
 			from = 0
 		}
 		_, _ = io.Err.Write(text[from:])

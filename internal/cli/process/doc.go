@@ -1,9 +1,7 @@
-// Package process starts and finds processes of this machine.
+// Package process starts, finds and stops processes on this machine.
 //
-//	child*.go    a process that ends with the one that started it
-//	daemon*.go   a server in the background
-//	logfile*.go  its file, and when that is rotated
-//	service.go   this process as a server: what it reports to systemd
-//	running*.go  the processes of this machine
-//	signal*.go   how they are asked to stop
+// A [Child] does not outlive its parent: it exits when the pipe on its standard input closes, which
+// also happens if the parent is killed. [StartDaemon] instead starts a detached server with a
+// rotating log file. Inside a server, [Service] reports readiness to StartDaemon or to systemd. The
+// stop commands use [List] and [Signal].
 package process

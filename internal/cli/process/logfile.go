@@ -1,18 +1,22 @@
 package process
 
-// logFileEnv tells a server in the background the path of the file that is its standard output and error.
+// logFileEnv is the variable that passes the path of the log file to a background server.
 const logFileEnv = "GREGOR_DAEMON_FILE"
 
 // LogName names the log of a server in the background.
 type LogName struct {
-	Program string // PROGRAM.out is Kafka's name for the file. Here it is a link to the log of the server that was started last.
-	Node    string // tells the servers of one program apart
+	// Program is the base of Kafka's file name, PROGRAM.out. gregor makes that name a link to the
+	// log of the most recently started server.
+	Program string
+	// Node distinguishes servers that have the same Program.
+	Node string
 }
 
 func (n LogName) file() string { return n.Program + "-" + n.Node + ".out" }
 
 // Rotation limits the log of a server in the background.
 type Rotation struct {
-	MaxBytes int64 // of a file; 0: it is never rotated
+	// MaxBytes is the size at which the file is rotated. Zero disables rotation.
+	MaxBytes int64
 	OldFiles int
 }

@@ -17,15 +17,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// retryRotation is the time after a failed rotation in which the file just grows.
+// retryRotation is how long to wait before retrying a failed rotation.
 const retryRotation = time.Minute
 
 func openLog(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 }
 
-// linkNewest makes PROGRAM.out a link to this server's file. A file of that name is the log of an older version, and is kept under another
-// name. Whatever else has the name, such as a link that the operator has made, stays.
+// linkNewest makes PROGRAM.out a link to this server's log file. A regular file of that name is the
+// log of an older release, and is renamed. Anything else that gregor did not create, such as an
+// operator's link, is left alone.
 func linkNewest(dir string, name LogName) error {
 	link := filepath.Join(dir, name.Program+".out")
 	info, err := os.Lstat(link)
@@ -50,8 +51,9 @@ func linkNewest(dir string, name LogName) error {
 	return os.Rename(next, link)
 }
 
-// Apply returns the writer for the log. In the background it rotates the file that out is; otherwise it is out. Its calls must not
-// overlap. failed hears why the file cannot be rotated, and nil when that is over.
+// Apply returns the writer for the server's log. For a background server it wraps out to rotate the
+// log file; otherwise it returns out. The writer is not safe for concurrent use. failed is called
+// with the error when a rotation fails, and with nil when it works again.
 func (r Rotation) Apply(out io.Writer, failed func(error)) io.Writer {
 	path := os.Getenv(logFileEnv)
 	if path == "" {
@@ -60,12 +62,13 @@ func (r Rotation) Apply(out io.Writer, failed func(error)) io.Writer {
 	return &logFile{Rotation: r, path: path, out: out, streams: []*os.File{os.Stdout, os.Stderr}, failed: failed}
 }
 
-// logFile rotates the file of the standard output and error. It changes what their descriptors lead to, so the stack traces of a crash
-// are in the current file too, and no older file stays open.
+// logFile rotates the file behind standard output and standard error. It redirects the descriptors
+// themselves, so the stack traces of a crash go to the current file too, and no old file stays
+// open.
 type logFile struct {
 	Rotation
 	path    string
-	out     io.Writer // writes to the first stream
+	out     io.Writer // writes to streams[0]
 	streams []*os.File
 	failed  func(error)
 	retryAt time.Time

@@ -12,14 +12,19 @@ import (
 
 // Running is one process of this machine.
 type Running struct {
-	Pid     int
-	Args    []string
-	Dir     string // its working directory; "" if it is not known
-	Program string // the file that it runs; "" if it is not known
-	Denied  bool   // on Windows: it is a server that this user may not look at, so only Pid is known
+	Pid  int
+	Args []string
+	// Dir is the working directory, or "" if unknown.
+	Dir string
+	// Program is the path of the executable, or "" if unknown.
+	Program string
+	// Denied is set on Windows for a server that this user may not inspect. Only Pid is valid in
+	// that case.
+	Denied bool
 }
 
-// Path makes a path that the process was given absolute. It returns "" if that needs a working directory that is not known.
+// Path resolves name against the working directory of the process. It returns "" if name is
+// relative and the directory is unknown.
 func (p *Running) Path(name string) string {
 	if name == "" || filepath.IsAbs(name) {
 		return filepath.Clean(name)
@@ -33,11 +38,12 @@ func (p *Running) Path(name string) string {
 	return filepath.Join(p.Dir, name)
 }
 
-// Runs tells whether a process runs the program. Where the system does not say which file a process runs, its command line
-// does, if it has a whole path.
+// Runs reports whether the process runs the executable program. If the system does not reveal the
+// executable, Runs compares argv[0], and assumes a match if that is not an absolute path.
 func (p *Running) Runs(program string) bool {
 	file := cmp.Or(p.Program, p.Args[0])
-	if target, err := filepath.EvalSymlinks(file); err == nil && p.Program == "" { // started by a link with the name of a script
+	// argv[0] may be a link that is named after a Kafka script.
+	if target, err := filepath.EvalSymlinks(file); err == nil && p.Program == "" {
 		file = target
 	}
 	return file == program || !filepath.IsAbs(file)

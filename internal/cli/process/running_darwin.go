@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// addDetails asks the kernel for what ps does not show. The kernel answers only about this user's processes, or to root.
+// addDetails fills in the working directory, the executable and the exact arguments, which ps does
+// not show. Unless the caller is root, the kernel reveals them only for the user's own processes.
 func (p *Running) addDetails() {
 	p.Dir = workingDir(p.Pid)
 	if data, err := unix.SysctlRaw("kern.procargs2", p.Pid); err == nil {
@@ -15,9 +16,11 @@ func (p *Running) addDetails() {
 	}
 }
 
-// workingDir makes the system call behind proc_pidinfo, which itself would need cgo. It returns "" if that fails.
+// workingDir returns the working directory of a process, or "" on failure. It makes the raw system
+// call, because proc_pidinfo would need cgo.
 func workingDir(pid int) string {
-	const callPidInfo, vnodePathInfo = 2, 9 // from sys/proc_info.h, as is the struct
+	// These constants and the struct below come from sys/proc_info.h.
+	const callPidInfo, vnodePathInfo = 2, 9
 	var dirs struct {
 		current, _ struct {
 			_    [152]byte // vnode_info

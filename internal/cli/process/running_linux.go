@@ -17,7 +17,7 @@ func List() ([]Running, error) {
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil || len(text) == 0 {
-			continue // ended, or a thread of the kernel
+			continue // The process has exited, or is a kernel thread.
 		}
 		proc := filepath.Dir(file)
 		pid, err := strconv.Atoi(filepath.Base(proc))
@@ -27,16 +27,18 @@ func List() ([]Running, error) {
 		dir, _ := os.Readlink(filepath.Join(proc, "cwd"))
 		program, _ := os.Readlink(filepath.Join(proc, "exe"))
 		all = append(all, Running{
-			Pid:     pid,
-			Args:    strings.Split(strings.TrimRight(string(text), "\x00"), "\x00"),
-			Dir:     dir,
-			Program: strings.TrimSuffix(program, " (deleted)"), // the program was built anew since the process started
+			Pid:  pid,
+			Args: strings.Split(strings.TrimRight(string(text), "\x00"), "\x00"),
+			Dir:  dir,
+			// Linux adds this suffix if the executable was replaced after the process started.
+			Program: strings.TrimSuffix(program, " (deleted)"),
 		})
 	}
 	return all, nil
 }
 
-// hasEnded is also true of a zombie, once its other threads have gone: they keep its files open.
+// hasEnded reports whether a process has exited. A zombie counts only after its other threads have
+// exited, because they keep its files open.
 func hasEnded(pid int) bool {
 	status, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "status"))
 	return err != nil || strings.Contains(string(status), "\nState:\tZ") && strings.Contains(string(status), "\nThreads:\t1\n")

@@ -10,7 +10,8 @@ import (
 	"syscall"
 )
 
-// List lists the processes of this machine, with ps. That splits an argument with spaces, which addDetails may correct.
+// List lists the processes of this machine by running ps. An argument that contains spaces is
+// split, unless addDetails can correct it.
 func List() ([]Running, error) {
 	text, err := exec.Command("ps", "ax", "-o", "pid=,command=").Output()
 	if err != nil {
@@ -31,8 +32,9 @@ func List() ([]Running, error) {
 	return all, nil
 }
 
-// hasEnded is also true of a zombie.
+// hasEnded reports whether a process has exited or is a zombie.
 func hasEnded(pid int) bool {
-	state, _ := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output() // it fails if there is no such process
+	// ps fails if there is no such process.
+	state, _ := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output()
 	return strings.Contains(string(state), "Z") || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 }

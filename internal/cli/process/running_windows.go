@@ -73,7 +73,7 @@ func describeServer(pid int) (Running, error) {
 	}
 	p.Args, err = windows.DecomposeCommandLine(commandLine)
 	if len(p.Args) > 0 {
-		p.Args[0] = strings.ToLower(p.Args[0]) // it may have been started as GREGOR.EXE
+		p.Args[0] = strings.ToLower(p.Args[0]) // The user may have typed GREGOR.EXE.
 	}
 	return p, err
 }

@@ -13,11 +13,12 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Service is this process while it runs a server. It reports to whoever started it: a command with -daemon, or systemd (sd_notify).
+// Service reports the state of this server process to its supervisor: a parent that was run with
+// -daemon, or systemd (sd_notify).
 type Service struct {
-	socket   string // of systemd; "" without it
+	socket   string // systemd's NOTIFY_SOCKET, or ""
 	starting atomic.Bool
-	stopping chan struct{}   // closed when the stop was reported
+	stopping chan struct{}   // closed after STOPPING=1 was sent
 	asked    <-chan struct{} // closed when the server is asked to stop
 	unwatch  func() bool
 	restore  func()
@@ -38,10 +39,11 @@ func StartService(ctx context.Context, tune func()) *Service {
 	return s
 }
 
-// Log returns the writer for the server's log. During the start the last warning is the status, so systemctl shows what a node waits for.
+// Log wraps the writer of the server's log. During startup it also sends each warning to systemd as
+// the status, so that systemctl shows what the node is waiting for.
 func (s *Service) Log(w io.Writer) io.Writer { return statusWriter{w, s} }
 
-// Ready reports that the server serves.
+// Ready notifies the supervisor that the server accepts requests.
 func (s *Service) Ready() {
 	tellReady()
 	if s.starting.Swap(false) {
@@ -49,9 +51,11 @@ func (s *Service) Ready() {
 	}
 }
 
-// Close is called when the server has stopped.
+// Close undoes StartService. Call it after the server has stopped.
 func (s *Service) Close() {
-	// A server may see the end of its context and stop before the report has begun. Then that must not be called off.
+	// The server may notice the end of its context and stop before the AfterFunc has started.
+	// Calling unwatch in that case could cancel the STOPPING notification, so wait for the
+	// notification instead.
 	select {
 	case <-s.asked:
 		<-s.stopping
@@ -63,7 +67,8 @@ func (s *Service) Close() {
 	s.restore()
 }
 
-// notify ignores errors: a server runs on if its supervisor is gone.
+// notify sends a message to systemd. It ignores errors, because the server should keep running
+// without its supervisor.
 func (s *Service) notify(message string) {
 	if s.socket == "" {
 		return

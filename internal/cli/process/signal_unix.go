@@ -8,7 +8,8 @@ import (
 	"os"
 )
 
-// AcceptStop returns a context that also ends when another process calls [Signal]. Here that is a real signal, which ends ctx.
+// AcceptStop returns ctx unchanged. On Unix [Signal] sends a real signal, which already cancels
+// ctx.
 func AcceptStop(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
 
 // Signal sends a signal to a server. It is no error if the server has ended.

@@ -20,10 +20,13 @@ func openStopEvent(pid int) (windows.Handle, error) {
 	return windows.OpenEvent(windows.EVENT_MODIFY_STATE, false, stopEventName(pid))
 }
 
-// AcceptStop returns a context that also ends when another process calls [Signal]. Until the function is called, [List] has this process.
+// AcceptStop returns a context that also ends when another process calls [Signal]. [List] includes
+// this process until the returned function is called.
 func AcceptStop(ctx context.Context) (context.Context, func()) {
 	event, err := windows.CreateEvent(nil, 1, 0, stopEventName(os.Getpid()))
-	if err != nil { // an event that exists already may be another user's, so only Ctrl-C stops this server
+	// If the event already exists, another user may control it. Ignore the event, so that only
+	// Ctrl-C stops this server.
+	if err != nil {
 		return ctx, func() { _ = windows.CloseHandle(event) }
 	}
 	ctx, cancel := context.WithCancel(ctx)

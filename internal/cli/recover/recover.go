@@ -1,4 +1,5 @@
-// Package recover is `gregor recover`: its options, and the order of printing and acting. Package recovery does the work.
+// Package recover implements the command line of `gregor recover`. It prints the plan from package
+// recovery, and executes the plan only with --execute.
 package recover
 
 import (
@@ -17,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Command is `gregor recover`.
+// Command returns the command `gregor recover`.
 func Command() tool.Command {
 	return tool.Command{Name: "recover", Summary: "Bring a cluster back after voters, metadata or disks are lost for good.", Build: build}
 }
@@ -44,7 +45,9 @@ func build(flags *tool.Flags) tool.Action {
 		"gregor recover --bootstrap-server localhost:9092 --topic orders --partition 0",
 		"gregor recover --config config/server.properties --remove-set-aside",
 	}
-	flags.TakesWords() // to refuse them: a source that is ignored would be lost
+	// Accept positional arguments only so that check can reject them. Ignoring a stray path could
+	// lose the metadata in it.
+	flags.TakesWords()
 	o := &options{Flags: flags}
 	o.config = o.String("config", "file", "The properties file of this node.")
 	o.override = o.String("override", "key=value", "A setting that this node is started with besides its file.").Repeatable()
@@ -143,7 +146,8 @@ func (o *options) elect(ctx context.Context, io tool.IO) error {
 	if o.partition.Seen() {
 		e.Partition = new(int32(o.partition.Int()))
 	}
-	// The question is what this very broker has, so the client must not route the request.
+	// The request asks about one broker's own replica, so send it to addr directly, bypassing the
+	// client's routing.
 	e.Ask = func(ctx context.Context, addr string, req kmsg.Request) (kmsg.Response, error) {
 		c, err := client.New(io, addr, client.LimitEachWait(props))
 		if err != nil {
@@ -156,7 +160,8 @@ func (o *options) elect(ctx context.Context, io tool.IO) error {
 	return o.carryOut(ctx, io, plan, err)
 }
 
-// carryOut prints a plan, and then refuses it, executes it, or says how to execute it.
+// carryOut prints a plan. It then returns refusal if that is set, and otherwise executes the plan
+// or explains how to do so.
 func (o *options) carryOut(ctx context.Context, io tool.IO, plan *recovery.Plan, refusal error) error {
 	plan.Print(io.Out)
 	switch {

@@ -141,7 +141,7 @@ func electionPartitions(path string) ([]ident.TopicPartition, error) {
 	return found, nil
 }
 
-// electionResult is what became of one partition, and its form with --output json.
+// electionResult is the outcome of the election in one partition, for both text and JSON output.
 type electionResult struct {
 	ident.TopicPartition
 	Result string `json:"result"` // elected, not-needed, failed

@@ -52,7 +52,8 @@ func buildLogDirs(f *tool.Flags) tool.Action {
 	}
 }
 
-// splitList are the words between commas, without empty ones.
+// splitList splits text at commas, and drops empty items. Unlike properties.List it does not trim
+// spaces, so a blank broker id is an error.
 func splitList(text string) []string {
 	return slices.DeleteFunc(strings.Split(text, ","), func(w string) bool { return w == "" })
 }
@@ -69,7 +70,8 @@ func parseBrokerIDs(text string) ([]int32, error) {
 	return ids, nil
 }
 
-// brokerLogDirs is what a broker answered. The field order is that of the line that Kafka's tool prints.
+// brokerLogDirs lists one broker's log directories. The field order matches the JSON that Kafka's
+// tool prints.
 type brokerLogDirs struct {
 	Broker  int32    `json:"broker"`
 	LogDirs []logDir `json:"logDirs"`
@@ -85,7 +87,7 @@ type logDir struct {
 }
 
 type logDirReplica struct {
-	Partition string `json:"partition"` // topic-id
+	Partition string `json:"partition"` // TOPIC-PARTITION, such as orders-0
 	Size      int64  `json:"size"`      // bytes
 	OffsetLag int64  `json:"offsetLag"`
 	IsFuture  bool   `json:"isFuture"`
@@ -134,7 +136,8 @@ func printLogDirs(ctx context.Context, c *client.Cluster, asked []int32, topics 
 	return nil
 }
 
-// describeLogDirs asks one broker; topics nil means all. Directories and replicas are in order.
+// describeLogDirs sends req to one broker, and returns its directories and their replicas in sorted
+// order.
 func describeLogDirs(ctx context.Context, cl *kgo.Client, broker int32, req *kmsg.DescribeLogDirsRequest) ([]logDir, error) {
 	raw, err := cl.Broker(int(broker)).RetriableRequest(ctx, req)
 	if err != nil {
@@ -167,7 +170,8 @@ func describeLogDirs(ctx context.Context, cl *kgo.Client, broker int32, req *kms
 	return dirs, nil
 }
 
-// logDirsJSON is the form of --output json: all that the brokers told, one object a directory.
+// logDirsJSON returns the value for --output json: one object per directory, with all details that
+// the brokers reported.
 func logDirsJSON(found []brokerLogDirs) any {
 	type replica struct {
 		ident.TopicPartition
@@ -179,7 +183,7 @@ func logDirsJSON(found []brokerLogDirs) any {
 		Broker      int32     `json:"broker"`
 		LogDir      string    `json:"logDir"`
 		Error       *string   `json:"error"`
-		TotalBytes  *int64    `json:"totalBytes"` // of the disk; null if the broker does not say
+		TotalBytes  *int64    `json:"totalBytes"` // the disk's size, or null if not reported
 		UsableBytes *int64    `json:"usableBytes"`
 		Cordoned    bool      `json:"cordoned"`
 		Replicas    []replica `json:"replicas"`

@@ -71,7 +71,7 @@ func (f *reassignFlags) act(ctx context.Context, io tool.IO) error {
 type reassigner struct {
 	*client.Cluster
 	asJSON   bool
-	patience time.Duration // to begin moves between log directories
+	patience time.Duration // how long to retry starting moves between log directories
 }
 
 func joinSorted(words []string) string {

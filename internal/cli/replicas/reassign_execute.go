@@ -21,11 +21,11 @@ import (
 
 type executeOptions struct {
 	additional            bool
-	throttle, dirThrottle int64 // bytes/s, negative: none
+	throttle, dirThrottle int64 // bytes per second, or negative for no throttle
 	keepFactor            bool
 }
 
-// execute starts a plan that was checked.
+// execute starts the reassignments of a validated plan.
 func (c *reassigner) execute(ctx context.Context, plan *reassignment, o executeOptions) error {
 	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer)
 	if err != nil {
@@ -85,7 +85,7 @@ func partitionErrors(failed map[ident.TopicPartition]error) string {
 	return strings.Join(lines, "\n")
 }
 
-// knownBrokers refuses ids of brokers that are down.
+// knownBrokers returns an error if proposed uses a broker that is unknown or down.
 func (c *reassigner) knownBrokers(ctx context.Context, proposed assignment) error {
 	up, err := c.BrokerIDs(ctx)
 	if err != nil {
@@ -101,8 +101,8 @@ func (c *reassigner) knownBrokers(ctx context.Context, proposed assignment) erro
 	return nil
 }
 
-// canKeepFactor refuses when the cluster is too old to obey --disallow-replication-factor-change (KIP-860): it would
-// change the number of replicas after all.
+// canKeepFactor returns an error if the cluster is too old for --disallow-replication-factor-change
+// (KIP-860), because such a cluster would silently ignore the option.
 func (c *reassigner) canKeepFactor(ctx context.Context) error {
 	resp, err := request.APIVersions(ctx, c, "gregor", tool.KafkaVersion, tool.Answer)
 	if err != nil || request.Supports(resp, kmsg.AlterPartitionAssignments, 1) {
@@ -111,7 +111,7 @@ func (c *reassigner) canKeepFactor(ctx context.Context) error {
 	return errors.New("the cluster is too old for --disallow-replication-factor-change")
 }
 
-// assignmentOfPartitions is where the plan's partitions are now.
+// assignmentOfPartitions returns the current replicas of the plan's partitions.
 func (c *reassigner) assignmentOfPartitions(ctx context.Context, plan *reassignment) (assignment, error) {
 	all, err := c.assignmentOf(ctx, plan.topics())
 	if err != nil {
@@ -132,7 +132,8 @@ func (c *reassigner) assignmentOfPartitions(ctx context.Context, plan *reassignm
 	return current, nil
 }
 
-// alterReassignments sets the replicas of partitions; a null list of replicas cancels. The errors are by partition.
+// alterReassignments starts reassignments, and returns the error of each partition that failed. A
+// nil replica list cancels a reassignment.
 func (c *reassigner) alterReassignments(ctx context.Context, to assignment, keepFactor bool) (map[ident.TopicPartition]error, error) {
 	req := request.NewReassign(to, tool.RequestTimeoutMs)
 	req.AllowReplicationFactorChange = !keepFactor
@@ -152,8 +153,8 @@ func (c *reassigner) alterReassignments(ctx context.Context, to assignment, keep
 
 const movePause = 100 * time.Millisecond
 
-// startMoves begins moves between log directories. A replica that is new on its broker can be moved only once it is
-// there, so it tries again for a while.
+// startMoves starts moves between log directories. It retries until c.timeout, because a newly
+// assigned replica cannot be moved before its broker has created it.
 func (c *reassigner) startMoves(ctx context.Context, moves map[topicReplica]string) error {
 	left := map[topicReplica]string{}
 	for replica, dir := range moves {
@@ -181,7 +182,8 @@ func (c *reassigner) startMoves(ctx context.Context, moves map[topicReplica]stri
 	return nil
 }
 
-// alterDirs asks each broker to move its replicas and returns those that it took; the others are not on it yet.
+// alterDirs sends AlterReplicaLogDirs to each broker, and returns the replicas whose moves were
+// accepted. The other replicas do not exist on their brokers yet.
 func (c *reassigner) alterDirs(ctx context.Context, moves map[topicReplica]string) ([]topicReplica, error) {
 	var taken []topicReplica
 	replicas := sortedReplicas(moves)

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// generateArguments are the topics of --topics-to-move-json-file and the ids of --broker-list.
+// generateArguments returns the topics of --topics-to-move-json-file and the ids of --broker-list.
 func (f *reassignFlags) generateArguments() ([]string, []int32, error) {
 	brokers, err := parseBrokerIDs(f.brokers.Value())
 	if err != nil {
@@ -91,7 +91,7 @@ func (c *reassigner) generate(ctx context.Context, topics []string, brokers []in
 	return nil
 }
 
-// candidates are those of the wanted brokers that are up.
+// candidates returns the wanted brokers that are up.
 func (c *reassigner) candidates(up []kmsg.DescribeClusterResponseBroker, wanted []int32, rackAware bool) ([]placement.Broker, error) {
 	var found []placement.Broker
 	rackless := 0
@@ -139,12 +139,12 @@ func proposeAssignment(current assignment, brokers []placement.Broker, random fu
 	return proposed, failed
 }
 
-// unknownTopic is a topic of the user's that the cluster does not have.
+// unknownTopic is the error for a requested topic or partition that does not exist.
 type unknownTopic struct{ message string }
 
 func (e unknownTopic) Error() string { return e.message }
 
-// assignmentOf is where all partitions of the topics are.
+// assignmentOf returns the current replicas of all partitions of topics.
 func (c *reassigner) assignmentOf(ctx context.Context, topics []string) (assignment, error) {
 	current := assignment{}
 	if len(topics) == 0 {

@@ -12,8 +12,8 @@ import (
 
 // replicaDirs are the log directories of one replica on its broker.
 type replicaDirs struct {
-	current string // "" if it is in none that works
-	future  string // "" unless it is being moved
+	current string // empty if the replica is in no online directory
+	future  string // the target directory of a running move, or empty
 }
 
 // dirsOf asks the brokers that are up for the directories of replicas.
@@ -63,7 +63,8 @@ func (c *reassigner) dirsOf(ctx context.Context, replicas []topicReplica) (map[t
 	return found, nil
 }
 
-// currentDirs is where the replicas of an assignment lie; those of brokers that are down are left out.
+// currentDirs returns the log directory of each replica in an assignment. It omits replicas on
+// brokers that are down.
 func (c *reassigner) currentDirs(ctx context.Context, a assignment) (map[topicReplica]string, error) {
 	var replicas []topicReplica
 	for tp, brokers := range a {
@@ -82,17 +83,17 @@ func (c *reassigner) currentDirs(ctx context.Context, a assignment) (map[topicRe
 	return dirs, nil
 }
 
-// How far a move between log directories has come.
+// These are the states of a move between log directories.
 const (
 	moveActive         = "moving"
 	moveCompleted      = "completed"
-	moveCancelled      = "not-moving"       // it is in another directory and stays there
-	moveMissingDir     = "no-live-log-dir"  // the broker has it in no directory that works
-	moveMissingReplica = "no-such-replica"  // the broker is not up
-	moveElsewhere      = "moving-elsewhere" // to another directory than the plan's
+	moveCancelled      = "not-moving"       // The replica is outside the target directory, and not moving.
+	moveMissingDir     = "no-live-log-dir"  // The replica is in no online directory.
+	moveMissingReplica = "no-such-replica"  // The replica's broker is down.
+	moveElsewhere      = "moving-elsewhere" // The replica is moving, but not to the target directory.
 )
 
-// moveState is one move, and its form with --output json.
+// moveState is the status of one move between log directories, for both text and JSON output.
 type moveState struct {
 	ident.TopicPartition
 	Broker  int32  `json:"broker"`

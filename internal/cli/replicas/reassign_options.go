@@ -56,7 +56,7 @@ func (f *reassignFlags) actions() []*tool.Flag {
 	return []*tool.Flag{f.generate, f.execute, f.verify, f.cancel, f.list}
 }
 
-// check repeats Kafka's rules of which options go together.
+// check rejects the same combinations of options as Kafka's tool.
 func (f *reassignFlags) check() error {
 	c := f.connection
 	if !tool.ExactlyOne(f.actions()...) {

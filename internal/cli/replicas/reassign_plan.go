@@ -13,17 +13,17 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// reassignment is a plan: which brokers get which partitions, in the order of the file.
+// reassignment is a parsed plan file. partitions keeps the order of the file.
 type reassignment struct {
 	partitions []assignedPartition
-	moves      map[topicReplica]string // replicas that get a certain log directory
+	moves      map[topicReplica]string // the target log directory of each replica that names one
 }
 
 // assignedPartition is an element of the plan's JSON.
 type assignedPartition struct {
 	ident.TopicPartition
 	Replicas []int32  `json:"replicas"` // the preferred leader first
-	LogDirs  []string `json:"log_dirs"` // one for each replica; anyDir leaves it to the broker
+	LogDirs  []string `json:"log_dirs"` // one per replica; anyDir lets the broker choose
 }
 
 // anyDir is a log directory of the broker's choice.
@@ -111,7 +111,8 @@ func parseAssignedPartition(item input.Object) (p assignedPartition, err error) 
 	return p, nil
 }
 
-// planDir is anyDir or an absolute path: brokers know their directories by no other name.
+// planDir parses a log directory in a plan. It must be anyDir or an absolute path, because brokers
+// identify their directories by absolute path.
 func planDir(v input.Value) (string, error) {
 	dir, err := v.Text()
 	if err == nil && dir != anyDir && !path.IsAbs(dir) && !strings.Contains(dir, `:\`) {
@@ -120,7 +121,7 @@ func planDir(v input.Value) (string, error) {
 	return dir, err
 }
 
-// check refuses what cannot be executed.
+// check validates a plan before it is executed.
 func (plan *reassignment) check() error {
 	if len(plan.partitions) == 0 {
 		return errors.New("Partition reassignment list cannot be empty")
@@ -143,7 +144,7 @@ func (plan *reassignment) check() error {
 	return nil
 }
 
-// names are the plan's partitions, in order of topic and id.
+// names returns the plan's partitions, in order of topic and id.
 func (plan *reassignment) names() []ident.TopicPartition {
 	var names []ident.TopicPartition
 	for _, p := range plan.partitions {
@@ -161,7 +162,7 @@ func (plan *reassignment) topics() []string {
 	return slices.Compact(topics)
 }
 
-// assignment is which brokers have which partitions.
+// assignment maps partitions to the broker ids of their replicas.
 type assignment map[ident.TopicPartition][]int32
 
 func (plan *reassignment) assignment() assignment {
@@ -178,7 +179,8 @@ type planFile struct {
 	Partitions []assignedPartition `json:"partitions"`
 }
 
-// file writes an assignment down, with the log directories that are known.
+// file converts an assignment to the plan file format, with the log directories from dirs where
+// known.
 func (a assignment) file(dirs map[topicReplica]string) planFile {
 	file := planFile{1, []assignedPartition{}}
 	for _, tp := range ident.SortedPartitions(a) {

@@ -17,17 +17,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The settings that throttle moves: how fast, of brokers; and which replicas, of topics.
+// These settings throttle replica moves. The broker settings limit the rate, and the topic settings
+// select the replicas.
 var (
 	brokerThrottles = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"}
 	topicThrottles  = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
 )
 
-// partitionMove is where a partition's data comes from and goes to.
+// partitionMove lists the brokers that send and receive a partition's data during a reassignment.
 type partitionMove struct{ sources, destinations []int32 }
 
-// movesOf are all moves that are under way once a plan has begun. Of a partition that is moving already, the sources
-// are those of that move.
+// movesOf returns all moves that will be running once the proposed assignment starts. A partition
+// that is already moving keeps the sources of its running move.
 func movesOf(running map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, proposed, current assignment) map[ident.TopicPartition]partitionMove {
 	moves := map[ident.TopicPartition]partitionMove{}
 	without := func(ids, others []int32) []int32 {
@@ -46,7 +47,8 @@ func movesOf(running map[ident.TopicPartition]kmsg.ListPartitionReassignmentsRes
 	return moves
 }
 
-// throttledReplicas are the values of the two topic settings, by topic: partition:broker,...
+// throttledReplicas returns each topic's values for the leader and follower
+// replication.throttled.replicas settings, as partition:broker,...
 func throttledReplicas(moves map[ident.TopicPartition]partitionMove) (leaders, followers map[string]string) {
 	leaders, followers = map[string]string{}, map[string]string{}
 	ident.ByTopic(ident.SortedPartitions(moves), func(topic string, ids []int32) {
@@ -65,7 +67,8 @@ func throttledReplicas(moves map[ident.TopicPartition]partitionMove) (leaders, f
 	return leaders, followers
 }
 
-// alterConfigs changes the settings of topics and brokers. Brokers take their own only from themselves.
+// alterConfigs changes the settings of topics or brokers. A change to a broker's settings must be
+// sent to that broker.
 func (c *reassigner) alterConfigs(ctx context.Context, kind kmsg.ConfigResourceType, changes request.ConfigEdits) error {
 	if len(changes) == 0 {
 		return nil
@@ -73,7 +76,8 @@ func (c *reassigner) alterConfigs(ctx context.Context, kind kmsg.ConfigResourceT
 	return request.AlterConfigs(ctx, c, request.NewAlterConfigs(kind, changes), tool.Answer)
 }
 
-// throttle limits the moves before they begin: which replicas first, how fast afterwards.
+// throttle limits the rate of moves before they start. It first marks the throttled replicas on the
+// topics, and then sets the rate on the brokers.
 func (c *reassigner) throttle(ctx context.Context, moves map[ident.TopicPartition]partitionMove, bytesPerSecond int64) error {
 	leaders, followers := throttledReplicas(moves)
 	changes := request.ConfigEdits{}
@@ -118,8 +122,8 @@ func (c *reassigner) limitBrokers(ctx context.Context, brokers map[int32]bool, k
 	return c.eachBroker(ctx, brokers, edits)
 }
 
-// eachBroker changes the same settings of several brokers. One that is down has nothing to throttle, and its settings
-// can only be changed when it is back.
+// eachBroker applies the same config edits to several brokers. Without --bootstrap-controller, a
+// broker that is down cannot be reconfigured, so it is skipped with a warning.
 func (c *reassigner) eachBroker(ctx context.Context, brokers map[int32]bool, edits []request.ConfigEdit) error {
 	up := slices.Sorted(maps.Keys(brokers))
 	if !c.Direct {
@@ -142,8 +146,8 @@ func (c *reassigner) eachBroker(ctx context.Context, brokers map[int32]bool, edi
 	return c.alterConfigs(ctx, kmsg.ConfigResourceTypeBroker, changes)
 }
 
-// clearThrottles removes every throttle of the brokers and of the plan's topics: which brokers took part in a move that
-// is over is not known any more, so all are cleared.
+// clearThrottles removes the throttles from the plan's topics and from all brokers, because a
+// completed move no longer reveals which brokers took part.
 func (c *reassigner) clearThrottles(ctx context.Context, plan *reassignment) error {
 	brokers := map[int32]bool{}
 	ids, err := c.BrokerIDs(ctx)
@@ -177,7 +181,7 @@ func (c *reassigner) clearThrottles(ctx context.Context, plan *reassignment) err
 	return c.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes)
 }
 
-// say prints a line of the text form.
+// say prints a line of text, unless the output is JSON.
 func (c *reassigner) say(format string, args ...any) {
 	if !c.asJSON {
 		fmt.Fprintf(c.IO.Out, format+"\n", args...)

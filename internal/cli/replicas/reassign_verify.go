@@ -14,7 +14,7 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// partitionState is how far the reassignment of a partition has come, and its form with --output json.
+// partitionState is the progress of one partition's reassignment, for both text and JSON output.
 type partitionState struct {
 	ident.TopicPartition
 	Done     bool    `json:"done"`
@@ -22,7 +22,7 @@ type partitionState struct {
 	Target   []int32 `json:"target"`
 }
 
-// strays tells whether a partition is not where the plan says, and is not moving there.
+// strays reports whether a partition is not where the plan says, and is not moving there.
 func (s partitionState) strays() bool { return s.Done && !slices.Equal(s.Replicas, s.Target) }
 
 func (s partitionState) String() string {
@@ -42,7 +42,8 @@ const settlePause = 300 * time.Millisecond
 func (c *reassigner) verify(ctx context.Context, plan *reassignment, preserve bool) error {
 	states, anyRunning, err := c.partitionStates(ctx, plan)
 	if err == nil && slices.ContainsFunc(states, partitionState.strays) {
-		// The controller said that nothing moves, and the broker that was asked next has perhaps not heard of it.
+		// The controller reports the reassignment as finished, but the broker that supplied the
+		// replicas may have stale metadata. Wait briefly, and check again.
 		if !clock.Sleep(ctx, settlePause) {
 			return ctx.Err()
 		}
@@ -73,7 +74,7 @@ func (c *reassigner) verify(ctx context.Context, plan *reassignment, preserve bo
 	return tool.PrintJSON(c.IO.Out, struct {
 		Partitions       []partitionState `json:"partitions"`
 		Moves            []moveState      `json:"logDirMoves"`
-		AnyRunning       bool             `json:"anyReassignmentRunning"` // of other plans too
+		AnyRunning       bool             `json:"anyReassignmentRunning"` // includes reassignments outside this plan
 		ThrottlesCleared bool             `json:"throttlesCleared"`
 	}{append([]partitionState{}, states...), append([]moveState{}, moves...), anyRunning, clear})
 }
@@ -98,7 +99,8 @@ func (c *reassigner) partitionStates(ctx context.Context, plan *reassignment) (s
 	return states, len(running) > 0, nil
 }
 
-// knownPartitions is where the plan's partitions are; topics that do not exist are left out.
+// knownPartitions returns the current replicas of the plan's topics. It omits topics that do not
+// exist.
 func (c *reassigner) knownPartitions(ctx context.Context, plan *reassignment) (assignment, error) {
 	all := assignment{}
 	for _, topic := range plan.topics() {
@@ -161,7 +163,7 @@ func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bo
 	return c.clearThrottles(ctx, plan)
 }
 
-// runningReassignment is one line of --list, and its form with --output json.
+// runningReassignment is one line of --list. It is also the format of --output json.
 type runningReassignment struct {
 	ident.TopicPartition
 	Replicas []int32 `json:"replicas"`

@@ -14,11 +14,13 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// compareTimeout keeps a silent broker from holding up the reassignment that takes its replicas away.
+// compareTimeout limits the comparison of broker settings, so that an unresponsive broker cannot
+// block the reassignment that empties it.
 const compareTimeout = 5 * time.Second
 
-// warnOfDifferences warns of the brokers that would not keep the records as they are kept now. Kafka's tool does not, so this changes
-// neither the standard output nor the exit code.
+// warnOfDifferences warns if a target broker's settings, such as a shorter retention, could lose
+// records that the current replicas keep. Kafka's tool has no such check, so it affects neither
+// standard output nor the exit code.
 func (c *reassigner) warnOfDifferences(ctx context.Context, current, proposed assignment) {
 	topics := map[string]bool{}
 	brokers := map[int32]bool{}
@@ -73,7 +75,8 @@ func (c *reassigner) warnOfDifferences(ctx context.Context, current, proposed as
 	}
 }
 
-// gainers returns the brokers that get a replica, and the preferred leader if it is new, or may have to take over from one that leaves.
+// gainers returns the brokers whose settings may newly affect a partition: the added replicas, and
+// the preferred leader if it changes or if any replica is removed.
 func gainers(before, after []int32) (ids []int32) {
 	someLeaves := slices.ContainsFunc(before, func(id int32) bool { return !slices.Contains(after, id) })
 	for i, id := range after {

@@ -4,5 +4,5 @@ package runclass
 
 import "syscall"
 
-// detached lets a process outlive its terminal.
+// detached returns the attributes that let a process outlive its terminal.
 func detached() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }

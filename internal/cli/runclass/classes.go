@@ -9,14 +9,15 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Java's packages. Most tools moved from the last two to the first between Kafka 3.4 and 4.4.
+// These are the Java packages of Kafka's tools. Most tools moved to org.apache.kafka.tools between
+// Kafka 3.4 and 4.4.
 const (
 	tools    = "org.apache.kafka.tools."
 	oldTools = "kafka.tools."
 	oldAdmin = "kafka.admin."
 )
 
-// classes has the classes of each command, the newest first.
+// classes maps each command to its Java class names, newest first.
 func classes() map[string][]string {
 	return map[string][]string{
 		"acls":                         {tools + "AclCommand", oldAdmin + "AclCommand"},
@@ -73,7 +74,7 @@ func commandOf(class string) (string, error) {
 	return "", fmt.Errorf("Error: Could not find or load main class %s\n%s", class, adviceFor(class))
 }
 
-// adviceFor says what to use in place of a class that no command stands for.
+// adviceFor suggests an alternative to a Java class that has no equivalent command.
 func adviceFor(class string) string {
 	name := simpleName(class)
 	for _, names := range classes() {

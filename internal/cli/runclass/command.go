@@ -45,8 +45,8 @@ func Command() tool.Command {
 	}
 }
 
-// Rewrite turns a whole command line of kafka-run-class into that of the command which the process runs. It returns all others
-// unchanged.
+// Rewrite converts a kafka-run-class command line to the equivalent gregor command line. It returns
+// argv unchanged for other commands, for invalid arguments, and for a tool with -daemon.
 func Rewrite(argv []string) []string {
 	args := argv
 	if len(args) > 1 && isNamed(args[0], tool.Command{Name: "gregor"}) {
@@ -93,7 +93,7 @@ func parse(args []string) (call, error) {
 			c.name = args[0]
 			args = args[1:]
 		case option == "-loggc", strings.HasPrefix(option, "-X"), strings.HasPrefix(option, "-Dlog4j"):
-		case strings.HasPrefix(option, "-D"): // it may ask for a login or for TLS, so it is not dropped
+		case strings.HasPrefix(option, "-D"): // Do not ignore a system property, which may enable TLS or a login.
 			key, _, _ := strings.Cut(option, "=")
 			return c, tool.Usagef("%s is not read from the command line. Put it into the environment variable KAFKA_OPTS.", key)
 		default:
@@ -110,7 +110,8 @@ func parse(args []string) (call, error) {
 	return c, err
 }
 
-// isBackgroundTool is false for the servers, which have -daemon themselves.
+// isBackgroundTool reports whether the call runs a tool with -daemon. It is false for servers,
+// which implement -daemon themselves.
 func (c call) isBackgroundTool() bool { return c.daemon && !c.isServer() }
 
 func (c call) isServer() bool { return strings.HasSuffix(c.command, "server-start") }

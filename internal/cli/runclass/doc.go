@@ -1,6 +1,3 @@
-// Package runclass is kafka-run-class: it finds the command that stands for one of Kafka's Java classes.
-//
-//	command.go      the command, and its options
-//	classes.go      the classes under their old and new names, and the options that only old releases had
-//	background*.go  -daemon for a tool
+// Package runclass implements kafka-run-class. It runs no Java code, but maps the current and
+// former class names of Kafka's tools and servers to gregor commands; see [Rewrite].
 package runclass

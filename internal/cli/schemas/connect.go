@@ -37,7 +37,8 @@ func (o *options) connect(warnings io.Writer) (*registry.Client, error) {
 	return client.Registry(props, warnings)
 }
 
-// inheritSecurity uses the settings for brokers at the registry. A login goes to no other host than those that it was written for.
+// inheritSecurity applies the TLS and login settings for brokers to the registry connection. It
+// passes credentials only to the hosts for which they were configured.
 func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]string, error) {
 	urls, bootstrap := props[client.RegistryURLKey], props["bootstrap.servers"]
 	protocol := strings.ToUpper(props["security.protocol"])

@@ -41,7 +41,7 @@ func buildDelete(f *tool.Flags) tool.Action {
 	})
 }
 
-// deletion is the result as JSON.
+// deletion is the JSON output of `gregor schemas delete`.
 type deletion struct {
 	Subject   string `json:"subject"`
 	Versions  []int  `json:"versions"`

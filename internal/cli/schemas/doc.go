@@ -1,11 +1,3 @@
-// Package schemas is `gregor schemas`: it works with any schema registry that has Confluent's REST API.
-//
-//	schemas.go   the commands, and the options that all have
-//	connect.go   which settings lead to the registry
-//	list.go      subjects and versions
-//	show.go      one schema
-//	register.go  register and check
-//	file.go      the schema that those two are given
-//	delete.go    soft and permanent deletion
-//	settings.go  config and mode
+// Package schemas implements `gregor schemas`, which lists, registers, checks and deletes schemas.
+// It uses only Confluent's REST API, so it works with any compatible schema registry.
 package schemas

@@ -10,7 +10,7 @@ import (
 	registry "gregor/internal/registry/client"
 )
 
-// fileOptions give a schema.
+// fileOptions are the options that specify a schema file, its type and its references.
 type fileOptions struct {
 	file, kind, reference, normalize *tool.Flag
 }
@@ -30,7 +30,8 @@ func (o fileOptions) read(stdin io.Reader) (s registry.Schema, err error) {
 	if err != nil {
 		return s, err
 	}
-	if strings.TrimSpace(s.Text) == "" { // a registry would take that for the latest schema, and report a success
+	// A registry would treat an empty schema as the latest version, and report success.
+	if strings.TrimSpace(s.Text) == "" {
 		return s, fmt.Errorf("--file %s is empty", o.file.Value())
 	}
 	s.Type, err = input.SchemaType(o.kind.Value(), o.file.Value(), s.Text)
@@ -58,7 +59,8 @@ func readText(path string, stdin io.Reader) (string, error) {
 	return input.DecodeText(data)
 }
 
-// parseReference takes what follows the last colon for a version only if it is one, because a context has colons too.
+// parseReference parses NAME=SUBJECT[:VERSION]. The text after the last colon is a version only if
+// it parses as one, because subjects with a context contain colons too.
 func parseReference(text string) (registry.Reference, error) {
 	name, subject, _ := strings.Cut(text, "=")
 	if name == "" || subject == "" {

@@ -56,7 +56,8 @@ func (s *session) versions(ctx context.Context, version int, deleted bool) (vers
 			return nil, err
 		}
 	}
-	live, err := s.registry.Versions(ctx, s.subject, false) // older registries do not mark the deleted ones
+	// Older registries do not mark deleted versions, so compare with the list of live versions.
+	live, err := s.registry.Versions(ctx, s.subject, false)
 	if err != nil && !registry.IsNotFound(err) {
 		return nil, err
 	}

@@ -8,7 +8,8 @@ import (
 	registry "gregor/internal/registry/client"
 )
 
-// exitIncompatible tells a script that the check was made. All other failures have the code 1.
+// exitIncompatible is the exit code for an incompatible schema. Scripts can distinguish it from all
+// other failures, which exit with 1.
 const exitIncompatible = 2
 
 const subjectHelp = "The subject. Clients use TOPIC-value and TOPIC-key."
@@ -75,7 +76,8 @@ func (s *session) explain(ctx context.Context, verdict registry.Verdict) error {
 		}
 		return tool.Exit(exitIncompatible)
 	}
-	if _, err := s.registry.Versions(ctx, s.subject, false); registry.IsNotFound(err) { // perhaps a typing mistake
+	if _, err := s.registry.Versions(ctx, s.subject, false); registry.IsNotFound(err) {
+		// The subject may be misspelled.
 		s.say("The subject %s does not exist, so there is nothing to compare the schema with.", s.subject)
 		return nil
 	}

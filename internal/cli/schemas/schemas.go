@@ -11,7 +11,7 @@ import (
 	registry "gregor/internal/registry/client"
 )
 
-// Command is `gregor schemas`.
+// Command returns the command `gregor schemas`.
 func Command() tool.Command {
 	return tool.Family("schemas", "List, show, register, check and delete the schemas of a registry.", commands)
 }
@@ -28,7 +28,7 @@ func commands() []tool.Command {
 	}
 }
 
-// options are those that all commands have.
+// options contains the options that all subcommands share.
 type options struct {
 	flags                          *tool.Flags
 	subject, url, config, property *tool.Flag
@@ -46,7 +46,7 @@ func newOptions(f *tool.Flags, subjectHelp string) *options {
 	return o
 }
 
-// session is one call of a command.
+// session holds the connection and the output of one invocation of a subcommand.
 type session struct {
 	tool.IO
 	registry *registry.Client
@@ -73,7 +73,8 @@ func (o *options) action(do func(context.Context, *session) error) tool.Action {
 	}
 }
 
-// check refuses what would widen a command: an empty variable of a script must not turn one subject into the whole registry.
+// check rejects stray arguments and empty option values. Otherwise an unset variable in a script
+// could apply a command to the whole registry instead of one subject.
 func (o *options) check() error {
 	if len(o.flags.Rest) > 0 {
 		return tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option", tool.HideSecret(o.flags.Rest[0]))

@@ -80,13 +80,14 @@ func (s *session) show(v registry.Version) error {
 }
 
 func describe(v registry.Version) string {
-	if v.Version == 0 { // older registries do not say
+	if v.Version == 0 { // Older registries do not return the version.
 		return fmt.Sprintf("The %s schema has id %d.", v.Type, v.ID)
 	}
 	return fmt.Sprintf("The %s schema has id %d, and is version %d of %s.", v.Type, v.ID, v.Version, v.Subject)
 }
 
-// readable indents JSON. The tool's writer escapes control characters but for the carriage return, with which a text could hide a line.
+// readable prepares a schema for printing. It indents JSON and neutralizes carriage returns, which
+// the tool's writer does not escape and which could hide a line on a terminal.
 func readable(text string) string {
 	var indented bytes.Buffer
 	if json.Indent(&indented, []byte(text), "", "  ") == nil {

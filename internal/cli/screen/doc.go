@@ -1,2 +1,3 @@
-// Package screen shows what several processes print, line by line, over one line of status.
+// Package screen prints lines of output, possibly from several processes, above a status line that
+// stays at the bottom of the terminal.
 package screen

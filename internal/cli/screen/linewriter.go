@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// maxHeldLine bounds what is kept of a line that does not end.
+// maxHeldLine limits how many bytes of an unterminated line are buffered.
 const maxHeldLine = 16 << 10
 
-// LineWriter cuts what is written into lines and hands each on, without its end.
+// LineWriter splits its input into lines, and calls Line for each, without the line ending.
 type LineWriter struct {
 	Line func(text string)
 
@@ -30,7 +30,7 @@ func (l *LineWriter) Write(b []byte) (int, error) {
 	}
 }
 
-// End hands on what is left without a line end.
+// End passes any unterminated last line to Line.
 func (l *LineWriter) End() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

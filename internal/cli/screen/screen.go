@@ -6,16 +6,18 @@ import (
 	"sync"
 )
 
-// Screen shows lines of several processes and, below them, one line of status. On a terminal that line is drawn anew in
-// its place; elsewhere it is printed each time that it changes, so that a log has one line for each change.
+// Screen prints lines of output above a status line. On a terminal the status is redrawn in place.
+// In a file or pipe, each change of the status is printed as a new line.
 type Screen struct {
 	Out      io.Writer
 	Terminal bool
-	Width    func() int // columns; a longer status would wrap, and could not be erased
+	// Width returns the terminal's width. The status is truncated to fit, because a wrapped line
+	// could not be erased.
+	Width func() int
 
 	mu     sync.Mutex
 	status string
-	shown  bool // the cursor is behind the status
+	shown  bool // whether the status line is currently drawn
 }
 
 // Line prints a line above the status.
@@ -27,7 +29,7 @@ func (s *Screen) Line(text string) {
 	s.draw()
 }
 
-// SetStatus shows another status; "" shows none.
+// SetStatus replaces the status line. An empty text removes it.
 func (s *Screen) SetStatus(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,8 +63,8 @@ func (s *Screen) draw() {
 	s.shown = true
 }
 
-// Prefixed returns a writer that shows what is written line by line, with a prefix. end shows what is left without a line
-// end.
+// Prefixed returns a writer that prints each line on the screen with prefix. Calling end prints any
+// unterminated last line.
 func (s *Screen) Prefixed(prefix string) (w io.Writer, end func()) {
 	l := &LineWriter{Line: func(text string) { s.Line(prefix + text) }}
 	return l, l.End

@@ -14,10 +14,11 @@ import (
 	"gregor/internal/auth/tls/issue"
 )
 
-// nodeName is the name in the certificates of all nodes. It is a super user, so that the settings need not change when a node is added.
+// nodeName is the common name in the certificates of all nodes. That one principal is a super user,
+// so super.users need not change when a node is added.
 const nodeName = "kafka-node"
 
-// authorityDays is how long the authority is valid, at least.
+// authorityDays is the minimum lifetime of the CA certificate.
 const authorityDays = 7300
 
 // authority signs the certificates of a cluster.
@@ -28,10 +29,10 @@ func newAuthority(days int, now time.Time) (*authority, error) {
 	return &authority{pair}, err
 }
 
-// clockSkew is how far the clock of another machine may be behind.
+// clockSkew is how far certificates are backdated, so that machines with a slow clock accept them.
 const clockSkew = time.Hour
 
-// readAuthority reads the authority in a directory.
+// readAuthority loads the CA certificate and key from dir.
 func readAuthority(dir string) (*authority, error) {
 	cert, err := readCertificate(filepath.Join(dir, "ca.pem"))
 	if err != nil {
@@ -71,7 +72,7 @@ func readCertificate(file string) (*x509.Certificate, error) {
 	return nil, fmt.Errorf("%s has no certificate in PEM", file)
 }
 
-// issue makes the key and certificate of a node: the content of a store of the type PEM.
+// issue creates a node's key and certificate, and returns them as a PEM key store.
 func (a *authority) issue(names []string, days int, now time.Time) ([]byte, error) {
 	until := now.AddDate(0, 0, days)
 	if until.After(a.Cert.NotAfter) {
@@ -87,7 +88,7 @@ func (a *authority) issue(names []string, days int, now time.Time) ([]byte, erro
 	return node.KeyStore()
 }
 
-// namesOf are the names and addresses that a certificate is for.
+// namesOf returns the DNS names and IP addresses in a certificate.
 func namesOf(cert *x509.Certificate) []string {
 	names := append([]string{}, cert.DNSNames...)
 	for _, ip := range cert.IPAddresses {

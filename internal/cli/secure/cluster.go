@@ -25,19 +25,20 @@ type Cluster struct {
 
 func (c *Cluster) keyStore(n *clusterdir.Node) string { return filepath.Join(c.Dir, n.Name+".pem") }
 
-// FormatArgs is the file with arguments for kafka-storage, which the operator deletes when the first nodes are formatted.
+// FormatArgs returns the path of the argument file for kafka-storage, and whether it still exists.
+// The operator deletes it after formatting the initial nodes.
 func (c *Cluster) FormatArgs() (file string, exists bool) {
 	file = filepath.Join(c.Dir, "format.args")
 	_, err := os.Stat(file)
 	return file, !errors.Is(err, fs.ErrNotExist)
 }
 
-// Client is where the settings of a client are.
+// Client returns the path of a user's client properties file.
 func (c *Cluster) Client(user string) string {
 	return filepath.Join(c.Dir, "clients", user+".properties")
 }
 
-// Admin is where the settings of the user are who may do everything.
+// Admin returns the path of the super user's client properties file.
 func (c *Cluster) Admin() string { return c.Client(adminUser) }
 
 // Create writes the files of a new cluster. Either all of them are there afterwards, or none.
@@ -116,7 +117,7 @@ func (c *Cluster) writeKeyStore(file, host string, ca *authority) error {
 	return clusterdir.WriteNew(file, store, clusterdir.Secret)
 }
 
-// namesFor are the host names and addresses that a node's certificate is for.
+// namesFor returns the DNS names and IP addresses for the certificate of a node on host.
 func (c *Cluster) namesFor(host string) []string {
 	names := []string{host}
 	if config.IsLoopback(host) {

@@ -1,16 +1,11 @@
-// Package secure is gregor secure: it makes what a cluster with TLS, SCRAM and ACLs needs, in one directory. Apache Kafka can use the
-// same files. Package clusterdir reads and changes the nodes' settings.
+// Package secure implements gregor secure, which generates the certificates, users and settings for
+// a cluster with TLS, SCRAM and ACLs. Apache Kafka can use the same files. Nodes authenticate each
+// other with certificates from the cluster's own certificate authority (CA), and clients log in
+// with SCRAM. Files with keys or passwords are created readable only by their owner.
 //
-//	options.go      the options; next.go: what to do next
-//	cluster.go      the files of a new cluster
-//	later.go        what is added or renewed later
-//	properties.go   the settings of nodes and clients
-//	authority.go    the authority and the certificates
-//
-// The directory has:
-//
-//	ca.key, ca.pem                       the authority
-//	node-1.pem, node-1.properties, ...   the key, certificate and settings of each node
-//	format.args                          arguments of kafka-storage: the id of the cluster, and the user admin
-//	clients/admin.properties, ...        the settings of each client, with its password
+// The command writes one directory, in which package clusterdir maintains the nodes' settings:
+//   - ca.key and ca.pem are the CA.
+//   - node-N.pem and node-N.properties hold the key, certificate and settings of a node.
+//   - format.args holds arguments for kafka-storage: the cluster id, and the user admin.
+//   - clients/USER.properties holds the settings and password of a client.
 package secure

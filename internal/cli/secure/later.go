@@ -27,7 +27,8 @@ func Open(dir string) (*Cluster, error) {
 	return &Cluster{Cluster: c}, checkDir(dir)
 }
 
-// AddNode writes the files of one more broker. Its directory is below data, or where the others have theirs if that is "".
+// AddNode writes the certificate and the properties file of a new broker. Its log directory is
+// placed under data or, if data is empty, next to the directories of the other brokers.
 func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Node, notes []string, err error) {
 	ca, err := readAuthority(c.Dir)
 	if err != nil {
@@ -36,7 +37,9 @@ func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Nod
 	c.Names = append(c.Names, c.sharedNames()...)
 	for _, other := range c.Nodes {
 		if !isRemote(other) {
-			c.Relocate(other) // not saved; a broker that is added to a copy must not get its data beside the original's
+			// Correct the paths in memory only. Otherwise a broker added to a copied cluster would
+			// store its data next to the original's data.
+			c.Relocate(other)
 		}
 	}
 	n, notes, err = c.Add(a)
@@ -65,20 +68,24 @@ func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Nod
 	return n, notes, nil
 }
 
-// sharedNames are those of --names when the cluster was made: what the certificate of its first node has beside that node's host.
+// sharedNames recovers the --names with which the cluster was created. They are the names in the
+// first node's certificate, minus that node's own host names.
 func (c *Cluster) sharedNames() []string {
 	first := c.Nodes[0]
 	cert, err := readCertificate(c.keyStore(first))
-	if err != nil || cert.VerifyHostname(first.Host()) != nil { // the key is only on its machine, or its own name is not known
+	// Give up if the key store exists only on the node's machine, or if the node's own name cannot
+	// be identified in the certificate.
+	if err != nil || cert.VerifyHostname(first.Host()) != nil {
 		return nil
 	}
 	return slices.DeleteFunc(namesOf(cert), func(name string) bool { return slices.Contains(c.namesFor(first.Host()), name) })
 }
 
-// userName are names that can be the name of a file, and need no quotes in properties.
+// userName matches user names that are valid file names and need no quoting in a properties file.
 var userName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]*$`)
 
-// UserFile has a user for kafka-configs --add-config-file.
+// UserFile returns the path of the file that creates a user's SCRAM credential with kafka-configs
+// --add-config-file.
 func (c *Cluster) UserFile(user string) string { return filepath.Join(c.Dir, "clients", user+".user") }
 
 // AddClient writes the settings of a client with a new password, and the file that adds its user to the cluster.

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/config"
 )
 
-// sayCreated says how to start a new cluster.
+// sayCreated prints the instructions for starting a new cluster.
 func (c *Cluster) sayCreated(io tool.IO) error {
 	fmt.Fprintf(io.Out, "Made %s: certificates and settings of %s, and the user %s, who may do everything.\n",
 		tool.FromHere(c.Dir), words.Count(len(c.Nodes), "node"), adminUser)
@@ -43,7 +43,7 @@ func (c *Cluster) adminCommand(script string, args ...string) string {
 // sayStart prints the commands that start a node. Without format.args the cluster exists, and a new broker gets the id from its controllers.
 func (c *Cluster) sayStart(n *clusterdir.Node, io tool.IO) {
 	path := tool.FromHere
-	if isRemote(n) { // the working directory is another one there
+	if isRemote(n) { // Relative paths would be wrong on another machine.
 		path = filepath.Clean
 	}
 	if args, exists := c.FormatArgs(); exists {
@@ -99,7 +99,7 @@ func (c *Cluster) sayRenewed(io tool.IO) error {
 	return c.sayExpiry(c.Nodes, io)
 }
 
-// sayExpiry says when the certificates expire that were just made for these nodes.
+// sayExpiry prints when the newly issued certificates of nodes expire.
 func (c *Cluster) sayExpiry(nodes []*clusterdir.Node, io tool.IO) error {
 	ca, err := readCertificate(filepath.Join(c.Dir, "ca.pem"))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Command is `gregor secure`.
+// Command returns the command `gregor secure`.
 func Command() tool.Command {
 	return tool.Command{
 		Name: "secure", Summary: "Make certificates, users and settings for a cluster with TLS, SCRAM and ACLs.",
@@ -105,7 +105,8 @@ func (o *options) create(dir string, io tool.IO) error {
 	return c.sayCreated(io)
 }
 
-// change adds to a cluster, renews its certificates, or corrects its paths.
+// change modifies an existing cluster: it adds a node or a client, renews the certificates, or
+// corrects the paths.
 func (o *options) change(dir string, io tool.IO) error {
 	c, err := Open(dir)
 	if err != nil {
@@ -115,7 +116,9 @@ func (o *options) change(dir string, io tool.IO) error {
 	if o.relocate.Seen() {
 		return c.relocate(io)
 	}
-	// The paths may be those of a container, so they stay. Another machine has the files where they were, which needs no hint.
+	// If the directory seems to have moved, only print a hint, because the paths may be correct
+	// inside a container. Remote nodes need no hint, because their copies of the files have not
+	// moved.
 	hasMoved := slices.ContainsFunc(c.Nodes, func(n *clusterdir.Node) bool { return !isRemote(n) && c.FormerDir(n) != "" })
 	if err := o.apply(c, io); err != nil {
 		return err
@@ -182,7 +185,7 @@ func (o *options) addBroker(c *Cluster, io tool.IO) (err error) {
 	return c.sayNodeAdded(n, a.Host, notes, io)
 }
 
-// checkHost refuses a name that would make settings or certificates that nobody can use.
+// checkHost rejects a host name that would result in unusable settings or certificates.
 func checkHost(host string) error {
 	if host == "" || strings.ContainsAny(host, " /\\=\n\t*[]@,") {
 		return tool.Usagef("%q is not a host name or an address", host)

@@ -11,14 +11,15 @@ import (
 	"gregor/internal/config"
 )
 
-// The listeners at which nodes show their certificates. Users log in at [clusterdir.ClientsListener].
+// Nodes authenticate with certificates on these listeners. Users log in on
+// [clusterdir.ClientsListener].
 const (
 	brokersListener     = "BROKERS"
 	controllersListener = "CONTROLLER"
 )
 
 const (
-	adminUser   = "admin" // may do everything
+	adminUser   = "admin" // a super user
 	mechanism   = "SCRAM-SHA-512"
 	scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule"
 )
@@ -29,7 +30,7 @@ type Place struct {
 	Clients, Brokers, Controllers int
 }
 
-// Places gives each node three ports from a first one on; those that share a host come one after the other.
+// Places assigns three consecutive ports to each node, starting at first on each host.
 func Places(hosts []string, first int) (places []Place) {
 	used := map[string]int{}
 	for _, host := range hosts {
@@ -40,7 +41,8 @@ func Places(hosts []string, first int) (places []Place) {
 	return places
 }
 
-// New describes a cluster, and writes nothing. Each node has a directory below data. Its settings have no secrets, only where these are.
+// New builds the description of a cluster in memory. Each node gets a log directory under data. The
+// node files refer to key stores, but contain no secrets themselves.
 func New(dir, data string, places []Place) *Cluster {
 	c := &Cluster{Cluster: &clusterdir.Cluster{Dir: dir, Kind: clusterdir.Secured}}
 	var controllers []clusterdir.Listener
@@ -78,7 +80,8 @@ func New(dir, data string, places []Place) *Cluster {
 	return c
 }
 
-// clientProperties are all that a client needs, also on another machine.
+// clientProperties returns a self-contained client configuration. It embeds the CA certificate, so
+// it can be copied to another machine.
 func (c *Cluster) clientProperties(user, password string, ca []byte) []byte {
 	return []byte("# The client " + user + " of a secured Kafka cluster, made by `gregor secure`. Tools take this file with --command-config.\n" +
 		properties.Line("bootstrap.servers", strings.Join(c.Bootstrap(), ",")) +

@@ -14,10 +14,11 @@ import (
 	"gregor/internal/node/controlplane"
 )
 
-// containerStarted has the words of Apache Kafka's log that Testcontainers and scripts wait for.
+// containerStarted contains the phrases from Apache Kafka's log that Testcontainers and scripts
+// wait for.
 const containerStarted = "Transitioning from RECOVERY to RUNNING. Kafka Server started"
 
-// ContainerCommand is `gregor container`, which the image runs. It calls serve before the broker starts.
+// ContainerCommand returns the command `gregor container`, which the image runs. It calls serve before the broker starts.
 func ContainerCommand(serve func()) tool.Command {
 	return tool.Command{
 		Name: "container", Summary: "Start a broker from the variables of Apache Kafka's container image.", NoArgs: true, Raw: true,

@@ -1,10 +1,7 @@
-// Package server has the commands that run a broker or a ZooKeeper server in this process, and those that end one.
+// Package server implements the commands that run a broker or a ZooKeeper server in this process
+// (kafka-server-start, gregor container and zookeeper-server-start), and the commands that stop
+// them.
 //
-//	start_options.go  the options of kafka-server-start
-//	start.go          kafka-server-start
-//	log.go            the format and the file of a server's log
-//	container.go      gregor container
-//	stop.go           kafka-server-stop, and what zookeeper-server-stop shares with it
-//	running.go        which processes of this machine are servers
-//	zookeeper.go      zookeeper-server-start, zookeeper-server-stop
+// There are no pid files. The stop commands recognize servers by their command lines, and by
+// default stop only servers that run the same executable.
 package server

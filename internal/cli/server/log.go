@@ -22,13 +22,14 @@ const logUsage = `  --log-format FORMAT        text (the default), or json for a
   --log-old-files N          How many older files to keep, as NAME.1, NAME.2 and so on (default: 9).
 `
 
-// formatEnv is for servers whose command line belongs to an image or a package.
+// formatEnv is the variable that selects the log format, for users who cannot change the command
+// line of a container image or package.
 const formatEnv = "GREGOR_LOG_FORMAT"
 
 // logOptions are the options that all servers have for their log.
 type logOptions struct {
 	level    slog.Level
-	format   string // "": not given
+	format   string // "text", "json", or "" if not specified
 	rotation process.Rotation
 }
 
@@ -40,7 +41,7 @@ func isLogOption(name string) bool {
 	return slices.Contains([]string{"--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files"}, name)
 }
 
-// set takes the value of an option, or of the variable for the format.
+// set parses the value of the named log option, or of formatEnv.
 func (o *logOptions) set(name, value string) (err error) {
 	switch name {
 	case "--log-level":
@@ -73,13 +74,15 @@ func (o *logOptions) readEnvironment() error {
 	return nil
 }
 
-// open returns the log of a server. With JSON it also changes io, so that the error with which the server ends is such a line too.
+// open returns the loggers of a server. For the JSON format it also replaces io.Err, so that a
+// fatal error is printed as JSON too.
 func (o *logOptions) open(service *process.Service, io *tool.IO, problems *health.Board) *logging.Logs {
 	newLogs := logging.New
 	if o.format == "json" {
 		newLogs = logging.NewJSON
 	}
-	// This log has a lock of its own, so it can be written in the middle of a write to the other.
+	// Rotation failures occur during a write to the main log, whose lock is held. Report them
+	// through a separate logger to avoid a deadlock.
 	failures := newLogs(io.Err, slog.LevelWarn).Part("process")
 	if o.format == "json" {
 		io.Err = logging.ErrorWriter{Log: failures}
@@ -93,7 +96,8 @@ func (o *logOptions) open(service *process.Service, io *tool.IO, problems *healt
 	return newLogs(service.Log(out), o.level)
 }
 
-// nodeLogName names the log by the node's id. A node whose properties have none goes by its port.
+// nodeLogName names a node's log file after its id. It falls back to the first port, and then to
+// the name of the properties file.
 func nodeLogName(v *config.Values, file string) process.LogName {
 	name := process.LogName{Program: "kafkaServer", Node: stemOf(file)}
 	if id, ok := v.NodeID(); ok {

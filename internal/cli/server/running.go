@@ -15,8 +15,8 @@ import (
 	"gregor/internal/zookeeper"
 )
 
-// runningServer is a process that runs a broker, a controller or a ZooKeeper server, with what its command line and its
-// properties file say of it.
+// runningServer describes a broker, controller or ZooKeeper process, based on its command line and
+// its properties file.
 type runningServer struct {
 	process.Running
 	file string   // its properties file; "" if it has none
@@ -25,7 +25,7 @@ type runningServer struct {
 	role string   // process.roles; "" if its file does not set it
 }
 
-// String is what stop says of it.
+// String describes the server in the messages of the stop commands.
 func (s runningServer) String() string {
 	what := "process " + strconv.Itoa(s.Pid)
 	if s.file != "" {
@@ -37,8 +37,9 @@ func (s runningServer) String() string {
 	return what
 }
 
-// scope says which servers a stop command applies to: by default those that run this program, so that other installations
-// are left alone. If it names a properties file or a data directory, it is the server that uses it, of any installation.
+// scope selects the servers that a stop command applies to. By default it selects servers that run
+// this executable, so that other installations are left alone. If config or data is set, it selects
+// the servers that use that file or directory, in any installation.
 type scope struct {
 	program string
 	config  string
@@ -56,10 +57,10 @@ func (c scope) has(s runningServer) bool {
 	return c.all || c.config != "" || c.data != "" || s.Runs(c.program)
 }
 
-// keepsDataIn tells whether a server has its data in dir or below it.
+// keepsDataIn reports whether a server has its data in dir or below it.
 func keepsDataIn(s runningServer, dir string) bool {
 	return slices.ContainsFunc(s.data, func(data string) bool {
-		if data == "" { // its path is not known
+		if data == "" { // The path could not be resolved.
 			return false
 		}
 		for ; ; data = filepath.Dir(data) {
@@ -87,7 +88,7 @@ func brokersAmong(all []process.Running) (found []runningServer) {
 	return found
 }
 
-// readBroker reads what a broker's properties say of it.
+// readBroker determines a running broker's id, roles and directories from its properties file.
 func readBroker(p process.Running, args []string) runningServer {
 	s := runningServer{Running: p}
 	f, err := parseServerStart(args)
@@ -116,8 +117,9 @@ func readBroker(p process.Running, args []string) runningServer {
 	return s
 }
 
-// fileProperties returns the settings of a broker's command line. It adds no variables and checks no paths, because the broker has
-// another environment and working directory than this process.
+// fileProperties reads the properties file and the overrides of a running broker. It ignores
+// environment variables and checks no paths, because the broker's environment and working directory
+// may differ from ours.
 func fileProperties(f serverFlags) (map[string]string, error) {
 	data, err := os.ReadFile(f.file)
 	if err != nil {
@@ -166,8 +168,8 @@ func zookeepersAmong(all []process.Running) (found []runningServer) {
 	return found
 }
 
-// serverArgs returns what follows the command in a command line of this program that runs a server: the script's name, or
-// gregor and the command.
+// serverArgs reports whether args invokes the given command, as `script ...` or `gregor command
+// ...`, and returns the remaining arguments.
 func serverArgs(args []string, script, command string) (rest []string, ok bool) {
 	args = runclass.Rewrite(args)
 	if len(args) == 0 {

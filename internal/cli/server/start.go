@@ -44,7 +44,7 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 	values, warnings, err := config.ParseBroker(props)
 	if err != nil {
 		fmt.Fprintf(io.Err, "server-start: %s: %v\n", f.origin(err), err)
-		for _, w := range pathWarnings { // one of them may be the cause
+		for _, w := range pathWarnings { // A mangled path may have caused the error.
 			fmt.Fprintf(io.Err, "server-start: %s: %s\n", f.file, w.Message)
 		}
 		return 1
@@ -58,12 +58,13 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 
 // broker is a node that a command is about to run.
 type broker struct {
-	command  string // begins its errors
+	command  string // the prefix of error messages
 	values   *config.Values
 	log      logOptions
 	warnings []config.Warning
-	warning  string // one more, or ""
-	started  string // logged at every level when it serves, or ""
+	warning  string // an optional warning that belongs to no single setting
+	// started, if set, is logged when the node is ready, regardless of the log level.
+	started string
 }
 
 // run runs the node until ctx ends, and returns the exit code.
@@ -113,7 +114,7 @@ func warn(logs *logging.Logs, warnings []config.Warning) {
 	}
 }
 
-// leftBehind is the warning for an --override that moves the listeners while the file's advertised.listeners still names
+// leftBehind returns the warning for an --override that moves the listeners while the file's advertised.listeners still names
 // the old port: clients would connect once, and then be sent to a port where nobody listens. It is not an error, because
 // the advertised port may be that of a proxy.
 func leftBehind(f serverFlags, v *config.Values) string {
@@ -125,7 +126,7 @@ func leftBehind(f serverFlags, v *config.Values) string {
 	}
 	ls, err := v.Listeners()
 	if err != nil {
-		return "" // the start reports it
+		return "" // node.Start reports the error.
 	}
 	for _, a := range ls.Advertised {
 		i := slices.IndexFunc(ls.Broker, func(l config.Listener) bool { return l.Name == a.Name })
@@ -140,7 +141,8 @@ func leftBehind(f serverFlags, v *config.Values) string {
 	return ""
 }
 
-// serverProperties returns the settings of a start in this environment.
+// serverProperties combines the properties file, the overrides, and the JVM options from the
+// environment.
 func serverProperties(f serverFlags) (map[string]string, []config.Warning, error) {
 	props, warnings, err := config.ReadServerProperties(f.file, f.overrides)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/config"
 )
 
-// StartCommand is kafka-server-start. It calls serve before the broker starts.
+// StartCommand returns the command kafka-server-start. It calls serve before the broker starts.
 func StartCommand(serve func()) tool.Command {
 	return tool.Command{
 		Name: "server-start", Script: "kafka-server-start", Summary: "Start a broker from a properties file.",
@@ -93,7 +93,8 @@ func parseServerStart(args []string) (serverFlags, error) {
 			return f, fmt.Errorf("%s is not a recognized option", strings.TrimLeft(word, "-"))
 		case f.file == "":
 			f.file = word
-		case slices.ContainsFunc(f.overrides, tool.MayHaveSecret): // it may be the rest of a password
+		case slices.ContainsFunc(f.overrides, tool.MayHaveSecret):
+			// Do not print word: it may be part of a password.
 			return f, errors.New("found non argument parameter; put quotes around an --override that has blanks")
 		default:
 			return f, fmt.Errorf("found non argument parameter: %s", tool.HideSecret(word))
@@ -105,7 +106,7 @@ func parseServerStart(args []string) (serverFlags, error) {
 	return f, nil
 }
 
-// origin names the file or option that has the wrong value.
+// origin returns where the invalid setting in err came from: "--override" or the file name.
 func (f *serverFlags) origin(err error) string {
 	var bad *config.Error
 	if errors.As(err, &bad) && slices.ContainsFunc(f.overrides, func(pair string) bool {

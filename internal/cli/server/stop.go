@@ -36,7 +36,7 @@ Examples
   SIGNAL=KILL kafka-server-stop.sh --node-id=2
 `
 
-// StopCommand is kafka-server-stop.
+// StopCommand returns the command kafka-server-stop.
 func StopCommand() tool.Command {
 	return tool.Command{
 		Name: "server-stop", Script: "kafka-server-stop", Summary: "Stop the brokers on this machine.",
@@ -56,8 +56,9 @@ func runServerStop(ctx context.Context, args []string, io tool.IO) int {
 	return s.run(ctx, args, io)
 }
 
-// isNode tells whether a broker has a node id or, without one, a role; its configuration says so. As for Apache Kafka's
-// script, process.roles must be the role and no other; a node whose configuration names none is both, and is either.
+// isNode reports whether a server matches --node-id or, if that is empty, --process-role. As in
+// Apache Kafka's script, process.roles must equal the role exactly. A node without process.roles
+// matches either role.
 func isNode(s runningServer, nodeID, role string) bool {
 	switch {
 	case nodeID == "" && role == "":
@@ -70,10 +71,10 @@ func isNode(s runningServer, nodeID, role string) bool {
 	return (role == "broker" || role == "controller") && (s.role == "" || s.role == role)
 }
 
-// stopping is a command that sends a signal to servers of this machine.
+// stopCommand implements kafka-server-stop and zookeeper-server-stop.
 type stopping struct {
 	command string
-	nobody  string // what it says if there is no server to stop
+	nobody  string // the message to print if no server matches
 	usage   string
 	options map[string]*string // the command's own options
 	find    func([]process.Running) []runningServer

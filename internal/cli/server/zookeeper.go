@@ -59,7 +59,7 @@ const (
 	zookeeperBadConfig  = 2
 )
 
-// ZookeeperStartCommand is zookeeper-server-start. It calls serve before the server starts.
+// ZookeeperStartCommand returns the command zookeeper-server-start. It calls serve before the server starts.
 func ZookeeperStartCommand(serve func()) tool.Command {
 	return tool.Command{
 		Name: "zookeeper-server-start", Script: "zookeeper-server-start", Summary: "Start a ZooKeeper server from a properties file.",
@@ -70,7 +70,7 @@ func ZookeeperStartCommand(serve func()) tool.Command {
 	}
 }
 
-// ZookeeperStopCommand is zookeeper-server-stop.
+// ZookeeperStopCommand returns the command zookeeper-server-stop.
 func ZookeeperStopCommand() tool.Command {
 	return tool.Command{
 		Name: "zookeeper-server-stop", Script: "zookeeper-server-stop", Summary: "Stop the ZooKeeper servers on this machine.",

@@ -60,14 +60,14 @@ func (f *checkFlags) dirs() ([]string, error) {
 	return dirs, nil
 }
 
-// checkFinding is a finding as --output json has it.
+// checkFinding is the JSON form of a logdirs.Finding.
 type checkFinding struct {
 	Severity  string `json:"severity"` // damaged, torn, remade
 	Topic     string `json:"topic,omitempty"`
 	Partition int32  `json:"partition"`
 	File      string `json:"file"`
-	Position  int64  `json:"position"` // bytes; -1: not known
-	Offset    int64  `json:"offset"`   // -1: not known
+	Position  int64  `json:"position"` // byte position in File, or -1 if unknown
+	Offset    int64  `json:"offset"`   // record offset, or -1 if unknown
 	Problem   string `json:"problem"`
 }
 
@@ -119,7 +119,7 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 	return err
 }
 
-// advice says what follows from a severity.
+// advice explains the consequences of each severity to the user.
 var advice = []struct{ severity, text string }{
 	{logdirs.Lost.String(), "Damaged records are not served: the broker repairs them from another replica in sync, or answers KAFKA_STORAGE_ERROR for them; if it took the replica offline when it started, and another replica is intact, delete the partition's directory here, and the broker copies that replica."},
 	{logdirs.Cut.String(), "A crash can leave a torn tail; the next start cuts it off."},

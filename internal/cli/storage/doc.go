@@ -1,10 +1,7 @@
-// Package storage has the tools for the directories of a server that does not run.
+// Package storage implements the tools that work on the directories of a stopped node:
+// kafka-storage, which formats and describes them, and gregor check, which verifies their files.
 //
-//	options.go  the options of kafka-storage
-//	storage.go  kafka-storage: formatting directories, and what they hold
-//	guard.go    what is not formatted, because that would lose data
-//	voters.go   the first controllers of a cluster
-//	features.go the first levels of the features
-//	scram.go    the first users of a cluster
-//	check.go    gregor check: whether the files are whole
+// A directory without meta.properties is not necessarily empty. Formatting never gives existing
+// data a new identity, and never bootstraps a second quorum for an existing cluster; see checkUsed
+// and checkNewQuorum.
 package storage

@@ -15,13 +15,16 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// use is what shows that a node has used a directory.
+// use is the evidence that a node has already used a directory.
 type use struct {
-	what   string // the first thing that was found, for a message; "" if there is none
+	// what describes the first evidence found, for error messages. It is empty for an unused
+	// directory.
+	what   string
 	memory *membership.Memory
 }
 
-// useOf looks for partitions, a metadata log with records, and the memory of a node.
+// useOf searches dir for partitions, a metadata log with records, and the node state file of
+// package membership.
 func useOf(dir string) (u use, err error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -57,7 +60,8 @@ func useOf(dir string) (u use, err error) {
 	return u, nil
 }
 
-// hasRecords reports whether a metadata log has more than an interrupted format leaves, which is the snapshot at offset 0.
+// hasRecords reports whether a metadata log contains records. It ignores the snapshot at offset 0,
+// which an interrupted format may have left behind.
 func hasRecords(dir string) (bool, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -77,9 +81,10 @@ func hasRecords(dir string) (bool, error) {
 	return false, nil
 }
 
-// checkUsed returns an error for a directory without meta.properties that a node has used, unless it remembers the same ids. With
-// other ids its data would belong to another cluster or node, and with a new directory id its replicas and its vote would count
-// as lost.
+// checkUsed decides whether a used directory that lacks meta.properties may be formatted. It
+// returns an error unless the node state file in the directory records the same cluster id and node
+// id. Other ids would assign the data to another cluster or node. The file also supplies the
+// directory id, without which the directory's replicas and its vote would count as lost.
 func checkUsed(dir string, u use, f options, nodeID int32) error {
 	switch m := u.memory; {
 	case m == nil:
@@ -92,8 +97,9 @@ func checkUsed(dir string, u use, f options, nodeID int32) error {
 	return nil
 }
 
-// checkNewQuorum returns an error if another directory of the node has been part of a cluster. First voters in an empty metadata
-// log would be a second quorum with that cluster's id, or a voter that has forgotten its votes.
+// checkNewQuorum returns an error if any directory of the node has been part of a cluster. Writing
+// initial voters to an empty metadata log would then create either a second quorum with the same
+// cluster id, or a voter that has forgotten its votes.
 func checkNewQuorum(v *config.Values, f options) error {
 	for _, dir := range v.Directories() {
 		u, err := useOf(dir)

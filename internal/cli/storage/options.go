@@ -11,7 +11,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Command is kafka-storage. Its flags follow a subcommand, as Kafka's do (argparse4j, not joptsimple).
+// Command returns the command kafka-storage. Its flags follow a subcommand, as Kafka's do (argparse4j, not joptsimple).
 func Command() tool.Command {
 	return tool.Command{
 		Name: "storage", Script: "kafka-storage", Summary: "Format log directories, or show what they contain.",
@@ -95,8 +95,10 @@ optional arguments:
 
 // options are the options of a subcommand.
 type options struct {
-	skipUsed bool                                  // no flag: a directory with data but without meta.properties is left as it is
-	users    []*metadata.UserScramCredentialRecord // no flag: added to those of addScram
+	// skipUsed skips directories that have data but no meta.properties. Only FormatEmpty sets it.
+	skipUsed bool
+	// users are created in addition to the users in addScram. Only FormatEmpty sets them.
+	users []*metadata.UserScramCredentialRecord
 
 	config, clusterID, release, output string
 	initialControllers                 string
@@ -106,7 +108,7 @@ type options struct {
 	features                           []string
 }
 
-// withFiles puts the lines of files in the place of arguments such as @FILE. Blank lines are left out.
+// withFiles replaces each argument of the form @FILE with the non-blank lines of that file.
 func withFiles(args []string) ([]string, error) {
 	var all []string
 	for _, arg := range args {

@@ -14,8 +14,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// scramUsers reads the values of --add-scram: the users that can log in from the start. A password without iterations gets the highest
-// number that another user has. A broker tells everybody the number of each name, so it says least if all users have the same.
+// scramUsers parses the values of --add-scram into the cluster's initial users. A password without
+// an iteration count gets the highest count among the users of its mechanism. SCRAM reveals a
+// user's count before the login, so equal counts disclose the least about which users exist.
 func scramUsers(arguments []string) (users []*metadata.UserScramCredentialRecord, err error) {
 	highest := map[int8]int32{} // by mechanism
 	for _, text := range arguments {
@@ -42,7 +43,7 @@ func NewScramUser(mechanism, name, password string) (*metadata.UserScramCredenti
 	return scramRecord(mechanism, map[string]string{"name": name, "password": password}, sasl.MinIterations)
 }
 
-// scramMechanism returns the number of a mechanism in records, or 0.
+// scramMechanism returns the code of a mechanism in metadata records, or 0 for an unknown name.
 func scramMechanism(name string) int8 {
 	return int8(slices.Index([]string{sasl.ScramSHA256, sasl.ScramSHA512}, name) + 1)
 }
@@ -59,8 +60,9 @@ func checkScramPasswords(props map[string]string, arguments []string) error {
 	return nil
 }
 
-// scramUser reads MECHANISM=[name=...,password=...], or with salt and saltedpassword in base64 instead of the password. The messages are
-// Apache Kafka's, without what it repeats of the argument: that may be a part of the password.
+// scramUser parses MECHANISM=[name=...,password=...]. Instead of the password, salt and
+// saltedpassword may be given in base64. The error messages are Kafka's, but do not quote the parts
+// of the argument that may contain the password.
 func scramUser(text string, defaultIterations int32) (*metadata.UserScramCredentialRecord, error) {
 	mechanism, config, ok := strings.Cut(strings.TrimSpace(text), "=")
 	if !ok {
@@ -81,7 +83,8 @@ func scramUser(text string, defaultIterations int32) (*metadata.UserScramCredent
 	if err != nil {
 		return nil, err
 	}
-	iterations := int64(sasl.MinIterations) // of a salted password, whose maker has relied on Kafka's default
+	// A salted password without an explicit count was computed with Kafka's default count.
+	iterations := int64(sasl.MinIterations)
 	if _, hasPassword := given["password"]; hasPassword {
 		iterations = int64(defaultIterations)
 	}

@@ -66,7 +66,9 @@ func run(_ context.Context, args []string, io tool.IO) int {
 	props, err := config.ReadProperties(f.config)
 	var values *config.Values
 	if err == nil && args[0] == "format" {
-		config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv)) // what the start would refuse is refused before anything is written
+		// Validate the JVM options too, so that nothing is formatted for a node that would refuse
+		// to start.
+		config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
 	}
 	if err == nil {
 		values, _, err = config.ParseBroker(props)
@@ -87,7 +89,7 @@ func run(_ context.Context, args []string, io tool.IO) int {
 	return 0
 }
 
-// NewCluster says what a cluster begins with.
+// NewCluster contains the initial state of a cluster, for formatting.
 type NewCluster struct {
 	ID                 string
 	InitialControllers string // as --initial-controllers
@@ -95,8 +97,9 @@ type NewCluster struct {
 	Users              []*metadata.UserScramCredentialRecord
 }
 
-// FormatEmpty formats those directories of a node that are empty. Those with meta.properties must belong to this cluster and
-// node. The start of the node decides about the others.
+// FormatEmpty formats the empty directories of a node. Directories with meta.properties must belong
+// to this cluster and node. Directories with data but without meta.properties are left for the node
+// to examine when it starts.
 func FormatEmpty(v *config.Values, c NewCluster, io tool.IO) error {
 	formatted, err := logfile.ReadMetaProperties(vfs.OS{}, v.MetadataDir())
 	if err != nil {
@@ -108,7 +111,7 @@ func FormatEmpty(v *config.Values, c NewCluster, io tool.IO) error {
 	}
 	f := options{config: "the settings", clusterID: c.ID, ignoreFormatted: true, skipUsed: true, users: c.Users}
 	if formatted != nil || u.what != "" {
-		f.noInitialControllers = true // a metadata log that exists has its voters
+		f.noInitialControllers = true // An existing metadata log already lists its voters.
 	} else {
 		f.initialControllers, f.standalone = c.InitialControllers, c.Standalone
 	}
@@ -144,7 +147,8 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	}
 	release, _ := metadata.ReleaseName(level)
 	var empty []string
-	restored := map[string]membership.ID{} // directories that remember their ids
+	// restored holds the recovered id of each used directory that has lost its meta.properties.
+	restored := map[string]membership.ID{}
 	for _, dir := range v.Directories() {
 		m, err := logfile.ReadMetaProperties(vfs.OS{}, dir)
 		switch {
@@ -208,7 +212,7 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	return nil
 }
 
-// storageState is what info prints.
+// storageState is the output of `kafka-storage info`.
 type storageState struct {
 	Directories []string          `json:"directories"`
 	Metadata    map[string]string `json:"metadata,omitempty"`

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// initialVoters are the first voters that the metadata log is to name; none if the configuration names them. A node that
-// is alone without saying so needs none.
+// initialVoters returns the voters to write to a new metadata log. It returns none for a static
+// quorum (controller.quorum.voters), and for a single node without process.roles.
 func initialVoters(v *config.Values, f options) ([]format.InitialVoter, error) {
 	q, err := v.Quorum()
 	if err != nil {
@@ -104,7 +104,7 @@ func parseInitialVoter(text string) (v format.InitialVoter, err error) {
 	return v, nil
 }
 
-// standaloneVoter is this node as the only voter, with a new directory id.
+// standaloneVoter returns this node as the only voter, with a new directory id.
 func standaloneVoter(v *config.Values) (format.InitialVoter, error) {
 	var none format.InitialVoter
 	if !v.Roles().Controller {

@@ -25,7 +25,8 @@ func buildGenerations(f *tool.Flags) tool.Action {
 // generationList is what gregor tiered generations prints.
 type generationList struct {
 	Generations []generation `json:"generations"`
-	// BeforeLosses are the last times before the cluster has lost something.
+	// BeforeLosses lists the times of the last backups that were taken before the cluster lost
+	// data.
 	BeforeLosses []string `json:"beforeLosses"`
 	Damaged      []string `json:"damaged"`
 }

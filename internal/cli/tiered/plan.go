@@ -40,7 +40,7 @@ func (s *session) showPlan(plan *restore.Plan) {
 	}
 }
 
-// contentOf names what a plan restores.
+// contentOf summarizes the contents of a restore plan for a message.
 func contentOf(plan *restore.Plan) string {
 	topics := words.Count(len(plan.Topics), "topic")
 	switch {
@@ -85,7 +85,7 @@ func partitionRows(plan *restore.Plan) [][]string {
 	return rows
 }
 
-// totals add up the partitions of a plan.
+// totals holds the sums over all partitions of a restore plan.
 type totals struct {
 	partitions, unknown     int
 	offsets, bytes          int64

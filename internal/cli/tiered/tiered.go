@@ -19,7 +19,7 @@ import (
 	"gregor/internal/tiered/setup"
 )
 
-// Command is `gregor tiered`.
+// Command returns the command `gregor tiered`.
 func Command() tool.Command {
 	return tool.Family("tiered", "Check the remote store of tiered storage, or restore topics from it", commands)
 }
@@ -33,7 +33,7 @@ func commands() []tool.Command {
 	}
 }
 
-// options are those that all commands have.
+// options contains the options that all subcommands share.
 type options struct {
 	flags      *tool.Flags
 	connection *client.Connection
@@ -59,7 +59,7 @@ func newReadingOptions(f *tool.Flags) *options {
 	return o
 }
 
-// session is one call of a command.
+// session holds the connection and the output of one invocation of a subcommand.
 type session struct {
 	cluster admin.Client
 	bucket  *layout.Bucket
@@ -69,7 +69,8 @@ type session struct {
 
 // run connects to the cluster and to the store, and calls do.
 func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) error) error {
-	// Other tools ignore such words. Here "--topic a b" would do only half of what the user means.
+	// Reject stray arguments, which other tools ignore. Otherwise "--topic a b" would silently
+	// apply only to topic a.
 	if len(o.flags.Rest) > 0 {
 		return tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option", tool.HideSecret(o.flags.Rest[0]))
 	}
@@ -118,7 +119,7 @@ func (o *options) openStore(ctx context.Context, cluster admin.Client) (setup.St
 	return setup.FromProperties(props)
 }
 
-// storeOfBrokers opens the store that the brokers name.
+// storeOfBrokers opens the object store with the settings that the brokers report.
 func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, error) {
 	const advice = "Give the properties of a broker with --config"
 	props, hidden, err := cluster.BrokerSettings(ctx)
@@ -129,13 +130,15 @@ func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, e
 	if len(props) == 0 {
 		return setup.Storage{}, errors.New("the brokers name no store: they have no tiered storage, or hide its settings. " + advice + ", or the store with --url")
 	}
-	// Without the brokers' key, the client would go on to whatever other credentials this machine has.
+	// Brokers do not reveal their secret key. If they use one, require a key in the environment;
+	// otherwise the S3 client would fall back to unrelated credentials on this machine.
 	hasKey := slices.ContainsFunc(hidden, func(key string) bool { return strings.HasSuffix(key, ".secret.access.key") })
 	hasOwnKey := os.Getenv("AWS_SECRET_ACCESS_KEY") != ""
 	if hasKey && !hasOwnKey {
 		return setup.Storage{}, errors.New("the brokers do not show their key for the store. " + advice + ", or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
-	// The file or the role from which the brokers get their keys is not on this machine.
+	// Prefer the key from the environment. The brokers' credentials file or role is not available
+	// on this machine.
 	if hasOwnKey {
 		delete(props, "rsm.config.storage.aws.access.key.id")
 		delete(props, "rsm.config.storage.aws.credentials.file")
@@ -148,8 +151,9 @@ func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, e
 	return storage, nil
 }
 
-// namesStore reports whether a setting says where the store is, or how to reach it. The others say how to write segments, or name key
-// pairs whose files the brokers do not show.
+// namesStore reports whether a setting is needed to locate or reach the object store. The other
+// tiered storage settings control how segments are written, or refer to key files that the brokers
+// do not reveal.
 func namesStore(key string) bool {
 	return key == config.StoreURLKey || key == "rsm.config.key.prefix" || strings.HasPrefix(key, "rsm.config.storage.")
 }
@@ -172,7 +176,7 @@ func (s *session) printJSON(v any) error {
 	return tool.PrintJSON(s.json, v)
 }
 
-// place names the store and the prefix.
+// place formats an object store and a key prefix for a message.
 func place(store, prefix string) string {
 	if prefix == "" {
 		return store

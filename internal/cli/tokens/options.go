@@ -48,7 +48,7 @@ func build(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// check repeats Kafka's rules of which options go together.
+// check rejects the same combinations of options as Kafka's tool.
 func (f *options) check() error {
 	if !tool.ExactlyOne(f.create, f.renew, f.expire, f.describe) {
 		return tool.Usagef("Command must include exactly one action: --create, --renew, --expire or --describe")

@@ -121,7 +121,7 @@ func texts(all []principal) []string {
 
 func date(ms int64) string { return time.UnixMilli(ms).Format("2006-01-02T15:04") }
 
-// say prints what is for people only.
+// say prints a message, unless the output is JSON.
 func (f *options) say(format string, args ...any) {
 	if !f.JSON() {
 		fmt.Fprintf(f.io.Out, format, args...)

@@ -14,8 +14,10 @@ var fileNames = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`\b(kafka|zookeeper)-[a-z0-9-]+\.sh\b|\bkafka-[a-z-]+-console-(producer|consumer)\b|\bconfig/[\w/-]+\.properties\b`)
 })
 
-// Advice fits a text of the program to this installation. A script that is not installed becomes a command of gregor. A sample file
-// gets its path from here, or loses its directory if it is not installed. The text must not contain anything that a user wrote.
+// Advice adapts the script and file names in a help text to this installation. A script that is not
+// installed is replaced by the equivalent gregor command. A sample file is shown with its actual
+// path, or with only its base name if it is not installed. The text must not contain user input,
+// which could be rewritten too.
 func Advice(text string) string {
 	return fileNames().ReplaceAllStringFunc(text, func(name string) string {
 		if sample, ok := strings.CutPrefix(name, "config/"); ok {

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// BrokerError is a broker's answer to a request: what a user reads is its message.
+// BrokerError is an error code from a broker's response, with the broker's optional message.
 type BrokerError struct {
 	Code    error
 	Message *string
@@ -17,7 +17,8 @@ func (e *BrokerError) Error() string { return KafkaMessage(e.Code, e.Message) }
 
 func (e *BrokerError) Unwrap() error { return e.Code }
 
-// Answer is nil for code 0.
+// Answer converts the error code and message of a response to a *BrokerError. It returns nil for
+// code 0.
 func Answer(code int16, message *string) error {
 	if err := kerr.ErrorForCode(code); err != nil {
 		return &BrokerError{err, message}
@@ -25,8 +26,8 @@ func Answer(code int16, message *string) error {
 	return nil
 }
 
-// KafkaMessage is the text of a broker's answer: its own message, or else the error code's description, which is
-// what Kafka's tools print.
+// KafkaMessage returns the text that Kafka's tools print for a broker error: the broker's message
+// if there is any, and otherwise the description of the error code.
 func KafkaMessage(err error, message *string) string {
 	if message != nil && *message != "" {
 		return *message
@@ -42,7 +43,7 @@ func KafkaMessage(err error, message *string) string {
 	return err.Error()
 }
 
-// TooOld tells whether a broker does not know the request at all.
+// TooOld reports whether err means that the broker does not support the request or its version.
 func TooOld(err error) bool {
 	return errors.Is(err, kerr.UnsupportedVersion) || strings.Contains(err.Error(), "broker is too old") || strings.Contains(err.Error(), "unknown request key")
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// KafkaVersion is the release of Apache Kafka whose tools these are: `--version` prints it.
+// KafkaVersion is the release of Apache Kafka that the tools emulate. --version prints it.
 const KafkaVersion = "4.4.0"
 
 // IO is where a tool reads and writes.
@@ -19,11 +19,13 @@ type IO struct {
 	Out, Err io.Writer
 
 	JSONOnly bool // Out gets JSON and nothing else
-	DryRun   bool // the tool must change nothing; its clients send no request that would
+	// DryRun means that the tool must change nothing. Its clients refuse to send modifying
+	// requests.
+	DryRun bool
 }
 
-// Failures is where a tool reports what the cluster refuses: on standard output, as Kafka's tools do, unless a program
-// reads JSON there.
+// Failures returns the stream for errors from the cluster. As in Kafka's tools that is standard
+// output, unless standard output is reserved for JSON.
 func (i IO) Failures() io.Writer {
 	if i.JSONOnly {
 		return i.Err
@@ -31,7 +33,8 @@ func (i IO) Failures() io.Writer {
 	return i.Out
 }
 
-// Action is a tool with its flags already parsed. The error it returns decides message and exit code: see errors.go.
+// Action runs a tool after its flags have been parsed. [Report] converts its error to a message and
+// an exit code.
 type Action func(ctx context.Context, io IO) error
 
 // Command is one tool.
@@ -39,21 +42,24 @@ type Command struct {
 	Name    string // as in `gregor topics`
 	Script  string // as in `kafka-topics.sh`, without .sh; "" if Kafka has no such script
 	Summary string // one line, for the list of commands
-	// NoSuffix is set for a script of Confluent, whose file has no .sh.
+	// NoSuffix is set for Confluent's scripts, whose file names do not end in .sh.
 	NoSuffix bool
 
 	// Build declares the flags and returns the action. Nil if Run is set.
 	Build func(f *Flags) Action
-	// Raw is set for a tool that writes records as they are, or draws on the terminal.
+	// Raw disables the escaping of control characters, for tools that print record data or draw on
+	// the terminal.
 	Raw bool
-	// NoArgs lets the command run without arguments; without them Kafka's tools print their help.
+	// NoArgs lets the command run without arguments. Other commands print their help in that case,
+	// as Kafka's tools do.
 	NoArgs bool
-	// Run is for a command that reads its arguments by itself. Words are its options, for completion.
+	// Run replaces Build for a command that parses its own arguments. Words returns the options of
+	// such a command, for shell completion.
 	Run   func(ctx context.Context, args []string, io IO) int
 	Words func() []string
 }
 
-// ScriptFile is the name of the script's file.
+// ScriptFile returns the name of the script's file.
 func (c Command) ScriptFile() string {
 	if c.NoSuffix {
 		return c.Script
@@ -115,7 +121,7 @@ func Lookup(commands []Command, word string) (Command, bool) {
 	return commands[i], true
 }
 
-// Report prints what an action's error says and returns the exit code.
+// Report prints the message for an action's error, and returns the exit code.
 func Report(err error, f *Flags, io IO) int {
 	var usage *UsageError
 	var exit *ExitError

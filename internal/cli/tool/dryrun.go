@@ -15,8 +15,9 @@ func (f *Flags) isDryRun() bool {
 	return option != nil && option.Seen()
 }
 
-// checkDryRun refuses a command line on which the user has asked for a dry run, but the word was read as something else: as the
-// value of an option whose own value is missing, or as an argument that the tool ignores. The tool would run for real.
+// checkDryRun rejects a command line that contains --dry-run if the parser did not treat it as that
+// option. The word may have been consumed as the value of the preceding option, or ignored as a
+// stray argument. The tool would otherwise make real changes.
 func (f *Flags) checkDryRun(args []string) error {
 	if f.isDryRun() {
 		return nil
@@ -33,7 +34,8 @@ func (f *Flags) checkDryRun(args []string) error {
 	return Usagef("%s is in the place of a value, so nothing was done. Give the option before it its value, and put --%s before any --", args[i], dryRunOption)
 }
 
-// refusesDryRun is for a command that reads its arguments by itself. None of them has a dry run. It tells the user why it refuses.
+// refusesDryRun prints an error and returns true if args request a dry run. It guards the commands
+// that parse their own arguments, none of which supports dry runs.
 func refusesDryRun(args []string, io IO) bool {
 	i := slices.IndexFunc(args, asksForDryRun)
 	if i < 0 {

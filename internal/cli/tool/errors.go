@@ -49,14 +49,15 @@ func (e *ExitError) Unwrap() error { return e.Err }
 // Exit ends a tool with this exit code. The tool has already printed why.
 func Exit(code int) error { return &ExitError{Code: code} }
 
-// completeError is an error whose own text tells the user what is wrong, where, and what to do: explain prints it without
-// what wraps it.
+// completeError is an error whose message already tells the user what is wrong and what to do.
+// Explain prints the message alone, without the text of wrapping errors.
 type completeError interface {
 	error
 	Complete()
 }
 
-// Explain turns an error into what a user reads: what is wrong, where, and what to change.
+// Explain formats an error for the user. For common connection and login failures it adds the
+// likely cause and the remedy.
 func Explain(err error) string {
 	var op *net.OpError
 	var dns *net.DNSError
@@ -92,7 +93,7 @@ func Explain(err error) string {
 		return "--bootstrap-server names a controller's listener: " + err.Error() + ". Give a broker's address, or use --bootstrap-controller."
 	case errors.Is(err, context.Canceled):
 		return strings.ReplaceAll(err.Error(), context.Canceled.Error(), "interrupted")
-	case errors.Is(err, kgo.ErrClientClosed): // a tool closes its client under a request only when it cannot wait any longer
+	case errors.Is(err, kgo.ErrClientClosed): // A tool aborts pending requests by closing its client.
 		return "The brokers had not answered when the tool timed out or was interrupted."
 	case errors.Is(err, context.DeadlineExceeded):
 		return "Timed out: " + err.Error() + ". If the cluster is only slow, a longer default.api.timeout.ms in the --command-config file helps."
@@ -110,7 +111,8 @@ func Explain(err error) string {
 	return err.Error()
 }
 
-// explainShards says what the first of several brokers answered to its part of a request.
+// explainShards explains the first failure of a request that was split across brokers, and counts
+// the other failures.
 func explainShards(failed []kadm.ShardError) string {
 	text, broker := Explain(failed[0].Err), failed[0].Broker
 	if broker.NodeID >= 0 && broker.Host != "" {
@@ -143,7 +145,7 @@ func OrInterrupted(ctx context.Context, err error) error {
 	return &ExitError{Code: Interrupted, Err: err}
 }
 
-// Cause is the innermost error: of a failed connection, "connection refused".
+// Cause returns the innermost wrapped error, such as "connection refused" for a failed dial.
 func Cause(err error) error {
 	for {
 		next := errors.Unwrap(err)

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Family returns a command whose first word chooses one of its members. Their names begin with the name of the family and a space.
+// Family returns a command whose first argument selects a subcommand from members. A member's name
+// includes the family's name, as in "migrate check".
 func Family(name, summary string, members func() []Command) Command {
 	run := func(ctx context.Context, args []string, io IO) int { return runMember(ctx, name, members(), args, io) }
 	words := func() []string { return memberWords(name, members()) }

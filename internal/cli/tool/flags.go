@@ -16,7 +16,7 @@ type Flags struct {
 	Examples []string // complete command lines, for --help
 	Words    []string // the tool's subcommands, for completion
 	Rest     []string // arguments that are not options
-	Given    []*Flag  // the options as they come on the command line, each as often as it does
+	Given    []*Flag  // the options in command line order, including repetitions
 
 	list       []*Flag
 	byName     map[string]*Flag
@@ -32,7 +32,8 @@ func newFlags(c Command) *Flags {
 	return f
 }
 
-// NewFlags is for a test, or for a tool that is no Command.
+// NewFlags returns a standalone option parser, for tests and for commands that do not use
+// Command.Build.
 func NewFlags(name, about string) *Flags {
 	return newFlags(Command{Name: name, Summary: about})
 }
@@ -40,7 +41,7 @@ func NewFlags(name, about string) *Flags {
 // Flag is one option. Names[0] is the one that messages use.
 type Flag struct {
 	Names       []string
-	Arg         string // what the value is, for --help; "" if the option takes none
+	Arg         string // the value's placeholder in --help, or "" for a switch
 	Help        string
 	optionalArg bool
 	required    bool
@@ -78,12 +79,13 @@ func (f *Flags) Switch(name, help string) *Flag {
 	return f.add(&Flag{Names: []string{name}, Help: help})
 }
 
-// String declares an option with a value; arg says what the value is.
+// String declares an option with a value. arg is the value's placeholder in --help.
 func (f *Flags) String(name, arg, help string) *Flag {
 	return f.add(&Flag{Names: []string{name}, Arg: arg, Help: help})
 }
 
-// OwnVersion gives --version a value and another meaning, for a tool whose things have versions.
+// OwnVersion redefines --version as an ordinary option with a value, such as the version of a
+// schema.
 func (f *Flags) OwnVersion(arg, help string) *Flag {
 	flag := f.byName["version"]
 	flag.Arg = arg
@@ -124,47 +126,48 @@ func (f *Flags) Output() *Flag {
 	return f.output
 }
 
-// JSON tells whether --output json was given.
+// JSON reports whether --output json was given.
 func (f *Flags) JSON() bool { return f.output != nil && f.output.Value() == "json" }
 
-// TakesWords allows arguments that are not options: they are in Rest. Other tools ignore them, with a warning.
+// TakesWords declares that the tool uses the positional arguments in Rest. Otherwise positional
+// arguments are ignored with a warning.
 func (f *Flags) TakesWords() { f.takesWords = true }
 
-// LastWins lets the last value count where an option comes several times, as in those of Kafka's tools that are built on
-// argparse4j.
+// LastWins allows any option to be repeated, and uses its last value. Kafka's tools that are built
+// on argparse4j behave this way.
 func (f *Flags) LastWins() { f.lastWins = true }
 
-// Default gives the value that counts when the option is not there.
+// Default sets the value to use if the option is absent.
 func (g *Flag) Default(v string) *Flag { g.fallback = v; return g }
 
-// Required makes parsing fail without this option (unless --help or --version is there).
+// Required makes parsing fail without this option, unless --help or --version is given.
 func (g *Flag) Required() *Flag { g.required = true; return g }
 
-// IsRequired tells whether parsing fails without this option.
+// IsRequired reports whether parsing fails without this option.
 func (g *Flag) IsRequired() bool { return g.required }
 
 // OptionalArg lets the option come with or without its value.
 func (g *Flag) OptionalArg() *Flag { g.optionalArg = true; return g }
 
-// Repeatable lets the option come several times: Values are all that it was given.
+// Repeatable allows the option to be given several times. Values returns all of its values.
 func (g *Flag) Repeatable() *Flag { g.repeatable = true; return g }
 
-// OneOf limits the values.
+// OneOf restricts the option to the given values.
 func (g *Flag) OneOf(choices ...string) *Flag { g.choices = choices; return g }
 
-// Choices are the values that the option may have; none: any.
+// Choices returns the allowed values, or nil if any value is allowed.
 func (g *Flag) Choices() []string { return g.choices }
 
-// Name is the option's first name, without dashes.
+// Name returns the option's first name, without dashes.
 func (g *Flag) Name() string { return g.Names[0] }
 
-// Seen tells whether the option is on the command line.
+// Seen reports whether the option is on the command line.
 func (g *Flag) Seen() bool { return g.count > 0 }
 
-// Has tells whether the option has a value, given or by default.
+// Has reports whether the option has a value, given or by default.
 func (g *Flag) Has() bool { return len(g.values) > 0 || g.fallback != "" }
 
-// Values are all values given, in order, or the default.
+// Values returns all values given, in order, or the default.
 func (g *Flag) Values() []string {
 	if len(g.values) == 0 && g.fallback != "" {
 		return []string{g.fallback}
@@ -172,7 +175,7 @@ func (g *Flag) Values() []string {
 	return g.values
 }
 
-// Value is the last value given, or the default, or "".
+// Value returns the last value given, or the default, or "".
 func (g *Flag) Value() string {
 	if len(g.values) > 0 {
 		return g.values[len(g.values)-1]
@@ -180,16 +183,16 @@ func (g *Flag) Value() string {
 	return g.fallback
 }
 
-// Int is Value as a number; it was checked while parsing.
+// Int returns Value as an int. Parse has already validated the number.
 func (g *Flag) Int() int { n, _ := strconv.Atoi(g.Value()); return n }
 
-// Int64 is Value as a number; it was checked while parsing.
+// Int64 returns Value as an int64. Parse has already validated the number.
 func (g *Flag) Int64() int64 { n, _ := strconv.ParseInt(g.Value(), 10, 64); return n }
 
-// Float is Value as a number; it was checked while parsing.
+// Float returns Value as a float64. Parse has already validated the number.
 func (g *Flag) Float() float64 { n, _ := strconv.ParseFloat(g.Value(), 64); return n }
 
-// All are the options, in the order in which they were declared.
+// All returns the options, in the order in which they were declared.
 func (f *Flags) All() []*Flag { return f.list }
 
 // Lookup finds an option by one of its names, without dashes; nil if there is none.
@@ -253,7 +256,8 @@ func (f *Flags) Parse(args []string) error {
 	return f.checkRequired()
 }
 
-// checkRepeated refuses an option that is given twice but takes one value: the user would expect both to count.
+// checkRepeated rejects a single-valued option that is given twice, because the user probably
+// expects both values to apply.
 func (f *Flags) checkRepeated() error {
 	for _, g := range f.list {
 		if len(g.values) > 1 && !g.repeatable && !f.lastWins {
@@ -263,7 +267,7 @@ func (f *Flags) checkRepeated() error {
 	return nil
 }
 
-// warnings are about arguments that have no effect.
+// warnings returns warnings about ignored arguments, and about values with typographic quotes.
 func (f *Flags) warnings() []string {
 	var found []string
 	for _, g := range f.list {
@@ -285,7 +289,7 @@ func (f *Flags) warnings() []string {
 	for i, word := range f.Rest {
 		words[i] = strconv.Quote(word)
 		if f.hasSecret() && f.byName[word] == nil {
-			words[i] = hidden // it may be the rest of a password that has a blank
+			words[i] = hidden // The word may be part of a password with a space.
 		}
 		if f.byName[word] != nil {
 			words[i] += " (did you mean --" + word + "?)"
@@ -334,12 +338,13 @@ func (g *Flag) check(value string) error {
 	return nil
 }
 
-// hint names an option that was probably meant.
+// hint returns a suggestion to append to the error about an unknown option, or "".
 func (f *Flags) hint(name string) string {
 	if typed := Lookalike(name); typed != "" {
 		return typed
 	}
-	if name == "zookeeper" && f.byName["bootstrap-server"] != nil { // of Kafka's tools before 3.0, and of older tutorials
+	// Kafka's tools accepted --zookeeper before 3.0, and old tutorials still use it.
+	if name == "zookeeper" && f.byName["bootstrap-server"] != nil {
 		return " (the tools ask the brokers: use --bootstrap-server, for example localhost:9092)"
 	}
 	if len(name) < 3 {
@@ -355,7 +360,7 @@ func (f *Flags) hint(name string) string {
 	return ""
 }
 
-// oneEdit tells whether a and b differ by one letter added, lost, changed, or two swapped.
+// oneEdit reports whether a and b differ by one letter added, lost, changed, or two swapped.
 func oneEdit(a, b string) bool {
 	i := 0
 	for i < len(a) && i < len(b) && a[i] == b[i] {
@@ -368,10 +373,10 @@ func oneEdit(a, b string) bool {
 	return len(a)+len(b) > 0 && (len(a) <= 1 && len(b) <= 1 || len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0])
 }
 
-// String is how Kafka's messages name an option: [name], or [name, other name].
+// String formats the option as Kafka's messages do: [name] or [name, alias].
 func (g *Flag) String() string { return "[" + strings.Join(g.Names, ", ") + "]" }
 
-// Require fails if one of the options is missing, in Kafka's words.
+// Require returns Kafka's usage error if any of the options is missing.
 func Require(flags ...*Flag) error {
 	for _, g := range flags {
 		if !g.Seen() {
@@ -381,7 +386,7 @@ func Require(flags ...*Flag) error {
 	return nil
 }
 
-// Exclude fails if used is there together with one of the others, in Kafka's words.
+// Exclude returns Kafka's usage error if the option used is combined with any of others.
 func Exclude(used *Flag, others ...*Flag) error {
 	if !used.Seen() {
 		return nil
@@ -394,7 +399,7 @@ func Exclude(used *Flag, others ...*Flag) error {
 	return nil
 }
 
-// ExactlyOne tells whether one of the options is there and no other.
+// ExactlyOne reports whether exactly one of the options was given.
 func ExactlyOne(flags ...*Flag) bool {
 	n := 0
 	for _, g := range flags {

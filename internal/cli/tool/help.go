@@ -18,7 +18,7 @@ func (f *Flags) PrintHelp(w io.Writer) {
 	}
 }
 
-// PrintUsage prints every option: what follows a message about a wrong command line.
+// PrintUsage prints the list of options that follows a usage error.
 func (f *Flags) PrintUsage(w io.Writer) {
 	fmt.Fprintln(w)
 	f.printOptions(w)

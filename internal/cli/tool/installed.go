@@ -10,10 +10,12 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Advice names commands and files that exist: a checkout has Kafka's scripts in bin/, a package may have them beside the
-// program, and some users have only the program.
+// Messages should name commands and files that exist on the user's machine. A source checkout has
+// Kafka's scripts in bin/, a package may install them next to the executable, and some users have
+// only the executable.
 
-// ScriptPath is what to type here for one of Kafka's scripts: its path, or the program with the script's name. It is quoted.
+// ScriptPath returns the shell-quoted command that runs one of Kafka's scripts in this
+// installation: the script itself, or gregor followed by the script's name.
 func ScriptPath(script string) string {
 	program, err := ThisProgram()
 	if err != nil {
@@ -28,11 +30,11 @@ func ScriptPath(script string) string {
 	return ProgramPath() + " " + strings.TrimSuffix(script, ".sh")
 }
 
-// ProgramPath is what to type here for gregor itself. It is quoted.
+// ProgramPath returns the shell-quoted command that runs this gregor executable.
 func ProgramPath() string {
 	program, err := ThisProgram()
 	found, _ := exec.LookPath("gregor")
-	script, _ := installed("bin", "gregor") // of a checkout
+	script, _ := installed("bin", "gregor") // the wrapper script in a source checkout
 	if err != nil || SameFile(found, program) || SameFile(found, script) {
 		return "gregor"
 	}
@@ -41,13 +43,14 @@ func ProgramPath() string {
 
 func programWord(file string) string {
 	file = FromHere(file)
-	if strings.Contains(file, "=") && filepath.IsLocal(file) { // a shell would take it for an assignment
+	if strings.Contains(file, "=") && filepath.IsLocal(file) { // A shell would parse a=b as an assignment.
 		file = "." + string(filepath.Separator) + file
 	}
 	return words.Command(file)
 }
 
-// NoSuchFile says that a properties file is missing, and which one is there to begin with.
+// NoSuchFile returns the message for a missing properties file. It points to the sample file if
+// that is installed.
 func NoSuchFile(file, sample string) string {
 	text := file + ": no such file"
 	if sample, ok := installed("config", sample); ok {
@@ -56,14 +59,15 @@ func NoSuchFile(file, sample string) string {
 	return text
 }
 
-// installed finds a file in a directory beside that of the program.
+// installed returns the path ../dir/name, relative to the executable's directory, and whether that
+// file exists.
 func installed(dir, name string) (string, bool) {
 	program, err := ThisProgram()
 	file := filepath.Join(filepath.Dir(program), "..", dir, name)
 	return file, err == nil && isFile(file)
 }
 
-// scriptOfSystem is the name that one of Kafka's scripts has on this system.
+// scriptOfSystem returns the name that one of Kafka's scripts has on this system.
 func scriptOfSystem(name string) string {
 	if runtime.GOOS == "windows" {
 		return strings.TrimSuffix(name, ".sh") + ".bat"
@@ -89,7 +93,8 @@ func isFile(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// FromHere shortens a path below the working directory.
+// FromHere returns path relative to the working directory if it is inside that directory, and
+// otherwise unchanged.
 func FromHere(path string) string {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -105,7 +110,7 @@ func FromHere(path string) string {
 	return words.Path(short)
 }
 
-// ThisProgram is the file that this process runs.
+// ThisProgram returns the path of this process's executable, with symbolic links resolved.
 func ThisProgram() (string, error) {
 	file, err := os.Executable()
 	if err != nil {
@@ -114,7 +119,7 @@ func ThisProgram() (string, error) {
 	if resolved, err := filepath.EvalSymlinks(file); err == nil {
 		return resolved, nil
 	}
-	return file, nil // replaced by a new build at this moment
+	return file, nil // A new build may be replacing the executable right now.
 }
 
 func SameFile(a, b string) bool {

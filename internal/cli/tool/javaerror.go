@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// JavaError is how Kafka's tools print a broker's error where they print a Java exception: with its class name, which
-// scripts look for.
+// JavaError formats a broker error as a Java exception, including the class name, which scripts
+// search for.
 func JavaError(err error, message *string) string {
 	var code *kerr.Error
 	if !errors.As(err, &code) {
@@ -20,7 +20,8 @@ func JavaError(err error, message *string) string {
 	return "org.apache.kafka.common.errors." + javaClass(code.Message) + ": " + KafkaMessage(err, message)
 }
 
-// javaClass makes GROUP_ID_NOT_FOUND GroupIdNotFoundException, and knows the names that do not follow this rule.
+// javaClass maps an error name such as GROUP_ID_NOT_FOUND to its exception class,
+// GroupIdNotFoundException.
 func javaClass(code string) string {
 	irregular := map[string]string{
 		"CORRUPT_MESSAGE":                      "CorruptRecordException",

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Plural is "s" unless there is exactly one.
+// Plural returns "s" unless there is exactly one.
 func Plural(n int) string {
 	if n == 1 {
 		return ""
@@ -13,7 +13,7 @@ func Plural(n int) string {
 	return "s"
 }
 
-// Join writes items apart by a separator.
+// Join formats items with fmt.Sprint, and joins them with separator.
 func Join[T any](items []T, separator string) string {
 	words := make([]string, len(items))
 	for i, item := range items {
@@ -22,7 +22,8 @@ func Join[T any](items []T, separator string) string {
 	return strings.Join(words, separator)
 }
 
-// Duplicates are the items that come more than once, each once, in the order of their first repetition.
+// Duplicates returns the distinct items that occur more than once, in the order of their second
+// occurrence.
 func Duplicates[T comparable](items []T) []T {
 	seen := map[T]int{}
 	var twice []T
@@ -35,7 +36,8 @@ func Duplicates[T comparable](items []T) []T {
 	return twice
 }
 
-// OrEmpty makes null an empty list, for a broker that knows the list.
+// OrEmpty replaces a nil slice with an empty slice. JSON and Kafka's protocol would encode nil as
+// null.
 func OrEmpty[T any](items []T) []T {
 	if items == nil {
 		return []T{}

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Text that went through a word processor, a chat or a web page has other characters where a command line needs dashes,
-// quotes and spaces. They look the same, so the messages say which one it is.
+// Commands copied from a word processor, a chat or a web page often contain typographic dashes,
+// quotes and spaces. They look like the ASCII characters, so error messages name them explicitly.
 
 type typed struct{ name, want string }
 
@@ -22,10 +22,12 @@ var lookalikes = map[rune]typed{
 	'\u200b': {"a zero-width space", ""}, '\ufeff': {"a byte-order mark", ""},
 }
 
-// typedQuotes are quotes that a shell does not remove, and invisible marks.
+// typedQuotes contains typographic quotes and invisible marks, which a shell passes on as part of
+// an argument.
 const typedQuotes = "\u2018\u2019\u201a\u201c\u201d\u201e\u200b\ufeff"
 
-// Lookalike explains the first character of the text that only looks like what a command line needs, as " (...)", or "".
+// Lookalike returns a hint, formatted as " (...)", about the first typographic dash, quote or space
+// in text. It returns "" if there is none.
 func Lookalike(text string) string {
 	for _, r := range text {
 		if text := ExplainRune(r); text != "" {
@@ -35,7 +37,8 @@ func Lookalike(text string) string {
 	return ""
 }
 
-// ExplainRune says what a character is that only looks like what a command line needs, and what to do; "" for others.
+// ExplainRune names a typographic dash, quote or space, and says what to type instead. It returns
+// "" for other characters.
 func ExplainRune(r rune) string {
 	l, ok := lookalikes[r]
 	if !ok {

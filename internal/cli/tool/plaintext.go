@@ -11,7 +11,8 @@ import (
 // Names, settings and messages come from anybody who may write to the cluster. A terminal would obey the control
 // characters in them, and a line break would make one row of a table look like two.
 
-// plainWriter escapes the control characters in text: \u001b, which JSON reads as the same character.
+// plainWriter escapes control characters in the form \u001b. That form is valid in JSON strings, so
+// JSON output keeps its meaning.
 type plainWriter struct{ io.Writer }
 
 func (w plainWriter) Write(b []byte) (int, error) {
@@ -38,15 +39,15 @@ func escape(b []byte, control func(rune) bool) []byte {
 	return out
 }
 
-// isControl is false for tabs and line ends, which every output has.
+// isControl reports whether r is a control character other than a tab or a line ending.
 func isControl(r rune) bool {
 	return r < ' ' && r != '\n' && r != '\t' && r != '\r' || r >= 0x7f && r < 0xa0
 }
 
-// plain escapes the control characters in what a tool writes.
+// plain returns streams that escape control characters in the output.
 func (i IO) plain() IO { return IO{In: i.In, Out: plainWriter{i.Out}, Err: plainWriter{i.Err}} }
 
-// AsIs is the writer without escaping, for output that a program reads.
+// AsIs unwraps w so that control characters are no longer escaped, for output that a program reads.
 func AsIs(w io.Writer) io.Writer {
 	if p, ok := w.(plainWriter); ok {
 		return p.Writer
@@ -54,8 +55,10 @@ func AsIs(w io.Writer) io.Writer {
 	return w
 }
 
-// Plain is text with its control characters escaped, for a writer from AsIs.
+// Plain escapes the control characters in text, except tabs and line endings. Use it with a writer
+// from AsIs.
 func Plain(text string) string { return string(escape([]byte(text), isControl)) }
 
-// Cell is text that stays in its row and column of a table.
+// Cell escapes all control characters in text, including tabs and line endings, so that the text
+// cannot break out of a table cell.
 func Cell(text string) string { return string(escape([]byte(text), unicode.IsControl)) }

@@ -19,7 +19,8 @@ func LoadProperties(path string) (map[string]string, error) {
 	return props, nil
 }
 
-// KeyValues reads key=value words, as of --property and --producer-property. A word without = gives "".
+// KeyValues parses key=value arguments, such as the values of --property. An argument without =
+// gets an empty value.
 func KeyValues(words []string) map[string]string {
 	m := make(map[string]string, len(words))
 	for _, w := range words {
@@ -29,8 +30,8 @@ func KeyValues(words []string) map[string]string {
 	return m
 }
 
-// WarnNotBoolean warns of values that are neither true nor false, such as "true" with its quotes. Kafka takes them for
-// false, and says nothing.
+// WarnNotBoolean warns about values that are neither true nor false, such as "true" with literal
+// quotes. Kafka silently treats them as false.
 func WarnNotBoolean(log io.Writer, props map[string]string, keys ...string) {
 	for _, key := range keys {
 		value, ok := props[key]
@@ -48,7 +49,7 @@ func MayHaveSecret(word string) bool {
 	return slices.ContainsFunc([]string{"password=", "secret=", "passphrase=", "keystore.key=", "secret.key=", "jaas.config=", "user.info=", "auth.token=", "registry.url="}, func(s string) bool { return strings.Contains(word, s) })
 }
 
-// HideSecret returns an argument for a message: without its value if that may have a secret.
+// HideSecret makes an argument safe to print, by hiding its value if that may be a secret.
 func HideSecret(word string) string {
 	if !MayHaveSecret(word) {
 		return word
@@ -57,7 +58,7 @@ func HideSecret(word string) string {
 	return name + "=" + hidden
 }
 
-// Below returns the properties that begin with a prefix, without it.
+// Below returns the properties whose keys start with prefix, with the prefix removed.
 func Below(props map[string]string, prefix string) map[string]string {
 	below := map[string]string{}
 	for key, value := range props {
@@ -68,7 +69,7 @@ func Below(props map[string]string, prefix string) map[string]string {
 	return below
 }
 
-// Merge lays the later maps over the earlier ones.
+// Merge returns a new map with the entries of all maps. Later maps override earlier maps.
 func Merge(ms ...map[string]string) map[string]string {
 	all := map[string]string{}
 	for _, m := range ms {

@@ -4,7 +4,7 @@ package tool
 
 import "os"
 
-// IsTerminal tells whether a reader or writer is a terminal.
+// IsTerminal reports whether a reader or writer is a terminal.
 func IsTerminal(v any) bool {
 	f, ok := v.(*os.File)
 	if !ok {
@@ -14,7 +14,7 @@ func IsTerminal(v any) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// Columns is the width of a terminal. It is not known here: most have at least 80.
+// Columns returns 80, the usual minimum, because the terminal's width is unknown on this system.
 func Columns(any) int { return 80 }
 
 // SurvivePipe does nothing: without SIGPIPE a write to a pipe that nobody reads is an error anyway.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// IsTerminal tells whether a reader or writer is a terminal.
+// IsTerminal reports whether a reader or writer is a terminal.
 func IsTerminal(v any) bool {
 	f, ok := v.(*os.File)
 	if !ok {
@@ -20,7 +20,7 @@ func IsTerminal(v any) bool {
 	return err == nil
 }
 
-// Columns is the width of the terminal at the other end of a writer, 80 when it is not known.
+// Columns returns the width of the terminal at the other end of a writer, 80 when it is not known.
 func Columns(v any) int {
 	if f, ok := v.(*os.File); ok {
 		if size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 {
@@ -30,8 +30,8 @@ func Columns(v any) int {
 	return 80
 }
 
-// SurvivePipe makes a write to a pipe that nobody reads an error instead of the end of the process, until the function
-// that it returns is called.
+// SurvivePipe catches SIGPIPE until stop is called, so that writing to a closed pipe returns an
+// error instead of killing the process.
 func SurvivePipe() (stop func()) {
 	broken := make(chan os.Signal, 1)
 	signal.Notify(broken, syscall.SIGPIPE)

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// IsTerminal tells whether a reader or writer is a console. It also makes the console interpret colours and cursor movements, which
+// IsTerminal reports whether a reader or writer is a console. It also makes the console interpret colours and cursor movements, which
 // the window of cmd.exe would otherwise print as text.
 func IsTerminal(v any) bool {
 	f, ok := v.(*os.File)
@@ -17,7 +17,7 @@ func IsTerminal(v any) bool {
 	return f == os.Stdin || windows.SetConsoleMode(windows.Handle(f.Fd()), mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) == nil
 }
 
-// Columns is the width of the console at the other end of a writer, 80 when it is not known.
+// Columns returns the width of the console at the other end of a writer, 80 when it is not known.
 func Columns(v any) int {
 	f, ok := v.(*os.File)
 	var info windows.ConsoleScreenBufferInfo

@@ -21,8 +21,9 @@ func Broker(t testing.TB, answer func(kmsg.Request, kmsg.Response)) string {
 	return listen(t, &broker{t: t, answer: answer})
 }
 
-// ResettingBroker starts a listener that answers ApiVersions, and resets a connection when that many other requests wait on
-// it. A listener with SASL does that to a client without a login, if it closes the connection while a request is unread.
+// ResettingBroker starts a listener that answers only ApiVersions, and resets a connection once the
+// given number of other requests is pending on it. This mimics a SASL listener that disconnects an
+// unauthenticated client while a request is still unread.
 func ResettingBroker(t testing.TB, requests int) string {
 	t.Helper()
 	return listen(t, &broker{t: t, resetAt: requests})
@@ -50,7 +51,7 @@ func listen(t testing.TB, b *broker) string {
 	return l.Addr().String()
 }
 
-// TopicID is the id that Broker gives a topic.
+// TopicID returns the id that Broker gives a topic.
 func TopicID(name string) (id [16]byte) {
 	copy(id[:], name)
 	return id
@@ -86,7 +87,7 @@ func (b *broker) serve(conn net.Conn) {
 			return
 		}
 		req.SetVersion(int16(binary.BigEndian.Uint16(frame[2:])))
-		body := frame[10+binary.BigEndian.Uint16(frame[8:]):] // after the client id
+		body := frame[10+binary.BigEndian.Uint16(frame[8:]):] // Skip the header up to the end of the client id.
 		out := append(make([]byte, 4), frame[4:8]...)         // the size and the correlation id
 		if req.IsFlexible() {                                 // headers end with an empty list of tags
 			body = body[1:]

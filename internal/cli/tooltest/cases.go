@@ -12,13 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Case is a command line, and what it must do with a Broker.
+// Case is a command line with its expected result against a fake Broker.
 type Case struct {
 	Args    string
 	Code    int
 	Out     string // all of standard output, without spaces at line ends; the broker is at 127.0.0.1:PORT_
 	Err     string // a part of standard error
-	Changes string // what the broker noted, joined by "; "
+	Changes string // the expected notes from the Answer function, joined by "; "
 }
 
 // Answer fills in a response, and notes what the request would change.

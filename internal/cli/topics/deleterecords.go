@@ -89,7 +89,7 @@ func parseDeletions(file input.Object) (kadm.Offsets, error) {
 	return offsets, nil
 }
 
-// deletion is one line of the answer, and its form with --output json.
+// deletion is one line of the answer. It is also the format of --output json.
 type deletion struct {
 	Topic        string `json:"topic"`
 	Partition    int32  `json:"partition"`
@@ -138,8 +138,9 @@ func deleteRecords(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets
 	return nil
 }
 
-// protectionRefusals returns a message for each topic that has refused because it is protected. If the settings cannot be read, Kafka's
-// general message stands.
+// protectionRefusals returns a specific error message for each topic that refused the deletion
+// because it is protected. If the topics' settings cannot be read, the caller prints Kafka's
+// generic message.
 func protectionRefusals(ctx context.Context, admin *kadm.Client, responses kadm.DeleteRecordsResponses) map[string]*string {
 	var topics []string
 	for _, r := range responses.Sorted() {

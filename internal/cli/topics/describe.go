@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// topicDescription is what --describe shows of a topic, and its form with --output json.
+// topicDescription is what --describe shows of a topic. It is also the format of --output json.
 type topicDescription struct {
 	Topic             string                 `json:"topic"`
 	TopicID           string                 `json:"topicId"`
@@ -37,7 +37,7 @@ type partitionDescription struct {
 	Leader       *int32  `json:"leader"`
 	Replicas     []int32 `json:"replicas"`
 	ISR          []int32 `json:"isr"`
-	ELR          []int32 `json:"elr"` // null if the broker cannot tell
+	ELR          []int32 `json:"elr"` // null if the broker does not report the ELR
 	LastKnownELR []int32 `json:"lastKnownElr"`
 	Adding       []int32 `json:"addingReplicas,omitempty"`
 	Removing     []int32 `json:"removingReplicas,omitempty"`
@@ -107,7 +107,8 @@ func (f *options) reported(t topicDescription, p partitionDescription, live map[
 		f.atMinISR.Seen() && len(p.ISR) == t.minISR
 }
 
-// replicationFactor does not count the replicas that a reassignment is still adding.
+// replicationFactor returns the number of replicas, excluding those that a reassignment is still
+// adding.
 func (p partitionDescription) replicationFactor() int {
 	if p.moving {
 		return len(p.Replicas) - len(p.Adding)
@@ -115,7 +116,7 @@ func (p partitionDescription) replicationFactor() int {
 	return len(p.Replicas)
 }
 
-// describedTopics are the names that --topic-id or --topic choose.
+// describedTopics returns the names that --topic-id or --topic choose.
 func (f *options) describedTopics(ctx context.Context, c topicsClient) ([]string, error) {
 	if f.topicID.Seen() {
 		id, err := client.ParseTopicID(f.topicID.Value())
@@ -152,7 +153,8 @@ func (f *options) describedTopics(ctx context.Context, c topicsClient) ([]string
 	return names, nil
 }
 
-// describeTopics asks with DescribeTopicPartitions (KIP-966), page by page, or with Metadata if the broker is older.
+// describeTopics pages through DescribeTopicPartitions (KIP-966). It falls back to Metadata for
+// older brokers.
 func (c topicsClient) describeTopics(ctx context.Context, names []string, size *tool.Flag) ([]topicDescription, error) {
 	limit := int32(2000)
 	if size.Seen() {
@@ -179,7 +181,7 @@ func (c topicsClient) describeTopics(ctx context.Context, names []string, size *
 			if err := tool.Answer(t.ErrorCode, nil); err != nil {
 				return nil, err
 			}
-			// A topic that did not fit into one page comes again in the next.
+			// A topic whose partitions did not fit into one page continues on the next page.
 			if len(topics) == 0 || topics[len(topics)-1].Topic != *t.Topic {
 				topics = append(topics, topicDescription{Topic: *t.Topic, TopicID: ident.UUID(t.TopicID).String(), Configs: map[string]string{}, Partitions: []partitionDescription{}})
 			}
@@ -220,7 +222,8 @@ func (c topicsClient) describeByMetadata(ctx context.Context, names []string) ([
 	return finish(topics), nil
 }
 
-// finish puts topics and partitions in order and counts.
+// finish sorts the topics and their partitions, and sets each topic's partition count and
+// replication factor.
 func finish(topics []topicDescription) []topicDescription {
 	slices.SortFunc(topics, func(a, b topicDescription) int { return strings.Compare(a.Topic, b.Topic) })
 	for i := range topics {
@@ -241,7 +244,7 @@ func leaderID(id int32) *int32 {
 	return &id
 }
 
-// addConfigs asks for the settings that are not built-in defaults.
+// addConfigs fills in each topic's settings, except for the built-in defaults.
 func (c topicsClient) addConfigs(ctx context.Context, topics []topicDescription) error {
 	var names []string
 	for _, t := range topics {
@@ -277,8 +280,8 @@ func (c topicsClient) addConfigs(ctx context.Context, topics []topicDescription)
 	return nil
 }
 
-// addReassignments asks which replicas are being added and removed; an old broker, or one that does not allow the
-// question, cannot say.
+// addReassignments fills in the replicas that are being added and removed. It does nothing if the
+// broker is too old, or if the user may not list reassignments.
 func (c topicsClient) addReassignments(ctx context.Context, topics []topicDescription) error {
 	partitions := []ident.TopicPartition{}
 	for _, t := range topics {

@@ -53,9 +53,9 @@ func buildGetOffsets(flags *tool.Flags) tool.Action {
 // partitionRule chooses partitions: a topic pattern and a range of ids.
 type partitionRule struct {
 	topics *client.TopicFilter
-	ids    []int32 // nil: from low to high
+	ids    []int32 // If nil, the rule matches the range [low, high).
 	low    int
-	high   int // not included
+	high   int // exclusive upper bound
 }
 
 func (r partitionRule) match(topic string, partition int32) bool {
@@ -195,7 +195,7 @@ func (f *offsetsFlags) list(ctx context.Context, io tool.IO) error {
 	return f.print(ctx, cl, request.NewListOffsets(at, partitions...), io)
 }
 
-// foundOffset is one line of the answer, and its form with --output json.
+// foundOffset is one line of the answer. It is also the format of --output json.
 type foundOffset struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
@@ -228,7 +228,7 @@ func (f *offsetsFlags) print(ctx context.Context, client *kgo.Client, req *kmsg.
 			}
 		}
 	}
-	// Kafka orders by the text topic-partition.
+	// Like Kafka, sort by the string "topic-partition" rather than by partition number.
 	slices.SortFunc(found, func(a, b foundOffset) int {
 		return strings.Compare(fmt.Sprintf("%s-%d", a.Topic, a.Partition), fmt.Sprintf("%s-%d", b.Topic, b.Partition))
 	})

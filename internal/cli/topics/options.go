@@ -62,7 +62,7 @@ func buildTopics(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// check repeats Kafka's rules of which options go together.
+// check rejects the same combinations of options as Kafka's tool.
 func (f *options) check() error {
 	if !tool.ExactlyOne(f.list, f.create, f.delete, f.alter, f.describe) {
 		return tool.Usagef("Command must include exactly one action: --list, --describe, --create, --alter or --delete")

@@ -168,7 +168,7 @@ func (f *options) runList(ctx context.Context, c topicsClient) error {
 	return nil
 }
 
-// matching are the topics that --topic and --exclude-internal choose, by name.
+// matching returns the topics that --topic and --exclude-internal select, sorted by name.
 func (f *options) matching(ctx context.Context, c topicsClient) ([]kmsg.MetadataResponseTopic, error) {
 	filter, err := client.NewTopicFilter(".*")
 	if f.topic.Seen() {
@@ -187,7 +187,7 @@ func (f *options) matching(ctx context.Context, c topicsClient) ([]kmsg.Metadata
 	return chosen, filter.Err()
 }
 
-// mustExist is Kafka's complaint about a --topic that chooses nothing.
+// mustExist returns Kafka's error if --topic matched no topic, unless --if-exists is set.
 func (f *options) mustExist(found int) error {
 	if f.topic.Value() != "" && !f.ifExists.Seen() && found == 0 {
 		return fmt.Errorf("Topic '%s' does not exist as expected", f.topic.Value()) //nolint:staticcheck // Kafka's words
@@ -244,7 +244,8 @@ func (f *options) runDelete(ctx context.Context, c topicsClient) error {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.TimeoutMillis = tool.RequestTimeoutMs
 	for _, t := range topics {
-		// Both forms are filled: the version decides which one is sent.
+		// Fill both TopicNames and Topics, because the negotiated request version determines which
+		// field is sent.
 		req.TopicNames = append(req.TopicNames, *t.Topic)
 		req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{Topic: t.Topic})
 	}

@@ -1,6 +1,4 @@
-// Package transactions is kafka-transactions.
-//
-//	options.go       the options
-//	transactions.go  list, describe, force-terminate
-//	producers.go     describe-producers, find-hanging, abort
+// Package transactions implements kafka-transactions, which lists, describes and terminates
+// transactions. It also finds and aborts hanging transactions, which are open in a partition
+// although no coordinator will end them.
 package transactions

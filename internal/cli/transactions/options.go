@@ -14,7 +14,7 @@ func Command() tool.Command {
 	return tool.Command{Name: "transactions", Script: "kafka-transactions", Summary: "See transactions and the producers of a partition; find and abort hanging ones.", Build: buildTransactions}
 }
 
-// options are the options of kafka-transactions, each of some of its commands.
+// options contains the options of all subcommands of kafka-transactions.
 type options struct {
 	*tool.Flags
 	connection                       *client.Connection

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// activeProducer is a producer that a partition remembers. StartOffset is nil if it has no transaction open there.
+// activeProducer is a producer's state in one partition. StartOffset is nil if the producer has no
+// open transaction in that partition.
 type activeProducer struct {
 	ProducerID       int64  `json:"producerId"`
 	Epoch            int32  `json:"producerEpoch"`
@@ -52,7 +53,7 @@ func (f *options) producersOf(ctx context.Context, p ident.TopicPartition) ([]ac
 	return all[p], err
 }
 
-// producersOfAll is producersOf for several partitions; the first that fails is the error.
+// producersOfAll is like producersOf, but for several partitions. It fails if any partition fails.
 func (f *options) producersOfAll(ctx context.Context, partitions []ident.TopicPartition) (map[ident.TopicPartition][]activeProducer, error) {
 	req := request.NewDescribeProducers(partitions...)
 	var responses []*kmsg.DescribeProducersResponse
@@ -91,7 +92,7 @@ func (f *options) producersOfAll(ctx context.Context, partitions []ident.TopicPa
 	return all, nil
 }
 
-// abort writes an abort marker for a transaction that nobody else will end.
+// abort writes an abort marker for a hanging transaction.
 func (f *options) abort(ctx context.Context) error {
 	p := ident.TopicPartition{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}
 	marker := kmsg.NewWriteTxnMarkersRequestMarker()
@@ -109,7 +110,8 @@ func (f *options) abort(ctx context.Context) error {
 	} else {
 		marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch = f.producer.Int64(), int16(f.epoch.Int()), int32(f.coordGen.Int())
 	}
-	// A producer that is new to the partition has seen no coordinator: epoch 0 is not above any.
+	// The coordinator epoch is -1 if the producer has no marker in this partition yet. Use 0, which
+	// cannot fence a real coordinator.
 	marker.CoordinatorEpoch = max(marker.CoordinatorEpoch, 0)
 	topic := kmsg.NewWriteTxnMarkersRequestMarkerTopic()
 	topic.Topic, topic.Partitions = p.Topic, []int32{p.Partition}
@@ -188,7 +190,7 @@ func (f *options) findHanging(ctx context.Context) error {
 	return nil
 }
 
-// partitionsToSearch are the partitions that --topic, --partition and --broker-id leave.
+// partitionsToSearch returns the partitions that --topic, --partition and --broker-id select.
 func (f *options) partitionsToSearch(ctx context.Context) ([]ident.TopicPartition, error) {
 	if f.topic.Seen() && f.partition.Seen() {
 		return []ident.TopicPartition{{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}}, nil

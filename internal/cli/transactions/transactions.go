@@ -115,7 +115,8 @@ func (f *options) ask(ctx context.Context, req *kmsg.ListTransactionsRequest) ([
 	return all, nil
 }
 
-// describedTransaction is a transaction as describe shows it. Nil: it has not begun.
+// describedTransaction is the output of the describe subcommand. StartMs and DurationMs are nil if
+// no transaction has begun.
 type describedTransaction struct {
 	Coordinator int32                  `json:"coordinatorId"`
 	ID          string                 `json:"transactionalId"`
@@ -158,7 +159,7 @@ func orNone(n *int64) string {
 	return strconv.FormatInt(*n, 10)
 }
 
-// errUnknownTransaction is an id that its coordinator does not know.
+// errUnknownTransaction is the error for a transactional id that the coordinator does not know.
 type errUnknownTransaction struct{ id string }
 
 func (e errUnknownTransaction) Error() string {
@@ -216,7 +217,7 @@ func (f *options) forceTerminate(ctx context.Context) error {
 			return kerr.ErrorForCode(resp.ErrorCode)
 		})
 		switch {
-		case errors.Is(err, kerr.ConcurrentTransactions): // it is being aborted
+		case errors.Is(err, kerr.ConcurrentTransactions): // The coordinator is still aborting the transaction.
 			if clock.Sleep(ctx, 100*time.Millisecond) {
 				continue
 			}

@@ -1,6 +1,3 @@
-// Package trash is `gregor trash`, which lists, restores and removes deleted topics.
-//
-//	trash.go    what the commands share, and list
-//	restore.go  restore
-//	empty.go    empty
+// Package trash implements `gregor trash`, which lists, restores and permanently removes deleted
+// topics. A deleted topic stays in the trash for deleted.topic.retention.ms.
 package trash

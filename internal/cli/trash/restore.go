@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// leaderPatience is how long the command waits for the leaders of a restored topic.
+// leaderTimeout is how long the command waits for the leaders of a restored topic.
 const leaderPatience = 30 * time.Second
 
 func buildRestore(f *tool.Flags) tool.Action {
@@ -88,7 +88,8 @@ func waitsForTransactions(topic string) error {
 // finish waits until the restored topic is served.
 func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) error {
 	if err := trash.AwaitLeaders(ctx, s.cluster, t, r, leaderPatience); err != nil {
-		list, _ := trash.ListWithRestored(ctx, s.cluster) // without it, the advice below is all that is known
+		// If the listing fails, fall back to the general advice below.
+		list, _ := trash.ListWithRestored(ctx, s.cluster)
 		if slices.ContainsFunc(list, func(other trash.Topic) bool { return other.ID == t.ID && other.Restored }) {
 			return waitsForTransactions(r.Name)
 		}
@@ -109,7 +110,8 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 	return nil
 }
 
-// reportFewerReplicas says nothing if the topic cannot be described: it is back either way.
+// reportFewerReplicas tells the user if a topic was restored with fewer replicas than it had. It
+// ignores errors, because the restore has already succeeded.
 func (s *session) reportFewerReplicas(ctx context.Context, t trash.Topic, name string) {
 	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
 	defer cancel()

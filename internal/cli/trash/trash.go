@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Command is `gregor trash`.
+// Command returns the command `gregor trash`.
 func Command() tool.Command {
 	return tool.Family("trash", "List deleted topics, restore them, or remove them for good", func() []tool.Command {
 		return []tool.Command{
@@ -28,10 +28,10 @@ func Command() tool.Command {
 	})
 }
 
-// namedPartitions is how many partitions a sentence names.
+// namedPartitions is the maximum number of partitions to list in a message.
 const namedPartitions = 10
 
-// options are those that all commands have.
+// options contains the options that all subcommands share.
 type options struct {
 	flags      *tool.Flags
 	connection *client.Connection
@@ -47,10 +47,10 @@ func newOptions(f *tool.Flags) *options {
 	return o
 }
 
-// session is one call of a command.
+// session holds the connection and the output of one invocation of a subcommand.
 type session struct {
 	cluster kmsg.Requestor
-	topics  []trash.Topic // of the trash, as far as the command line names them
+	topics  []trash.Topic // the deleted topics that match the command line
 	text    io.Writer
 	json    io.Writer
 }

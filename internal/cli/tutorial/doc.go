@@ -1,11 +1,8 @@
-// Package tutorial is gregor tutorial: it plays a Kafka tutorial with real processes, and checks each outcome.
+// Package tutorial implements gregor tutorial, which runs a Kafka tutorial with real processes and
+// verifies the outcome of each step.
 //
-//	options.go   the options
-//	tutorial.go  the course of it, and the result
-//	steps.go     the steps; faults.go: those that end a process
-//	place.go     the directory and the ports
-//	stage.go     the scripts and configuration files there
-//	terminal.go  the processes, and what they print
-//	facts.go     what the cluster says of itself
-//	narrator.go  what is said to the reader
+// The stage is a scratch directory with Kafka's scripts and sample files, so that the commands are
+// exactly what a reader would type. A terminal is one long-running command, and the narrator prints
+// commands and their output. The coordinator is the tutorial's term for ZooKeeper. Start at
+// tutorial.steps.
 package tutorial

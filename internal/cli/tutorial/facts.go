@@ -16,33 +16,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// clusterFacts is a cluster as it stands, as far as one topic and one group go.
+// clusterFacts is a snapshot of the cluster's state, limited to one topic and one group.
 type clusterFacts struct {
 	zookeeper  string
-	controller int32   // -1: none
-	brokers    []int32 // that serve
+	controller int32   // the active controller, or -1
+	brokers    []int32 // the ids of the live brokers
 	topic      string
 	partitions []partitionFacts
-	group      string // "": none is looked at
+	group      string // empty if no group is examined
 	members    []memberFacts
 }
 
 type partitionFacts struct {
 	id            int32
-	leader        int32 // -1: none
+	leader        int32 // -1 if the partition has no leader
 	replicas, isr []int32
-	end           int64 // the offset behind its last record, -1: not known
+	end           int64 // the log end offset, or -1 if unknown
 }
 
 type memberFacts struct {
-	id         string // as the group's coordinator knows it
+	id         string // the member id
 	partitions []int32
 }
 
-// factsTimeout is for one question; it is asked again.
+// factsTimeout limits one attempt to query the cluster. Callers retry.
 const factsTimeout = 5 * time.Second
 
-// askFacts asks the cluster. A group that is not there has no members.
+// askFacts fetches the state of a topic and a group. A nonexistent group has no members.
 func askFacts(ctx context.Context, cl *kgo.Client, topic, group string) (clusterFacts, error) {
 	f := clusterFacts{topic: topic, group: group, controller: -1}
 	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
@@ -92,8 +92,8 @@ func askFacts(ctx context.Context, cl *kgo.Client, topic, group string) (cluster
 	return f, nil
 }
 
-// askMetadata asks who serves, who the controller is, and for the topic's partitions. It does not take what the client
-// remembers.
+// askMetadata fetches the live brokers, the controller and the topic's partitions. It bypasses the
+// client's metadata cache.
 func (f *clusterFacts) askMetadata(ctx context.Context, cl *kgo.Client) error {
 	var topics []string
 	if f.topic != "" {
@@ -120,8 +120,8 @@ func (f *clusterFacts) askMetadata(ctx context.Context, cl *kgo.Client) error {
 	return nil
 }
 
-// balanced checks that so many brokers serve, that each partition's replicas are all in sync, and that each broker leads
-// one partition.
+// balanced checks that all brokers are live, all replicas are in sync, and each broker leads one
+// partition.
 func (f clusterFacts) balanced() error {
 	if len(f.brokers) != brokerCount {
 		return fmt.Errorf("brokers %s serve, not all %d", joinIDs(f.brokers), brokerCount)
@@ -155,7 +155,8 @@ func (f clusterFacts) inSync() error {
 	return nil
 }
 
-// shared checks that a group has so many members, with different ids, which share all partitions fairly.
+// shared checks that the group has the given number of distinct members, and that they share all
+// partitions evenly.
 func (f clusterFacts) shared(members int) error {
 	if len(f.members) != members {
 		return fmt.Errorf("group %s has %d members, not %d", f.group, len(f.members), members)
@@ -176,7 +177,8 @@ func (f clusterFacts) shared(members int) error {
 	return nil
 }
 
-// draw is the cluster as text: a row for each partition, a column for each broker, and who consumes what.
+// draw renders the cluster as a table, with a row for each partition, a column for each broker, and
+// each partition's consumer.
 func (f clusterFacts) draw() string {
 	var all []int32
 	for id := range int32(brokerCount) {
@@ -217,7 +219,7 @@ func (f clusterFacts) draw() string {
 	return boxed(rows) + foot + "; metadata in ZooKeeper at " + f.zookeeper + "\n"
 }
 
-// role is what a broker is to the partition.
+// role describes a broker's role in the partition, such as leader.
 func (p partitionFacts) role(id int32, serving []int32) string {
 	switch {
 	case !slices.Contains(serving, id):
@@ -232,7 +234,7 @@ func (p partitionFacts) role(id int32, serving []int32) string {
 	return "-"
 }
 
-// consumerOf is the member that reads a partition: its id is shortened to what tells members apart.
+// consumerOf returns the shortened id of the member that consumes a partition.
 func (f clusterFacts) consumerOf(partition int32) string {
 	for _, m := range f.members {
 		if slices.Contains(m.partitions, partition) {
@@ -258,7 +260,7 @@ func joinIDs(ids []int32) string {
 	return strings.Join(text, ",")
 }
 
-// boxed draws rows as a table with lines around; the first row is its head.
+// boxed renders rows as a table with borders. The first row is the header.
 func boxed(rows [][]string) string {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
@@ -298,7 +300,7 @@ type keptRecord struct {
 	value     string
 }
 
-// readTopic reads all that a topic holds now.
+// readTopic reads all records that a topic currently contains.
 func readTopic(ctx context.Context, seeds []string, topic string) ([]keptRecord, error) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {

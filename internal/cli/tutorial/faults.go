@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Steps that the tutorial does not ask for, but that a reader tries next: one part after the other ends and restarts.
+// The steps in this file go beyond the tutorial. They stop and restart each component in turn, as a
+// curious reader would.
 
 func (t *tutorial) endConsumer(ctx context.Context) error {
 	n := t.consumers[2]
@@ -46,7 +47,7 @@ func (t *tutorial) endBroker(ctx context.Context) error {
 	if err != nil {
 		return missing(t.servers(), "%v", err)
 	}
-	// Not the controller: killController does that.
+	// Choose a broker that is not the controller. killController covers that case.
 	id := 1
 	if f.controller == 1 {
 		id = 2
@@ -62,7 +63,7 @@ func (t *tutorial) killController(ctx context.Context) error {
 	return t.withoutBroker(ctx, int(f.controller), os.Kill)
 }
 
-// withoutBroker ends a broker, looks at the cluster without it, and starts it again.
+// withoutBroker stops a broker, checks that the cluster works without it, and restarts it.
 func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) error {
 	n := t.brokers[id]
 	var err error
@@ -117,8 +118,9 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	return t.draw(ctx, "")
 }
 
-// showController shows /controller once it has the successor of a broker that is gone. Each try asks the brokers again, because a broker
-// names itself until it has learned who won the election, and another election may follow.
+// showController prints the znode /controller once it names the successor of the broker gone. Each
+// attempt queries the brokers again, because a broker reports itself as controller until it learns
+// the election's result, and another election may follow.
 func (t *tutorial) showController(ctx context.Context, gone int32) error {
 	return t.showZnode(ctx, "get", "/controller", func(ctx context.Context) (string, error) {
 		f, err := askFacts(ctx, t.client, topicName, "")
@@ -142,7 +144,7 @@ func (t *tutorial) endCoordinator(ctx context.Context) error {
 	if err := t.startCoordinator(ctx); err != nil {
 		return err
 	}
-	// A change of metadata needs the coordinator, so one that succeeds shows that it is there again.
+	// Creating a topic requires ZooKeeper, so its success shows that ZooKeeper is back.
 	if _, err := t.mustRun(ctx, "kafka-topics.sh", "--create", "--bootstrap-server", t.stage.broker(2), "--topic", "after_the_coordinator", "--partitions", "3", "--replication-factor", "3"); err != nil {
 		return err
 	}
@@ -204,7 +206,7 @@ func (t *tutorial) listTopics(ctx context.Context) (string, error) {
 	return strings.Join(strings.Fields(o.text), " "), err
 }
 
-// committed are the offsets that the group has committed, as kafka-consumer-groups shows them.
+// committed returns the offsets that the group has committed, as kafka-consumer-groups shows them.
 func (t *tutorial) committed(ctx context.Context) (string, error) {
 	o, err := t.describedGroup(ctx)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/cli/screen"
 )
 
-// narrator shows the tutorial as it goes: commands behind a prompt, and what they print behind the name of their
-// terminal. Colours are for terminals.
+// narrator prints the tutorial's progress: each command after a prompt, and its output after the
+// name of its terminal. It uses colours only if the output is a terminal.
 type narrator struct {
 	screen *screen.Screen
 	colour bool
@@ -45,7 +45,7 @@ func (n *narrator) output(terminal, line string) {
 	n.screen.Line(n.prefix(terminal) + line)
 }
 
-// prefix gives each terminal a name and, on ours, a colour.
+// prefix returns the label for the output lines of a terminal, in colour if that is enabled.
 func (n *narrator) prefix(terminal string) string {
 	if terminal == "" {
 		return ""

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Command is `gregor tutorial`. scripts returns the file names of Kafka's scripts.
+// Command returns the command `gregor tutorial`. scripts returns the file names of Kafka's scripts.
 func Command(scripts func() []string) tool.Command {
 	return tool.Command{
 		Name: "tutorial", Summary: "Play the whole tutorial: ZooKeeper, three brokers, topics, a producer, a consumer group, and what happens when one of them ends.",
@@ -48,7 +48,8 @@ func buildTutorial(f *tool.Flags, scripts func() []string) tool.Action {
 	}
 }
 
-// foreignZookeeper is the address of --zookeeper, "" for ours.
+// foreignZookeeper returns the address in --zookeeper, or "" if the tutorial should start its own
+// server.
 func foreignZookeeper(value string) (string, error) {
 	if value == "ours" {
 		return "", nil

@@ -18,10 +18,11 @@ import (
 
 const maxPort = 65535
 
-// place is where the user wants the tutorial to be played. The tutorial chooses whatever is zero.
+// place holds the directory and ports that the user has requested. The tutorial chooses a value for
+// each zero field.
 type place struct {
 	dir           string
-	port          int // of broker 0
+	port          int // the port of broker 0
 	zookeeperPort int
 	foreign       string // host:port of a ZooKeeper server that runs already
 }
@@ -51,7 +52,8 @@ func (p place) makeDir() (dir string, created bool, err error) {
 	return dir, false, nil
 }
 
-// choosePorts returns the ports of the brokers and then, unless it is foreign, that of ZooKeeper.
+// choosePorts returns the brokers' ports, followed by ZooKeeper's port if the tutorial starts
+// ZooKeeper itself.
 func (p place) choosePorts() ([]int, error) {
 	switch {
 	case p.zookeeperPort != 0 && p.foreign != "":
@@ -63,8 +65,9 @@ func (p place) choosePorts() ([]int, error) {
 	case p.port != 0:
 		return p.portsFrom(p.port)
 	}
-	// Systems give higher ports to outgoing connections, one of which could take a port before its server starts. The range also
-	// ends below the controllers of gregor up and the servers of the tests, whose ports look free during a restart.
+	// Stay below the ephemeral port range, where an outgoing connection could take a port before
+	// its server starts. Also stay below the ports of gregor up's controllers and of test servers,
+	// which look free while they restart.
 	const from, to, tries = 14_000, 18_000, 200
 	for try := 1; ; try++ {
 		ports, err := p.portsFrom(from + rand.IntN(to-from-brokerCount))

@@ -22,27 +22,28 @@ import (
 //go:embed config
 var samples embed.FS
 
-// stage is the directory in which the tutorial is played. It holds Kafka's scripts in bin/, and in config/ the sample
-// files with other ports and directories. So the commands in it are the reader's, word for word, and touch nothing else that
-// runs on this machine.
+// stage is the directory in which the tutorial runs. It contains Kafka's scripts in bin/, and the
+// sample files in config/, with their ports and directories replaced. The tutorial's commands
+// therefore work verbatim, without affecting anything else on this machine.
 type stage struct {
 	dir       string
-	created   bool     // the tutorial has made dir
-	contents  []string // what it has made in dir
+	created   bool     // whether the tutorial created dir
+	contents  []string // the entries that the tutorial created in dir
 	program   string
 	zookeeper string         // zookeeper.connect
-	ours      bool           // the ZooKeeper server is the stage's own
-	zkPort    int            // of our own
-	ports     []int          // of the brokers, by id
-	moved     []replacedLine // what differs from the shipped files
+	ours      bool           // whether the tutorial starts its own ZooKeeper server
+	zkPort    int            // the port of the tutorial's own ZooKeeper server
+	ports     []int          // the brokers' ports, indexed by broker id
+	moved     []replacedLine // the lines that differ from the sample files
 }
 
-// replacedLine is a line of a properties file that differs on the stage.
+// replacedLine records a line of a sample properties file that the tutorial has changed.
 type replacedLine struct{ file, was, is string }
 
 const brokerCount = 3
 
-// setStage makes the directory. In a foreign ZooKeeper the brokers keep what they write in a node of their own.
+// setStage creates the tutorial's directory. With an external ZooKeeper, the brokers use a chroot
+// of their own.
 func setStage(at place, scripts []string) (*stage, error) {
 	ports, err := at.choosePorts()
 	if err != nil {
@@ -100,7 +101,8 @@ func (s *stage) addDataDir(name string) string {
 	return strings.ReplaceAll(filepath.ToSlash(filepath.Join(s.dir, name)), `\`, `\\`)
 }
 
-// addScripts fills bin/ with links to the program. A program in the build directory of a clone plays with that clone's scripts.
+// addScripts fills bin/ with links to the executable. If the executable is in the build directory
+// of a source checkout, it uses the checkout's scripts instead.
 func (s *stage) addScripts(scripts []string) error {
 	if runtime.GOOS == "windows" {
 		_, err := install.Link(s.program, filepath.Join(s.dir, "bin", "windows"), scripts)
@@ -167,7 +169,7 @@ func (s *stage) remove() {
 	}
 }
 
-// script is where a command of bin/ is.
+// script returns the path of a script in the tutorial's bin/ directory.
 func (s *stage) script(name string) string { return filepath.Join(s.dir, "bin", name) }
 
 // command returns the process for a script, and the line that the reader would type.

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// tutorialStep is one step of the tutorial with its outcome as the title.
+// tutorialStep is one step of the tutorial. Its title states the expected outcome.
 type tutorialStep struct {
 	number, title string
-	skip          string // why it is not played
+	skip          string // the reason for skipping the step, if any
 	play          func(context.Context) error
 }
 
@@ -42,13 +42,14 @@ func (t *tutorial) steps() []tutorialStep {
 	}
 }
 
-// missing is the error for an outcome that differs from the tutorial's, with the terminals whose output may explain it.
+// missing returns the error for an unexpected outcome. look lists the terminals whose output may
+// explain it.
 func missing(look []*terminal, format string, args ...any) error {
 	look = slices.DeleteFunc(slices.Clone(look), func(n *terminal) bool { return n == nil })
 	return &finding{wrong: fmt.Sprintf(format, args...), look: look}
 }
 
-// servers are the terminals of the cluster.
+// servers returns the terminals that run ZooKeeper and the brokers.
 func (t *tutorial) servers() []*terminal { return append([]*terminal{t.coordinator}, t.brokers[:]...) }
 
 func (t *tutorial) startCluster(ctx context.Context) error {
@@ -71,11 +72,11 @@ func (t *tutorial) startCluster(ctx context.Context) error {
 	case runtime.GOOS == "linux" && !strings.Contains(o.text, strconv.Itoa(t.brokers[0].Cmd.Process.Pid)):
 		return missing(t.brokers[:1], "the broker that is refused does not say that process %d is in its way", t.brokers[0].Cmd.Process.Pid)
 	}
-	return t.awaitBrokers(ctx) // the first is not disturbed
+	return t.awaitBrokers(ctx) // Check that the running brokers were not affected.
 }
 
-// showZnode waits until a command of the ZooKeeper shell prints the expected text, and then shows the command. What is written
-// in ZooKeeper follows the metadata log, a little later.
+// showZnode waits until a ZooKeeper shell command prints the expected text, and then shows the
+// command. The wait is needed because the znodes are updated slightly after the metadata log.
 func (t *tutorial) showZnode(ctx context.Context, command, node string, expected func(context.Context) (string, error)) error {
 	err := t.until(ctx, func(ctx context.Context) error {
 		want, err := expected(ctx)
@@ -162,7 +163,7 @@ func (t *tutorial) awaitBrokers(ctx context.Context) error {
 	})
 }
 
-// describedPartition is a line of kafka-topics --describe.
+// describedPartition matches a partition line of kafka-topics --describe.
 var describedPartition = regexp.MustCompile(`Partition: (\d+)\s+Leader: (\S+)\s+Replicas: (\S+)\s+Isr: (\S+)`)
 
 func (t *tutorial) createTopics(ctx context.Context) error {
@@ -225,7 +226,7 @@ func (t *tutorial) openProducer() (err error) {
 	return err
 }
 
-// send types so many lines into the producer, each different from all others.
+// send types n unique lines into the console producer.
 func (t *tutorial) send(n int) error {
 	for range n {
 		line := fmt.Sprintf("message %d", len(t.sent)+1)
@@ -251,7 +252,7 @@ func (t *tutorial) consume(ctx context.Context) error {
 	return t.interrupt(ctx, n)
 }
 
-// messagesOf are the messages that a consumer has printed. Other lines are its own words.
+// messagesOf returns the messages that a consumer has printed, without its diagnostic output.
 func (t *tutorial) messagesOf(n *terminal) []string {
 	return slices.DeleteFunc(n.printed(0), func(line string) bool { return !slices.Contains(t.sent, line) })
 }
@@ -293,7 +294,8 @@ func (t *tutorial) awaitShared(ctx context.Context) error {
 	})
 }
 
-// describedMember is a line of kafka-consumer-groups --describe: partition, committed offset, consumer id.
+// describedMember matches a line of kafka-consumer-groups --describe, and captures the partition,
+// committed offset and consumer id.
 var describedMember = regexp.MustCompile(`(?m)^` + groupName + `\s+` + topicName + `\s+(\d+)\s+(\S+)\s+\S+\s+\S+\s+(\S+)`)
 
 func (t *tutorial) describeGroup(ctx context.Context) error {
@@ -316,8 +318,9 @@ func (t *tutorial) describedGroup(ctx context.Context) (outcome, error) {
 	return t.mustRun(ctx, "kafka-consumer-groups.sh", "--bootstrap-server", t.stage.broker(2), "--describe", "--group", groupName)
 }
 
-// produceAgain sends until every consumer prints what it is to. A consumer of a new group begins at the end of its
-// partition as it is when it gets there, so lines typed before may pass it by: then the reader types again.
+// produceAgain sends messages until each consumer prints the messages of its partition. A new group
+// starts at the log end offset, so it misses messages sent before it has resolved that offset.
+// Several rounds may therefore be needed.
 func (t *tutorial) produceAgain(ctx context.Context) error {
 	const rounds, patience = 6, 4 * time.Second
 	var err error
@@ -358,7 +361,8 @@ func (t *tutorial) produceAgain(ctx context.Context) error {
 	return nil
 }
 
-// partitionOf reads the topic and tells the partition of each message. It checks that each message is there, once.
+// partitionOf reads the topic, and returns the partition of each message. It checks that each
+// message occurs exactly once.
 func (t *tutorial) partitionOf(ctx context.Context) (map[string]int32, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -381,7 +385,7 @@ func (t *tutorial) partitionOf(ctx context.Context) (map[string]int32, error) {
 	return where, nil
 }
 
-// awaitFacts waits until a topic and a group are as they have to be.
+// awaitFacts polls the state of a topic and a group until hold returns nil.
 func (t *tutorial) awaitFacts(ctx context.Context, topic, group string, hold func(clusterFacts) error) error {
 	return t.until(ctx, func(ctx context.Context) error {
 		f, err := askFacts(ctx, t.client, topic, group)

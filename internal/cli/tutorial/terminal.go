@@ -16,19 +16,20 @@ import (
 	"gregor/internal/cli/screen"
 )
 
-// terminal is one of the reader's terminals: a command that runs in it until it is ended.
+// terminal is a long-running command that the tutorial's reader would run in a separate terminal
+// window.
 type terminal struct {
 	*process.Child
 	name    string
-	command string // as it is typed
-	log     string // the file that keeps all that it prints, below the stage
+	command string // the command line as the reader would type it
+	log     string // the file in the tutorial's directory that records all output
 
 	mu    sync.Mutex
 	lines []string
-	shows func(line string) bool // which of its lines are shown
+	shows func(line string) bool // selects the output lines to display
 }
 
-// printed are the lines so far, from one on.
+// printed returns the output lines so far, starting at index from.
 func (t *terminal) printed(from int) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -41,7 +42,7 @@ func (t *terminal) hush() {
 	t.shows = func(string) bool { return false }
 }
 
-// says tells whether one of the lines holds a text.
+// says reports whether any output line contains text.
 func (t *terminal) says(text string) bool {
 	return slices.ContainsFunc(t.printed(0), func(line string) bool { return strings.Contains(line, text) })
 }
@@ -51,7 +52,7 @@ func (t *tutorial) open(name, script string, args ...string) (*terminal, error) 
 	return t.openShowing(func(string) bool { return true }, name, script, args...)
 }
 
-// openServer is open for a server: of its log, only the line that it has started is shown, and warnings.
+// openServer is like open, but displays only the server's startup message and its warnings.
 func (t *tutorial) openServer(name, script string, args ...string) (*terminal, error) {
 	telling := func(line string) bool {
 		return !strings.Contains(line, " INFO ") || strings.Contains(line, " started ")
@@ -125,7 +126,7 @@ func (t *tutorial) forget(n *terminal) {
 	t.terminals = slices.DeleteFunc(t.terminals, func(o *terminal) bool { return o == n })
 }
 
-// endAll ends every terminal, the newest first, so that clients end before brokers and these before ZooKeeper.
+// endAll stops all terminals in reverse order: the clients, then the brokers, then ZooKeeper.
 func (t *tutorial) endAll(patience time.Duration) {
 	for len(t.terminals) > 0 {
 		last := len(t.terminals) - 1
@@ -136,20 +137,20 @@ func (t *tutorial) endAll(patience time.Duration) {
 	}
 }
 
-// outcome is what a command that ends by itself has printed.
+// outcome is the output and exit code of a finished command.
 type outcome struct {
 	command string
-	text    string // both outputs, as they came
+	text    string // standard output and standard error, interleaved
 	code    int
 }
 
-// run runs a command, shows it and what it prints, and waits for its end. A command that cannot be run is an error; its
-// exit code is the caller's to judge.
+// run runs a command to completion, and displays it with its output. It returns an error if the
+// command cannot be run, but not for a non-zero exit code.
 func (t *tutorial) run(ctx context.Context, script string, args ...string) (outcome, error) {
 	return t.runShown(ctx, true, script, args...)
 }
 
-// ask is run without showing anything.
+// ask is like run, but displays nothing.
 func (t *tutorial) ask(ctx context.Context, script string, args ...string) (outcome, error) {
 	return t.runShown(ctx, false, script, args...)
 }
@@ -181,7 +182,7 @@ func (t *tutorial) runShown(ctx context.Context, show bool, script string, args 
 	return o, nil
 }
 
-// mustRun is run for a command that has to succeed.
+// mustRun is like run, but treats a non-zero exit code as an error.
 func (t *tutorial) mustRun(ctx context.Context, script string, args ...string) (outcome, error) {
 	o, err := t.run(ctx, script, args...)
 	if err == nil && o.code != 0 {
@@ -190,7 +191,7 @@ func (t *tutorial) mustRun(ctx context.Context, script string, args ...string) (
 	return o, err
 }
 
-// until waits until a condition holds: it gives nil. After the patience what it gave last is the finding.
+// until polls holds until it returns nil. After outcomeTimeout it returns the last error.
 func (t *tutorial) until(ctx context.Context, holds func(context.Context) error) error {
 	return t.untilWithin(ctx, patience, holds)
 }

@@ -19,8 +19,8 @@ import (
 
 const (
 	topicPartitions = 3
-	// patience is how long an outcome may take before its step fails. It allows for a busy machine: every outcome comes
-	// within a few seconds.
+	// outcomeTimeout is how long a step waits for an expected outcome. Outcomes normally take a few
+	// seconds; the rest allows for a busy machine.
 	patience = 30 * time.Second
 
 	topicName      = "kafka_temp_topic"
@@ -33,8 +33,8 @@ type tutorial struct {
 	stage     *stage
 	say       *narrator
 	short     bool
-	terminals []*terminal // that run, in the order in which they were opened
-	client    *kgo.Client // for what is checked beside the commands
+	terminals []*terminal // the running terminals, oldest first
+	client    *kgo.Client // used to verify the effects of the commands
 
 	coordinator *terminal
 	brokers     [brokerCount]*terminal
@@ -43,15 +43,15 @@ type tutorial struct {
 	sent        []string // every message of kafka_temp_topic so far
 }
 
-// finding is an outcome that differs from the tutorial's.
+// finding is the error for an unexpected outcome of a step.
 type finding struct {
 	wrong string
-	look  []*terminal // whose output may tell why
+	look  []*terminal // the terminals whose output may explain the failure
 }
 
 func (f *finding) Error() string { return f.wrong }
 
-// stepResult is one line of the verdict.
+// stepResult is one step's line in the final summary.
 type stepResult struct {
 	Number  string  `json:"step"`
 	Title   string  `json:"title"`
@@ -61,12 +61,12 @@ type stepResult struct {
 	Error   string  `json:"error,omitempty"`
 }
 
-// result is the verdict, as --output json prints it.
+// result is the final summary, in the format of --output json.
 type result struct {
 	OK        bool         `json:"ok"`
 	Seconds   float64      `json:"seconds"`
 	ZooKeeper string       `json:"zookeeper"`
-	Directory string       `json:"directory,omitempty"` // if it is kept
+	Directory string       `json:"directory,omitempty"` // set only if the directory is kept
 	Steps     []stepResult `json:"steps"`
 }
 
@@ -128,7 +128,7 @@ func (t *tutorial) introduce() {
 	}
 }
 
-// play plays the steps until one fails.
+// play runs the steps in order, and stops at the first failure.
 func (t *tutorial) play(ctx context.Context) (results []stepResult, failure error) {
 	for _, step := range t.steps() {
 		r := stepResult{Number: step.number, Title: step.title, Skipped: step.skip}

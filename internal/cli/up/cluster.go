@@ -14,11 +14,11 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// patience is how long a cluster that starts may take before up says what it waits for, and how long one that ends may take before
-// it is killed.
+// clusterTimeout is how long up waits for the cluster to form before it prints a hint, and how long
+// it waits for the brokers to stop before it kills them.
 const patience = 15 * time.Second
 
-// runCluster starts a cluster of several brokers on this machine, each a process of its own, and shows it until ctx
+// runCluster starts each broker as a child process, and displays the cluster's status until ctx
 // ends or no broker is left.
 func (s *start) runCluster(ctx context.Context, l *layout) int {
 	if err := s.prepare(ctx, l); err != nil {
@@ -48,7 +48,8 @@ func (s *start) runCluster(ctx context.Context, l *layout) int {
 	})
 }
 
-// showCluster shows the cluster until it ends.
+// showCluster updates the status line until ctx ends or the brokers exit, then stops the brokers
+// and returns the exit code. It calls ready once all brokers are serving.
 func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*broker, data string, ready func()) int {
 	watching, stop := context.WithCancel(ctx)
 	statuses := make(chan clusterStatus)
@@ -123,7 +124,7 @@ func endCluster(s *screen.Screen, nodes []*broker) {
 	}
 }
 
-// toolOptions are those with which a tool reaches the cluster.
+// toolOptions returns the command line options that connect a tool to the cluster.
 func (l *layout) toolOptions() []string {
 	options := []string{"--bootstrap-server", l.Bootstrap()[0]}
 	if l.secured != nil {

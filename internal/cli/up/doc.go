@@ -1,13 +1,11 @@
-// Package up is gregor up: a broker, or a cluster of several, on this machine.
+// Package up implements gregor up, which starts a broker or a cluster on this machine for
+// development.
 //
-//	options.go  the options
-//	up.go       one broker, in this process
-//	cluster.go  several, each a process; node.go: one of them
-//	layout.go   their files, which package clusterdir reads and changes; ports.go: their ports
-//	secured.go  the same with TLS, SCRAM and ACLs
-//	tiered.go   a directory as the store of tiered storage; tiered_copy.go: the store of copied data
-//	tiered_private.go  it belongs to the data beside it
-//	web.go      the ports of their consoles
-//	registry.go the ports of their schema registries
-//	status.go   the line that shows their state
+// A single unsecured broker runs in this process, without a properties file. Otherwise each broker
+// is a child process with its own file, maintained by package clusterdir. Every start rewrites only
+// a marked block of that file, so the user's edits survive.
+//
+// With --tiered, a directory next to the data, called the store, stands in for the bucket. Users
+// may copy or rename the data directory. The copy then gets its own copy of the store, so that two
+// clusters never write to the same store.
 package up

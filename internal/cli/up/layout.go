@@ -18,21 +18,22 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// controllerPorts is how far the port for the quorum of a node without security is above its port for clients.
+// controllerPorts is added to the client port of an unsecured node to get its controller port.
 const controllerPorts = 10_000
 
-// layout is a cluster of up, as it is about to start.
+// layout describes the cluster that up is about to start.
 type layout struct {
 	*clusterdir.Cluster
-	secured *secure.Cluster // nil: connections are open
-	isNew   bool            // its directory has no nodes yet
-	// forStart are the settings that follow from the options, as key=value, in the order of the nodes.
+	secured *secure.Cluster // nil for a cluster without security
+	isNew   bool            // whether this start creates the cluster
+	// forStart[i] contains the key=value settings that the command line determines for Nodes[i].
 	forStart     [][]string
 	webURLs      []string
 	registryURLs []string
 }
 
-// The keys that can be in forStart: of all clusters, and of those without security, whose ports may change with each start.
+// These are the keys that up rewrites at each start: optionKeys in a secured cluster, and startKeys
+// in an unsecured cluster, whose ports may change too.
 var (
 	optionKeys = []string{"web.listener", "web.console", "schema.registry.listener", config.StoreURLKey,
 		"remote.log.manager.task.interval.ms", "remote.log.backup.interval.ms", "log.retention.check.interval.ms"}
@@ -41,7 +42,8 @@ var (
 
 const plainComment = "A broker of a cluster that `gregor up` starts."
 
-// rewrittenComment ends the first line in the files of earlier releases.
+// rewrittenComment identifies the files of earlier releases, which rewrote the whole file at each
+// start. It is the end of their first line.
 const rewrittenComment = "which writes this file anew."
 
 // plainLayout describes a cluster without security. Its brokers listen at port, port+1, ..., or at free ports if that is 0.
@@ -81,13 +83,14 @@ func (s *start) plainLayout() (*layout, error) {
 	return l, nil
 }
 
-// resize gives a cluster without security a file for each id up to brokers.
+// resize ensures that an unsecured cluster has a node file for each id from 1 to brokers.
 func (s *start) resize(c *clusterdir.Cluster, brokers int) error {
 	had := 0
 	for _, n := range c.Nodes {
 		had = n.ID
 	}
-	if had > brokers { // voters that are gone would still count for the majority
+	// The cluster cannot shrink, because the missing voters would still count towards the majority.
+	if had > brokers {
 		return fmt.Errorf("%s holds the data of a cluster of more than %s; use another directory with --data, or start all of them: %s",
 			s.dir, words.Count(brokers, "broker"), s.commandWith("brokers", strconv.Itoa(had)))
 	}
@@ -102,7 +105,9 @@ func (s *start) resize(c *clusterdir.Cluster, brokers int) error {
 			n.Remove(startKeys...)
 		}
 		n.SetForStart(startKeys, nil)
-		for i, setting := range clusterdir.Replication(brokers) { // they grow with the cluster, unless the operator has chosen them
+		// Raise the replication settings as the cluster grows, unless the operator has changed
+		// them.
+		for i, setting := range clusterdir.Replication(brokers) {
 			key, value, _ := strings.Cut(setting, "=")
 			if isUnmarked || key+"="+n.Get(key) == clusterdir.Replication(had)[i] {
 				n.Set(key, value)
@@ -117,7 +122,7 @@ func (s *start) resize(c *clusterdir.Cluster, brokers int) error {
 		if err != nil {
 			return fmt.Errorf("cannot add a broker to %s: %w; make them agree", s.dir, err)
 		}
-		n.Remove("node.id", "process.roles") // they are among the lines of each start
+		n.Remove("node.id", "process.roles") // SetForStart writes these keys.
 		for _, note := range notes {
 			fmt.Fprintf(s.io.Err, "gregor up: %s: %s\n", tool.FromHere(n.File), note)
 		}
@@ -155,9 +160,11 @@ func (s *start) prepare(ctx context.Context, l *layout) error {
 	return l.Save()
 }
 
-// checkStopped keeps a second start at other ports from changing the files of brokers that run.
+// checkStopped returns an error if a broker of this cluster is running. Otherwise a second gregor
+// up with different ports would rewrite that broker's file.
 func (l *layout) checkStopped() error {
-	running, _ := process.List() // without the list, the brokers still refuse data that is in use
+	// An error can be ignored, because a broker refuses log directories that are locked anyway.
+	running, _ := process.List()
 	for _, p := range running {
 		if !strings.Contains(strings.Join(p.Args[:min(len(p.Args), 2)], " "), "server-start") {
 			continue
@@ -171,11 +178,13 @@ func (l *layout) checkStopped() error {
 	return nil
 }
 
-// relocate fits the files of a cluster to the directory that they are in now.
+// relocate corrects the paths in the node files if the cluster's directory was copied or renamed.
 func relocate(c *clusterdir.Cluster) error {
 	for _, n := range c.Nodes {
 		if c.Kind == clusterdir.Plain && strings.Contains(string(n.Text()), rewrittenComment) {
-			c.Relocate(n) // that release has used the data beside the file too
+			// The release that wrote this file always used the data next to the file, so that data
+			// is not stale.
+			c.Relocate(n)
 		} else if _, err := c.RelocateUnasked(n); err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 type broker struct {
 	*process.Child
 	id   int
-	file string // its properties
+	file string // the path of the broker's properties file
 }
 
 // startNode starts a broker whose output goes to w.

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Command is `gregor up`. It calls serve before a broker starts.
+// Command returns the command `gregor up`. It calls serve before a broker starts.
 func Command(serve func()) tool.Command {
 	return tool.Command{
 		Name: "up", Summary: "Start a broker on localhost:9092 with its data in ./data: the shortest way to try it.",
@@ -60,7 +60,7 @@ func (f *options) commandWith(changes ...string) string {
 	return "gregor " + words.Command(args...)
 }
 
-// words are the options, for completion.
+// words returns the options, for completion.
 func (f *options) words() (options []string) {
 	for _, flag := range f.All() {
 		options = append(options, "--"+flag.Names[0])

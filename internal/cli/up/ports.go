@@ -10,7 +10,7 @@ import (
 	"gregor/internal/base/holder"
 )
 
-// chooseFree replaces ports by free ones, if the user has asked for any.
+// chooseFree replaces each port with a free port if --port is 0.
 func (s *start) chooseFree(ports ...*int) (err error) {
 	if s.port.Int() != 0 {
 		return nil
@@ -33,7 +33,8 @@ func tryPort(port int) error {
 
 func isFree(port int) bool { return tryPort(port) == nil }
 
-// plannedPorts are the ports that this start has given out. Nothing listens there yet, so they look free.
+// plannedPorts lists the ports that have been assigned during this start. Nothing listens on them
+// yet, so they still appear to be free.
 type plannedPorts []int
 
 // brokerPorts returns the ports of all listeners of the brokers.
@@ -46,13 +47,14 @@ func (l *layout) brokerPorts() (ports plannedPorts) {
 	return ports
 }
 
-// take gives out the wanted port if that is free and above 0, and otherwise any free port.
+// take reserves and returns the wanted port if it is positive and free, and otherwise any free
+// port.
 func (p *plannedPorts) take(wanted int) int {
 	port := wanted
 	for port <= 0 || slices.Contains(*p, port) || port == wanted && !isFree(port) {
 		next, err := freeport.Next()
 		if err != nil {
-			return 0 // the broker will say what is wrong
+			return 0 // The broker reports the problem when it tries to listen.
 		}
 		port = next
 	}
@@ -60,7 +62,8 @@ func (p *plannedPorts) take(wanted int) int {
 	return port
 }
 
-// checkPorts refuses ports on which somebody listens: another cluster there would be taken for this one.
+// checkPorts returns an error if a broker port is in use. Otherwise up could mistake another
+// cluster on that port for its own.
 func (s *start) checkPorts(l *layout) error {
 	ports := l.brokerPorts()
 	for _, port := range ports {
@@ -84,7 +87,8 @@ func (s *start) checkPorts(l *layout) error {
 	return nil
 }
 
-// nextFreePort returns a value of --port with which all these ports, moved by as much as the first, are free.
+// nextFreePort suggests a value for --port. It shifts all ports by the same amount until they are
+// all free, and returns the shifted first port.
 func nextFreePort(ports ...int) string {
 	for by := 1; by <= 1000; by++ {
 		if !slices.ContainsFunc(ports, func(port int) bool { return !isFree(port + by) }) {

@@ -11,11 +11,11 @@ import (
 // registryPorts is how far the first port of the schema registry is below the first port for clients: 8081 for 9092.
 const registryPorts = 1011
 
-// registryChoice is what --registry-port says. The zero value is the default.
+// registryChoice is the parsed value of --registry-port. The zero value is the default.
 type registryChoice struct {
 	off    bool
 	chosen bool
-	port   int // of the first broker; 0: any
+	port   int // the first broker's registry port, or 0 for any free port
 }
 
 func readRegistryChoice(f *options) (registryChoice, error) {
@@ -31,8 +31,8 @@ func readRegistryChoice(f *options) (registryChoice, error) {
 	return registryChoice{chosen: true, port: port}, nil
 }
 
-// urls chooses an address for each broker. clientPort is that of the first, or 0 if the user asked for any free ports. Only a port that
-// the user has chosen is an error if it is busy.
+// urls chooses a schema registry URL for each broker. clientPort is the first broker's client port,
+// or 0 for arbitrary ports. A busy port is an error only if the user has specified it.
 func (c registryChoice) urls(planned *plannedPorts, clientPort, brokers int) (urls []string, err error) {
 	if c.off {
 		return nil, nil
@@ -55,7 +55,7 @@ func (c registryChoice) urls(planned *plannedPorts, clientPort, brokers int) (ur
 	return urls, nil
 }
 
-// registrySettings returns the settings of the broker with an index for its schema registry, as key=value.
+// registrySettings returns the key=value settings for the schema registry of the i-th broker.
 func registrySettings(urls []string, i int) []string {
 	if urls == nil {
 		return nil
@@ -63,7 +63,7 @@ func registrySettings(urls []string, i int) []string {
 	return []string{"schema.registry.listener=" + urls[i]}
 }
 
-// withRegistry adds the address of the registry to the text after a start, below that of the console.
+// withRegistry inserts the schema registry's address into the startup message.
 func withRegistry(text string, urls []string) string {
 	if urls == nil {
 		return text

@@ -16,10 +16,11 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// secureDir has the certificates and users of a secured cluster, below its data.
+// secureDir is the subdirectory of --data that holds the certificates and users of a secured
+// cluster.
 const secureDir = "secure"
 
-// certificateDays is how long the certificates of a cluster to try things out are valid.
+// certificateDays is the lifetime of the node certificates that up creates.
 const certificateDays = 3650
 
 // securedLayout describes a cluster with TLS, SCRAM and ACLs. After its first start it always has the same brokers and ports.
@@ -68,7 +69,8 @@ func (s *start) reuseSecured(c *secure.Cluster) error {
 	return relocate(c.Cluster)
 }
 
-// prepareSecured writes the files, and formats the directories of brokers that have not run yet, with the first user.
+// prepareSecured writes the files of a secured cluster, and formats any new log directories with
+// the admin user's credential.
 func (l *layout) prepareSecured(ctx context.Context, io tool.IO) error {
 	write := l.Save
 	if l.isNew {

@@ -16,13 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// clusterStatus is what the status line says.
+// clusterStatus is the content of the status line.
 type clusterStatus struct {
-	controller int32   // -1: none
-	brokers    []int32 // that serve
-	of         int     // how many were started
+	controller int32   // the active controller, or -1
+	brokers    []int32 // the ids of the live brokers
+	of         int     // the number of brokers that were started
 	topics     int
-	under      int // partitions with fewer replicas in sync than they have
+	under      int // the number of under-replicated partitions
 	leaderless int
 }
 
@@ -54,7 +54,8 @@ func (s clusterStatus) String() string {
 
 const (
 	statusInterval = 500 * time.Millisecond
-	statusTimeout  = 3 * time.Second // without an answer the cluster counts as down
+	// statusTimeout is how long to wait for a response before showing the cluster as down.
+	statusTimeout = 3 * time.Second
 )
 
 // watchCluster shows the status of a cluster until ctx ends.
@@ -66,7 +67,7 @@ func watchCluster(ctx context.Context, l *layout, show func(clusterStatus)) {
 			return
 		}
 	}
-	// A node that does not answer yet is no news here.
+	// Discard connection warnings, which are expected while the brokers start.
 	quiet := tool.IO{Out: io.Discard, Err: io.Discard}
 	cl, err := client.New(quiet, strings.Join(l.Bootstrap(), ","), props, kgo.ClientID("gregor-up"), kgo.RetryTimeout(statusTimeout))
 	if err != nil {

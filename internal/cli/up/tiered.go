@@ -15,13 +15,15 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// store is the directory that stands in for a bucket.
+// store returns the directory that stands in for a bucket.
 func (s *start) store() string { return s.dir + clusterdir.StoreSuffix }
 
-// formerDir returns the path under which the data last ran, as its first broker remembers it, or "".
+// formerDir returns the path of the data directory at its last start, as recorded by the first
+// broker, or "".
 func (s *start) formerDir() string {
 	for _, name := range []string{"", string(clusterdir.Plain) + "1", string(clusterdir.Secured) + "1"} {
-		memory, _ := membership.ReadMemory(vfs.OS{}, filepath.Join(s.dir, name)) // the broker reports a damaged one
+		// Ignore a damaged file here. The broker reports it when it starts.
+		memory, _ := membership.ReadMemory(vfs.OS{}, filepath.Join(s.dir, name))
 		if memory == nil {
 			continue
 		}
@@ -34,7 +36,8 @@ func (s *start) formerDir() string {
 	return ""
 }
 
-// leftStore returns the former path of the data if its store is still beside that path and not beside the present one, or "".
+// leftStore returns the former path of the data directory if it was copied or renamed without its
+// tiered store. Otherwise it returns "".
 func (s *start) leftStore() (former string) {
 	former = s.formerDir()
 	if former == "" || hasFiles(s.store()) || !hasFiles(former+clusterdir.StoreSuffix) {
@@ -48,9 +51,10 @@ func hasFiles(dir string) bool {
 	return len(entries) > 0
 }
 
-// prepareStore creates the store if the options ask for one. Data that was copied or renamed without its store gets a copy of that,
-// even without the option, because this start makes the broker forget the former path. The old store is never used or moved: there
-// may be other copies of the data.
+// prepareStore creates the tiered store if --tiered is set. If the data was copied or renamed
+// without its store, prepareStore copies the old store. It does so even without --tiered, because
+// this start overwrites the broker's record of the former path. The old store is neither used nor
+// moved, because other copies of the data may need it.
 func (s *start) prepareStore() error {
 	if err := s.checkLeftover(); err != nil {
 		return err
@@ -68,7 +72,8 @@ func (s *start) prepareStore() error {
 	return createPrivateStore(s.store())
 }
 
-// copyStore syncs the copy, because the user may remove the old store at once.
+// copyStore copies a tiered store. It syncs the copy, because the user may delete the original
+// right away.
 func copyStore(from, to string) error {
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 		return err
@@ -91,7 +96,8 @@ func copyStore(from, to string) error {
 	})
 }
 
-// storeSettings returns the properties of a broker, as key=value. The intervals are short, so that one can watch the segments move.
+// storeSettings returns a broker's key=value settings for --tiered. The intervals are short, so
+// that the user can watch segments move.
 func (s *start) storeSettings() []string {
 	if !s.tiered.Seen() {
 		return nil
@@ -104,7 +110,7 @@ func (s *start) storeSettings() []string {
 	}
 }
 
-// withStore adds the store to the text after a start.
+// withStore inserts the path of the tiered store into the startup message.
 func (s *start) withStore(text string) string {
 	if !s.tiered.Seen() {
 		return text

@@ -19,15 +19,19 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// storeNote is what up remembers in a store.
+// storeNote is the content of gregor/up.json, which up keeps in the tiered store.
 type storeNote struct {
-	Data      string `json:"data"`      // the path of the data that last ran with it
-	Unclaimed bool   `json:"unclaimed"` // up has made it as a copy, and has not yet claimed it
+	// Data is the path of the data directory that last used the store.
+	Data string `json:"data"`
+	// Unclaimed is set if up has copied the store, and the cluster has not yet claimed ownership of
+	// the copy.
+	Unclaimed bool `json:"unclaimed"`
 }
 
 func noteFile(store string) string { return filepath.Join(store, "gregor", "up.json") }
 
-// readNote returns the zero note for a store without a valid one, which is neither refused nor claimed.
+// readNote reads a store's note. If the note is missing or invalid it returns the zero value, so
+// that up neither rejects nor claims the store.
 func readNote(store string) (note storeNote) {
 	text, _ := os.ReadFile(noteFile(store))
 	_ = json.Unmarshal(text, &note)
@@ -39,7 +43,7 @@ func (n storeNote) write(store string) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
-	text, _ := json.Marshal(n) // texts cannot fail
+	text, _ := json.Marshal(n) // Marshalling this struct cannot fail.
 	err := clusterdir.Replace(file, text)
 	if errors.Is(err, fs.ErrNotExist) {
 		return clusterdir.WriteNew(file, text, clusterdir.Public)
@@ -47,8 +51,10 @@ func (n storeNote) write(store string) error {
 	return err
 }
 
-// checkLeftover refuses data that has just come to its path, beside a store that has already been used there. A store that had come along
-// would name the former path. The note is written only after a start, when the brokers remember the new path too.
+// checkLeftover returns an error if the data has just been moved next to a store that other data
+// left behind. The note in such a store names the current path, whereas a store that moved with the
+// data would name the former path. The note is updated only after a successful start, by which time
+// the brokers have recorded the new path too.
 func (s *start) checkLeftover() error {
 	former := s.formerDir()
 	if former == "" || tool.SameFile(former, s.dir) || !tool.SameFile(readNote(s.store()).Data, s.dir) {
@@ -59,8 +65,10 @@ func (s *start) checkLeftover() error {
 		former, s.store(), s.dir, former+clusterdir.StoreSuffix, noteFile(s.store()))
 }
 
-// adoptStore is called when the brokers serve, with the options by which a tool reaches them. It claims a store that prepareStore has
-// copied, in the background until stop is called. Nobody else writes to that copy, and what it gives up stays in the original's store.
+// adoptStore updates the store's note once the brokers are serving. If the store is an unclaimed
+// copy, it runs `gregor tiered claim` in the background until stop is called. connect contains the
+// tool's connection options. Forcing the claim is safe: no other cluster writes to the copy, and
+// any segments that the claim gives up remain in the original store.
 func (s *start) adoptStore(ctx context.Context, connect []string, say func(string)) (stop func()) {
 	if !s.tiered.Seen() {
 		return func() {}

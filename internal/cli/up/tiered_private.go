@@ -7,12 +7,15 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// createPrivateStore creates a store unless it exists, and lets copied data own it. Each copy of the data has a store of its own, so
-// there is no original to protect. Each start does this, so nothing needs a sync.
+// createPrivateStore creates the tiered store if necessary, and marks it so that copied log
+// directories may own it. That is safe because each copy of the data has its own store. The mark is
+// rewritten at every start, so it needs no sync.
 func createPrivateStore(dir string) error {
 	mark := filepath.Join(dir, filepath.FromSlash(owner.AnyDirectoriesName))
 	if _, err := os.Readlink(dir); err == nil {
-		return os.RemoveAll(mark) // a copy of the link leads to the same store
+		// Do not mark a store behind a symbolic link, because a copy of the link would share the
+		// store with the original.
+		return os.RemoveAll(mark)
 	}
 	if err := os.MkdirAll(filepath.Dir(mark), 0o755); err != nil {
 		return err

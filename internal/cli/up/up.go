@@ -28,7 +28,7 @@ import (
 // noRebalanceDelay is set because a group on one machine need not wait for members that join later.
 const noRebalanceDelay = "group.initial.rebalance.delay.ms=0"
 
-// start is one run of the command.
+// start holds the state of one invocation of gregor up.
 type start struct {
 	*options
 	io             tool.IO
@@ -76,14 +76,17 @@ func (s *start) parse(args []string) (err error) {
 	if s.dir, err = filepath.Abs(s.data.Value()); err != nil {
 		return err
 	}
-	if former := s.leftStore(); tool.SameFile(former, s.dir) { // a link is no copy: keep the name beside which the store is
+	// If --data is only a link to the former path, keep using the former path, because the tiered
+	// store is next to it.
+	if former := s.leftStore(); tool.SameFile(former, s.dir) {
 		s.dir = former
 	}
 	s.registryChoice, err = readRegistryChoice(s.options)
 	return err
 }
 
-// layOut returns nil for a single broker without security, which needs no file.
+// layOut describes the cluster to start. It returns nil for a single unsecured broker, which needs
+// no properties file.
 func (s *start) layOut() (*layout, error) {
 	switch {
 	case s.secure.Seen() || exists(s.dir, secureDir):
@@ -94,7 +97,8 @@ func (s *start) layOut() (*layout, error) {
 	return nil, nil
 }
 
-// logDirs returns log.dirs of a single broker. Earlier versions took a path with a comma for a list, and what they wrote stays in use.
+// logDirs returns log.dirs for a single broker. Earlier releases split a path at its commas. If
+// they have formatted those directories, logDirs keeps using them.
 func (s *start) logDirs() string {
 	parts := config.SplitDirs(s.dir)
 	if len(parts) < 2 || exists(s.dir, logfile.MetaPropertiesFile) || slices.ContainsFunc(parts, func(dir string) bool { return !exists(dir, logfile.MetaPropertiesFile) }) {
@@ -152,7 +156,8 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 	return code
 }
 
-// fail prints an error, whose advice then names the options of this command, and returns the exit code.
+// fail prints an error and returns the exit code. It rewrites advice about broker settings to name
+// the options of gregor up.
 func (s *start) fail(err error) int {
 	var usage *tool.UsageError
 	if errors.As(err, &usage) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// webPorts is how far the HTTP port of a broker is below its port for clients, if that one is free.
+// webPorts is subtracted from a broker's client port to get its preferred HTTP port.
 const webPorts = 1000
 
 // webURL chooses the HTTP listener of a broker. clientPort is 0 if the user asked for any free ports.
@@ -34,7 +34,7 @@ func (s *start) chooseHTTP(l *layout) (err error) {
 	return err
 }
 
-// webSettings returns the settings of the broker with an index for its console.
+// webSettings returns the key=value settings for the web console of the i-th broker.
 func (l *layout) webSettings(i int) []string {
 	if l.secured != nil {
 		return []string{"web.listener=" + l.webURLs[i], "web.console=login"}
@@ -42,7 +42,7 @@ func (l *layout) webSettings(i int) []string {
 	return []string{"web.listener=" + l.webURLs[i], "web.console=open"}
 }
 
-// withConsole adds the address of the console to the text after a start.
+// withConsole inserts the console's address into the startup message.
 func withConsole(text string, urls ...string) string {
 	return strings.Replace(text, "Ctrl-C ends", "The console is at "+strings.Join(urls[:min(len(urls), 3)], " and ")+"\n\nCtrl-C ends", 1)
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// consumer is one run. It polls no more records than it reports, so that the group commits none that is missing from the output.
+// consumer is one run of kafka-verifiable-consumer. It never polls more records than it reports, so
+// every committed record appears in the output.
 type consumer struct {
 	flags          *consumerFlags
 	io             tool.IO
@@ -61,7 +62,8 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 	return cmp.Or(err, c.events.failure())
 }
 
-// configure takes the settings that the tool keeps itself, and returns the others as options of the client.
+// configure stores the settings that the tool implements itself, and converts the rest to client
+// options.
 func (c *consumer) configure(props map[string]string) (opts []kgo.Opt, err error) {
 	maxPollRecords := cmp.Or(strings.TrimSpace(props["max.poll.records"]), "500")
 	c.maxPollRecords, err = strconv.ParseInt(maxPollRecords, 10, 32)
@@ -136,7 +138,8 @@ func (c *consumer) poll(ctx context.Context, cl *kgo.Client, deadline time.Time)
 func fatalError(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		switch {
-		case errors.Is(e.Err, kerr.FencedMemberEpoch), errors.Is(e.Err, kerr.RebalanceInProgress): // it joins again
+		case errors.Is(e.Err, kerr.FencedMemberEpoch), errors.Is(e.Err, kerr.RebalanceInProgress):
+			// The client rejoins the group.
 		case errors.Is(e.Err, kerr.OffsetOutOfRange), strings.Contains(e.Err.Error(), "no prior committed offset"):
 			return client.FetchError(e.Topic, e.Partition, errors.New("the group has no valid offset, and --reset-policy is none. Use earliest or latest."))
 		case client.IsRefusal(e.Err):

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// ConsumerCommand is kafka-verifiable-consumer.
+// ConsumerCommand returns the command kafka-verifiable-consumer.
 func ConsumerCommand() tool.Command {
 	return tool.Command{
 		Name: "verifiable-consumer", Script: "kafka-verifiable-consumer", Summary: "Consume in a group, and print each event as JSON.",

@@ -15,7 +15,7 @@ import (
 type printer struct {
 	mu      sync.Mutex
 	encoder *json.Encoder
-	err     error // of the first write that failed
+	err     error // the first write error
 }
 
 func newPrinter(out io.Writer) *printer {
@@ -32,7 +32,8 @@ func (p *printer) print(event any) {
 	}
 }
 
-// failure is not nil once an event was lost. The tool must then end, because its output no longer tells what it has done.
+// failure returns an error once an event could not be written. The tool must then exit, because its
+// output is incomplete.
 func (p *printer) failure() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -42,7 +43,7 @@ func (p *printer) failure() error {
 	return nil
 }
 
-// event is the beginning of every line.
+// event contains the fields that all output lines share.
 type event struct {
 	TimestampMs int64  `json:"timestamp"`
 	Name        string `json:"name"`
@@ -114,7 +115,7 @@ type partitionOffset struct {
 	Offset    int64  `json:"offset"`
 }
 
-// nullableText is a key or a value as Java's StringDeserializer reads it.
+// nullableText returns a key or a value as Java's StringDeserializer reads it.
 func nullableText(b []byte) *string {
 	if b == nil {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// options are those that both tools have.
+// options contains the options that the verifiable producer and consumer share.
 type options struct {
 	*tool.Flags
 	role                          string // "producer" or "consumer"
@@ -27,7 +27,8 @@ func newOptions(flags *tool.Flags, role string) options {
 
 // readConfig checks the common options and the required ones, and returns the settings of the file.
 func (f *options) readConfig(io tool.IO, required ...*tool.Flag) (map[string]string, error) {
-	if len(f.Given)+len(f.Rest) == 0 { // unlike Kafka's other tools, these two then succeed
+	// Unlike Kafka's other tools, these two exit successfully when run without arguments.
+	if len(f.Given)+len(f.Rest) == 0 {
 		return nil, tool.ErrHelp
 	}
 	for _, option := range append([]*tool.Flag{f.topic, f.connection.Bootstrap}, required...) {

@@ -19,7 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// producer is one run. It prints exactly one result for each record that it has sent.
+// producer is one run of kafka-verifiable-producer. It prints exactly one result for each record
+// that it has sent.
 type producer struct {
 	flags        *producerFlags
 	events       *printer
@@ -30,8 +31,9 @@ type producer struct {
 	start        time.Time
 	sent         int64
 
-	mu      sync.Mutex            // results come on the client's goroutine
-	pending map[int64]*kgo.Record // by number
+	// mu guards the fields below, because results arrive on the client's goroutine.
+	mu      sync.Mutex
+	pending map[int64]*kgo.Record // the records without a result, by record number
 	acked   int64
 }
 
@@ -53,7 +55,8 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 		return err
 	}
 	if first := f.createTime.Int64(); first >= 0 {
-		// The client library counts the timeout from a record's timestamp. All records are equally old when they are sent.
+		// franz-go measures the delivery timeout from a record's timestamp. All records are
+		// backdated by the same amount, so extend the timeout by that amount.
 		age := max(0, time.Since(time.UnixMilli(first)))
 		opts = append(opts, kgo.RecordDeliveryTimeout(age+delivery))
 	}
@@ -98,7 +101,7 @@ func (p *producer) awaitTurn(ctx context.Context) bool {
 	if rate < 0 || p.sent == 0 {
 		return true
 	}
-	var due <-chan time.Time // never, with a rate of 0
+	var due <-chan time.Time // With a rate of 0, due stays nil and never fires.
 	if rate > 0 {
 		sinceStart := time.Duration(float64(p.sent) / rate * float64(time.Second))
 		due = time.After(time.Until(p.start.Add(sinceStart)))
@@ -201,12 +204,12 @@ func (p *producer) finish(cause error) {
 	p.events.print(toolDataEvent{newEvent("tool_data"), p.sent, p.acked, p.flags.throughput.Int64(), json.Number(javafloat.Format(rate, 64))})
 }
 
-// timeoutError is the result of a record for which the tool waits no longer.
+// timeoutError is the error for a record that the tool has stopped waiting for.
 type timeoutError string
 
 func (e timeoutError) Error() string { return string(e) }
 
-// exceptionClass is the class of the exception that Java's producer has for an error.
+// exceptionClass returns the exception class that the Java producer would report for err.
 func exceptionClass(err error) string {
 	const javaPackage = "org.apache.kafka.common.errors."
 	switch {

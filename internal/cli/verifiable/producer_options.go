@@ -6,7 +6,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// ProducerCommand is kafka-verifiable-producer.
+// ProducerCommand returns the command kafka-verifiable-producer.
 func ProducerCommand() tool.Command {
 	return tool.Command{
 		Name: "verifiable-producer", Script: "kafka-verifiable-producer", Summary: "Produce numbered records, and print the result of each as JSON.",

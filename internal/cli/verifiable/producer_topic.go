@@ -13,14 +13,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// watchTopic asks for a topic until ctx ends. It closes the channel when the topic exists, or when asking again is useless.
+// watchTopic polls a topic's metadata in the background until ctx ends. It closes the returned
+// channel when the topic exists, or after a permanent error.
 //
-// The client library counts a failed request for metadata as a try of the waiting records. With retries=0 the first records would
-// fail while the topic is created or the broker starts. Java's producer waits for max.block.ms instead.
+// franz-go counts a failed metadata request against the retries of the waiting records. With
+// retries=0 the first records would therefore fail while the topic is being created or the broker
+// is starting. The Java producer waits for max.block.ms instead.
 func watchTopic(ctx context.Context, cl *kgo.Client, topic string, warnings io.Writer) <-chan struct{} {
 	settled := make(chan struct{})
 	go func() {
-		_ = client.CheckAccess(ctx, cl, warnings) // a refusal becomes the result of each record
+		_ = client.CheckAccess(ctx, cl, warnings) // A rejected login is reported later, as each record's error.
 		for !isTopicSettled(ctx, cl, topic) {
 			if !clock.Sleep(ctx, 100*time.Millisecond) {
 				return

@@ -15,8 +15,9 @@ func TLSFileFlag(f *tool.Flags) *tool.Flag {
 	return f.String("zk-tls-config-file", "file", "A properties file with zookeeper.ssl.* keys: connect to ZooKeeper with TLS.")
 }
 
-// Options returns how a tool connects to ZooKeeper: with the TLS of its file, and the login of Java's options. As in Kafka, a tool
-// that ZooKeeper knows protects what it creates, unless the cluster is open.
+// Options returns a tool's ZooKeeper connection options: TLS from tlsFile, and the login from the
+// JVM options. As in Kafka, an authenticated tool sets restrictive ACLs on the znodes that it
+// creates, unless the cluster's znodes are unprotected.
 func Options(connect string, tlsFile *tool.Flag, io tool.IO) (zk.Options, error) {
 	var props map[string]string
 	if tlsFile.Seen() {

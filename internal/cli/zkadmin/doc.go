@@ -1,5 +1,3 @@
-// Package zkadmin is zookeeper-security-migration, and the connection of the tools that change a cluster in ZooKeeper itself.
-//
-//	connect.go   TLS and the login of such a tool
-//	security.go  zookeeper-security-migration
+// Package zkadmin implements zookeeper-security-migration. It also provides the connection options
+// for other tools that write to ZooKeeper directly.
 package zkadmin

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/controller/journal/zk"
 )
 
-// SecurityMigrationCommand is zookeeper-security-migration.
+// SecurityMigrationCommand returns the command zookeeper-security-migration.
 func SecurityMigrationCommand() tool.Command {
 	return tool.Command{
 		Name: "zookeeper-security-migration", Script: "zookeeper-security-migration",

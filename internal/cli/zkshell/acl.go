@@ -48,7 +48,7 @@ func (s *shell) parseACL(text string) []proto.ACL {
 	return acls
 }
 
-// escaped writes an id as Java's shell does.
+// escaped escapes an ACL id as ZooKeeper's shell does.
 var escaped = strings.NewReplacer("%", "%25", ",", "%2C", "}", "%7D", "\n", "%0A", "\r", "%0D", "\x00", "%00")
 
 func runGetACL(s *shell, ctx context.Context, a arguments) error {
@@ -87,7 +87,7 @@ func runSetACL(s *shell, ctx context.Context, a arguments) error {
 		return err
 	}
 	if len(acl) == 0 {
-		return errorf("Acl is not valid : null") // the client refuses it, before it knows the path
+		return errorf("Acl is not valid : null") // ZooKeeper's shell prints null instead of the path here.
 	}
 	if a.has('R') {
 		return s.visit(ctx, a.args[0], false, func(p string) error {

@@ -14,17 +14,18 @@ import (
 
 // command is one command of the shell.
 type command struct {
-	usage   string // behind its name
-	flags   string // letters of options; one with a colon behind it takes a value
-	least   int    // arguments
-	watched bool   // `get path watch` is `get -w path`, of old
+	usage   string // the usage text after the command's name
+	flags   string // option letters as for getopt; a colon marks a value
+	least   int    // the minimum number of arguments
+	watched bool   // accepts the old syntax `get path watch` for `get -w path`
 	local   func(s *shell, ctx context.Context, a arguments) error
 	run     func(s *shell, ctx context.Context, a arguments) error
-	json    bool // it knows --output json
-	whole   bool // all words are its own to read
+	json    bool // supports --output json
+	whole   bool // parses its own arguments
 }
 
-// commands are the commands by name: those of ZooKeeper 3.8's shell but for quotas, which brokers do not use.
+// commands returns the commands by name. They match ZooKeeper 3.8's shell, except for the quota
+// commands, which Kafka does not need.
 func commands() map[string]command {
 	return map[string]command{
 		"addWatch":             {usage: "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE", flags: "m:", least: 1, run: runAddWatch},
@@ -64,7 +65,7 @@ type arguments struct {
 
 func (a arguments) has(flag byte) bool { _, ok := a.flags[flag]; return ok }
 
-// version is the value of -v: -1 is any.
+// version returns the value of -v, or -1, which matches any version.
 func (a arguments) version() (int32, error) {
 	text, ok := a.flags['v']
 	if !ok {
@@ -127,7 +128,7 @@ func isNumber(word string) bool {
 	return err == nil
 }
 
-// path is the first argument, checked, as the server knows it.
+// path validates the first argument as a znode path, and returns it with the chroot prepended.
 func (s *shell) path(a arguments) (string, error) {
 	if err := client.CheckPath(a.args[0]); err != nil {
 		return "", errorf("%v", err)
@@ -135,7 +136,8 @@ func (s *shell) path(a arguments) (string, error) {
 	return s.zk.WithChroot(a.args[0]), nil
 }
 
-// ask sends a request about a path and words its error as ZooKeeper's shell does (CliWrapperException).
+// ask sends a request for path, and formats any error as ZooKeeper's shell does
+// (CliWrapperException).
 func (s *shell) ask(ctx context.Context, path string, req proto.Request) (proto.Reply, error) {
 	reply, err := s.zk.Call(ctx, req)
 	var code proto.Code
@@ -197,7 +199,8 @@ func runLs(s *shell, ctx context.Context, a arguments) error {
 	return nil
 }
 
-// visit calls f with a node and all below it: a node's children, and then what is below each of them.
+// visit calls f for root and all its descendants. It visits all children of a node before it
+// descends into them.
 func (s *shell) visit(ctx context.Context, root string, watch bool, f func(path string) error) error {
 	if _, err := s.ask(ctx, root, &proto.GetDataRequest{Path: s.zk.WithChroot(root), Watch: watch}); err != nil {
 		return err
@@ -226,7 +229,7 @@ func (s *shell) visit(ctx context.Context, root string, watch bool, f func(path 
 	return nil
 }
 
-// childrenOf are the paths of a node's children; a node that has gone meanwhile has none.
+// childrenOf returns the paths of a node's children; a node that has gone meanwhile has none.
 func (s *shell) childrenOf(ctx context.Context, path string, watch bool) ([]string, error) {
 	on := s.zk.WithChroot(path)
 	reply, err := s.zk.Call(ctx, &proto.GetChildrenRequest{Type: proto.OpGetChildren, Path: on, Watch: watch})
@@ -364,7 +367,9 @@ func runCreate(s *shell, ctx context.Context, a arguments) error {
 	}
 	checked := a.args[0]
 	if sequential {
-		checked += "1" // what the server puts behind it may follow a slash
+		// The server appends a sequence number, so the path may end in a slash. Validate it with a
+		// digit appended.
+		checked += "1"
 	}
 	if err := client.CheckPath(checked); err != nil {
 		return errorf("%v", err)
@@ -401,7 +406,8 @@ func runDelete(s *shell, ctx context.Context, a arguments) error {
 	return err
 }
 
-// runDeleteAll deletes a node and all below it, the leaves first, in multis of -b nodes.
+// runDeleteAll deletes a node and its descendants, leaves first. The option -b sets the number of
+// deletions per multi request.
 func runDeleteAll(s *shell, ctx context.Context, a arguments) error {
 	batch := int64(1000)
 	if text, ok := a.flags['b']; ok {
@@ -502,9 +508,9 @@ func runWhoAmI(s *shell, ctx context.Context, _ arguments) error {
 	return nil
 }
 
-// runConfig prints the ensemble's configuration: of a standalone server it is empty.
+// runConfig prints the ensemble's configuration, which is empty for a standalone server.
 func runConfig(s *shell, ctx context.Context, a arguments) error {
-	const node = "/zookeeper/config" // whatever the chroot
+	const node = "/zookeeper/config" // The chroot does not apply to this path.
 	if a.has('c') {
 		reply, err := s.ask(ctx, node, &proto.GetDataRequest{Path: node, Watch: a.has('w')})
 		if err == nil {
@@ -532,7 +538,7 @@ func runAddAuth(s *shell, ctx context.Context, a arguments) error {
 		req.Auth = []byte(a.args[1])
 	}
 	_, err := s.zk.Call(ctx, req)
-	if errors.Is(err, client.ErrNotConnected) { // an event has told it
+	if errors.Is(err, client.ErrNotConnected) { // A session event has already reported the failure.
 		return nil
 	}
 	if err != nil {

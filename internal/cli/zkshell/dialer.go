@@ -8,7 +8,8 @@ import (
 	"gregor/internal/zookeeper/secure"
 )
 
-// newDialer reads the settings of TLS, with Kafka's names, from a file, "" for none, and Java's options from the environment.
+// newDialer returns a dialer with the zookeeper.ssl.* settings from file, which is optional, and
+// the JVM options from the environment.
 func newDialer(file string) (*secure.Dialer, error) {
 	var props map[string]string
 	if file != "" {

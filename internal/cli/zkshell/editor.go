@@ -18,8 +18,9 @@ import (
 // lineEditor reads lines of a terminal, with editing, history and completion.
 type lineEditor struct{ terminal *term.Terminal }
 
-// newLineEditor takes the terminal of a shell; nil if there is none. What the shell prints meanwhile goes through it, so
-// that the line that is being typed stays in its place. restore gives the terminal back. Ctrl-C calls interrupt.
+// newLineEditor puts the shell's terminal into raw mode until restore is called. It returns nil if
+// there is no terminal. The shell's output then goes through the editor, so that it does not garble
+// the line being typed. Ctrl-C calls interrupt.
 func newLineEditor(s *shell, interrupt func()) (e *lineEditor, restore func()) {
 	in, ok := s.io.In.(*os.File)
 	if !ok || !tool.IsTerminal(s.io.In) || !tool.IsTerminal(s.io.Out) {
@@ -58,10 +59,11 @@ func (e *lineEditor) read(prompt string) (string, error) {
 	return e.terminal.ReadLine()
 }
 
-// completePatience bounds how long a Tab waits for the server.
+// completeTimeout limits how long tab completion waits for the server.
 const completePatience = 2 * time.Second
 
-// complete finishes the word before the cursor: a command, or a path as far as the nodes that there are agree.
+// complete extends the word before the cursor to the longest common prefix of the matching commands
+// or znode paths.
 func (s *shell) complete(line string, pos int, key rune) (string, int, bool) {
 	if key != '\t' {
 		return "", 0, false
@@ -90,7 +92,7 @@ func (s *shell) complete(line string, pos int, key rune) (string, int, bool) {
 	return line[:start] + common + line[pos:], start + len(common), true
 }
 
-// nodesBeside are the paths of the nodes in the parent that a word names.
+// nodesBeside returns the paths of all znodes that have the same parent as the partial path word.
 func (s *shell) nodesBeside(word string) (paths []string) {
 	parent := word[:strings.LastIndexByte(word, '/')]
 	on := parent

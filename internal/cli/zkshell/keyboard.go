@@ -11,8 +11,8 @@ const (
 	maxTypedAhead = 1024
 )
 
-// keyboard reads a terminal in raw mode, where Ctrl-C is a character and no signal. It reads ahead, so it also sees that character
-// while a command waits for the server.
+// keyboard reads a terminal in raw mode, where Ctrl-C arrives as a character rather than a signal.
+// It reads ahead, so it notices Ctrl-C even while a command waits for the server.
 type keyboard struct {
 	typed  chan []byte
 	unread []byte

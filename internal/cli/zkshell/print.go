@@ -7,7 +7,7 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// javaDate is a time as java.util.Date prints it.
+// javaDate returns a time as java.util.Date prints it.
 func javaDate(ms int64) string { return time.UnixMilli(ms).Format("Mon Jan 02 15:04:05 MST 2006") }
 
 func (s *shell) printStat(st proto.Stat) {
@@ -20,11 +20,11 @@ type nodeJSON struct {
 	Path     string    `json:"path"`
 	Children *[]string `json:"children,omitempty"`
 	Data     *string   `json:"data,omitempty"`
-	Base64   []byte    `json:"dataBase64,omitempty"` // instead of data, if that is no text
+	Base64   []byte    `json:"dataBase64,omitempty"` // replaces Data if the data is binary
 	Stat     *statJSON `json:"stat,omitempty"`
 }
 
-// statJSON has zxids and the owner's session as numbers, times in milliseconds since 1970.
+// statJSON is the JSON form of a znode's Stat. Times are Unix milliseconds.
 type statJSON struct {
 	Czxid          int64 `json:"cZxid"`
 	CtimeMs        int64 `json:"ctimeMs"`

@@ -37,7 +37,7 @@ func runQuit(s *shell, _ context.Context, _ arguments) error {
 	return nil
 }
 
-// historyShown is how many lines history shows, before its own.
+// historyShown is the number of earlier commands that the history command prints.
 const historyShown = 10
 
 func runHistory(s *shell, _ context.Context, _ arguments) error {

@@ -47,7 +47,7 @@ Examples
   zookeeper-shell.sh localhost:2181 --output json stat /brokers/ids/0
 `
 
-// zookeeperVersion is the release of ZooKeeper whose shell this is.
+// zookeeperVersion is the ZooKeeper release whose shell this package emulates.
 const zookeeperVersion = "3.8.4"
 
 // Exit codes of ZooKeeper's shell (CliException).
@@ -73,7 +73,7 @@ type options struct {
 	timeout time.Duration
 	wait    bool
 	output  string   // "", "text" or "json"
-	command []string // empty: a dialogue
+	command []string // empty for an interactive session
 }
 
 func parseOptions(args []string) (options, error) {
@@ -128,19 +128,19 @@ func parseOptions(args []string) (options, error) {
 	return f, nil
 }
 
-// shell is a dialogue with a server.
+// shell holds the state of a zookeeper-shell session.
 type shell struct {
 	io      tool.IO
-	mu      sync.Mutex // guards writing: events come by themselves
+	mu      sync.Mutex // serializes output, because watch events arrive asynchronously
 	flags   options
 	dialer  *secure.Dialer
 	zk      *client.Client
 	server  string
-	quiet   bool // nothing but the result
+	quiet   bool // print only the results of commands
 	watches bool // whether events are printed
 	history []string
 	code    int
-	ended   bool // by quit
+	ended   bool // set by the quit command
 }
 
 func run(ctx context.Context, args []string, io tool.IO) int {
@@ -196,7 +196,7 @@ func run(ctx context.Context, args []string, io tool.IO) int {
 	return s.code
 }
 
-// connect begins a session, after the end of the one that is there.
+// connect closes the current session, if any, and opens a new session.
 func (s *shell) connect(ctx context.Context, server string) (err error) {
 	if s.zk != nil && s.zk.State() <= client.Connected {
 		s.zk.Close()
@@ -218,7 +218,7 @@ func (s *shell) tell(e client.Event) {
 	}
 }
 
-// print writes what a command answers.
+// print writes a command's result to standard output.
 func (s *shell) print(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,7 +232,8 @@ func (s *shell) warn(format string, args ...any) {
 	fmt.Fprintf(s.io.Err, format+"\n", args...)
 }
 
-// fail prints an error and keeps its exit code: the shell ends with that of its last command.
+// fail prints an error and records its exit code. The shell exits with the code of its last
+// command.
 func (s *shell) fail(err error) int {
 	s.code = exitFailed
 	var known *commandError
@@ -270,7 +271,7 @@ func errorf(format string, args ...any) error {
 func (s *shell) execute(ctx context.Context, words []string) {
 	err := s.run(ctx, words)
 	switch {
-	case s.ended: // the code is that of the command before
+	case s.ended: // quit keeps the exit code of the previous command.
 	case err != nil:
 		s.fail(err)
 	default:
@@ -352,7 +353,9 @@ func (s *shell) dialogue(ctx context.Context, interrupt func()) {
 			case <-gone:
 				return
 			}
-			select { // the prompt of the next line shows the state behind this one
+			// Wait until the command has finished, because the next prompt shows the resulting
+			// connection state.
+			select {
 			case <-ready:
 			case <-gone:
 				return
@@ -373,7 +376,7 @@ func (s *shell) dialogue(ctx context.Context, interrupt func()) {
 	}
 }
 
-// readLine reads a line without its end. The last one needs none.
+// readLine reads a line without its line ending. The last line of the input may be unterminated.
 func readLine(in *bufio.Reader) (string, error) {
 	line, err := in.ReadString('\n')
 	if err == io.EOF && line != "" {
@@ -390,7 +393,7 @@ func (s *shell) prompt() string {
 	return fmt.Sprintf("[zk: %s(%s) %d] ", s.server, state, len(s.history))
 }
 
-// line runs one line of a dialogue and remembers it.
+// line runs one line of interactive input, and adds it to the history.
 func (s *shell) line(ctx context.Context, line string) {
 	words := splitWords(line)
 	if len(words) == 0 {
@@ -400,7 +403,7 @@ func (s *shell) line(ctx context.Context, line string) {
 	s.execute(ctx, words)
 }
 
-// wordPattern is a word of a line: in quotes, or without spaces.
+// wordPattern matches one argument: either quoted text, or text without spaces.
 var wordPattern = regexp.MustCompile(`\s*([^"'\s]\S*|"[^"]*"|'[^']*')\s*`)
 
 func splitWords(line string) (words []string) {
@@ -420,7 +423,7 @@ func printCommands(w io.Writer) {
 	}
 }
 
-// connectionHint says what to do about a connection that is not there.
+// connectionHint returns advice for the user when the shell is not connected.
 func (s *shell) connectionHint() string {
 	var tcp *net.OpError
 	if err := s.zk.Failure(); err != nil && !(errors.As(err, &tcp) && tcp.Op == "dial") {

@@ -33,7 +33,8 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 	for _, w := range r.warnings {
 		c.note(r.file, "%s", w)
 	}
-	// Before 2.7 leaders change their ISRs without the controller, so a freeze would not stop that.
+	// Before Kafka 2.7, leaders change their ISRs without the controller, so fencing the controller
+	// would not freeze the ISRs.
 	var major, minor int
 	protocol := r.settings.String("inter.broker.protocol.version")
 	if _, err := fmt.Sscanf(protocol, "%d.%d", &major, &minor); err == nil && slices.Compare([]int{major, minor}, []int{2, 8}) < 0 {
@@ -47,7 +48,8 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 	return c, r.report(c)
 }
 
-// checkStore finds the settings of tiered storage with which gregor would not start. It does not ask the store anything.
+// checkStore reports tiered storage settings that would prevent gregor from starting. It sends no
+// request to the object store.
 func (r *run) checkStore(c *conversion) {
 	if !r.settings.HasTiering() {
 		return

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/node/controlplane"
 )
 
-// Command is `gregor migrate zookeeper`.
+// Command returns the command `gregor migrate zookeeper`.
 func Command() tool.Command {
 	return tool.Command{Name: "migrate zookeeper", Summary: "Check a cluster of Apache Kafka 3 on ZooKeeper, and take it over", Build: build}
 }
@@ -63,7 +63,7 @@ func build(f *tool.Flags) tool.Action {
 	}
 }
 
-// run is one run of the command.
+// run holds the state of one invocation of the command.
 type run struct {
 	out         io.Writer
 	file        string

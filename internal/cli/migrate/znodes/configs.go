@@ -12,7 +12,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// defaultEntity names the znode that is for all brokers, users, clients or addresses.
+// defaultEntity is the name of the znode that holds the defaults for all brokers, users, clients or
+// IP addresses.
 const defaultEntity = "<default>"
 
 // config converts a znode below /config.
@@ -93,7 +94,7 @@ func (c *conversion) addConfig(path string, scope config.Scope, r metadata.Confi
 	}
 }
 
-// quotaTypes are the entity types by the names of their znodes.
+// quotaTypes maps znode names to quota entity types.
 var quotaTypes = map[string]string{"users": "user", "clients": "client-id", "ips": "ip"}
 
 // clientConfig converts quotas and SCRAM credentials. parts are pairs of a type and a URL-encoded name.

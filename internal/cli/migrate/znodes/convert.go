@@ -15,21 +15,22 @@ import (
 	"gregor/internal/node/controlplane"
 )
 
-// conversion is a cluster of Apache Kafka as gregor's metadata.
+// conversion holds the input and the result of converting Kafka's znodes to a metadata image.
 type conversion struct {
 	image    *metadata.Image
-	brokers  []int32  // those that run or have replicas, sorted
-	problems []string // they prevent the migration
-	notes    []string // what will differ afterwards
+	brokers  []int32  // sorted ids of the brokers that run or have replicas
+	problems []string // findings that prevent the migration
+	notes    []string // differences to expect after the migration
 
 	znodes   zk.Znodes
-	paths    []string // of znodes, sorted
+	paths    []string // the sorted keys of znodes
 	settings *config.Values
 	standbys map[int32]zk.Standby
 	delta    *metadata.Delta
 }
 
-// convert converts znodes. settings are those of one broker. standbys is nil while Apache Kafka's brokers run.
+// convert builds a metadata image from znodes. settings is the configuration of any one broker.
+// standbys is nil while Apache Kafka's brokers are still running.
 func convert(znodes zk.Znodes, settings *config.Values, standbys map[int32]zk.Standby) *conversion {
 	c := &conversion{znodes: znodes, paths: slices.Sorted(maps.Keys(znodes)), settings: settings, standbys: standbys, delta: metadata.NewDelta(metadata.NewImage(""))}
 	for _, r := range controlplane.BootstrapOnZooKeeper() {
@@ -68,7 +69,7 @@ func (c *conversion) add(path string, r metadata.Record) bool {
 	return err == nil
 }
 
-// below returns the paths of all znodes below one, relative to it.
+// below returns the paths of all descendants of parent, relative to parent.
 func (c *conversion) below(parent string) (names []string) {
 	first, _ := slices.BinarySearch(c.paths, parent+"/")
 	for _, p := range c.paths[first:] {
@@ -86,8 +87,9 @@ func (c *conversion) has(path string) bool {
 	return ok
 }
 
-// decode reads the JSON of a znode. newest is the version that Apache Kafka 3.9 writes. A problem never shows the data,
-// which may be a secret.
+// decode parses the JSON of a znode into v, or records a problem and returns false. newest is the
+// format version that Apache Kafka 3.9 writes. The problem never quotes the data, which may be
+// secret.
 func (c *conversion) decode(path string, newest int, v any) bool {
 	var header struct{ Version int }
 	data := c.znodes[path].Data
@@ -121,8 +123,9 @@ func (c *conversion) unfinishedWork() {
 	}
 }
 
-// registrations registers the standbys as active brokers. To the first controller they look like brokers that have
-// outlived an election: they keep their partitions, and are fenced if they send no heartbeat.
+// registrations registers the waiting gregor processes (standbys) as active brokers. The first
+// controller treats them as it would after a controller failover: they keep their partitions, and
+// are fenced if they send no heartbeat.
 func (c *conversion) registrations() {
 	for _, name := range c.below("/brokers/ids") {
 		if id, err := strconv.ParseUint(name, 10, 31); err == nil {
@@ -138,7 +141,8 @@ func (c *conversion) registrations() {
 		path := fmt.Sprint("/brokers/ids/", id)
 		switch b, ok := c.standbys[id]; {
 		case ok:
-			// An epoch must be an offset within the snapshot, which has a record for each broker.
+			// A broker epoch must be an offset within the imported snapshot. i+1 qualifies, because
+			// the snapshot has a record for each broker.
 			c.add(path, &metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: b.Incarnation, BrokerEpoch: int64(i) + 1, EndPoints: b.Endpoints})
 			if !b.Clean {
 				c.note(path, "broker %d did not shut down cleanly; it checks its logs, and others lead its partitions where they can", id)
@@ -151,7 +155,8 @@ func (c *conversion) registrations() {
 	}
 }
 
-// producerIDs continues after the last block that a broker has got.
+// producerIDs makes the allocation of producer ids continue after the last block that Kafka handed
+// out.
 func (c *conversion) producerIDs() {
 	const path = "/latest_producer_id_block"
 	var block struct {

@@ -50,7 +50,8 @@ func (c *conversion) resourceACLs(path, resource string) {
 	if !c.decode(path, 1, &v) {
 		return
 	}
-	// Unknown names become 0, and "any" is 1.
+	// Parse errors can be ignored: an unknown name yields 0 and "any" yields 1, and the switch
+	// below rejects both.
 	pattern, _ := kmsg.ParseACLResourcePatternType(parts[0])
 	kind, _ := kmsg.ParseACLResourceType(parts[1])
 	for _, a := range v.ACLs {
@@ -65,7 +66,8 @@ func (c *conversion) resourceACLs(path, resource string) {
 		default:
 			r := &metadata.AccessControlEntryRecord{ResourceType: int8(kind), ResourceName: parts[2], PatternType: int8(pattern),
 				Principal: a.Principal, Host: a.Host, Operation: int8(operation), PermissionType: int8(permission)}
-			sum := sha256.Sum256(r.AppendTo(nil, 0)) // equal ACLs become one
+			// Derive the id from the content, so that duplicate ACLs are merged.
+			sum := sha256.Sum256(r.AppendTo(nil, 0))
 			r.ID = metadata.UUID(sum[:16])
 			c.add(path, r)
 		}
@@ -77,7 +79,7 @@ func (c *conversion) tokens() {
 	for _, id := range c.below("/delegation_token/tokens") {
 		path := "/delegation_token/tokens/" + id
 		var t struct {
-			Owner, TokenRequester                         string // the requester since version 3
+			Owner, TokenRequester                         string // TokenRequester exists since version 3.
 			Renewers                                      []string
 			IssueTimestamp, MaxTimestamp, ExpiryTimestamp int64
 		}

@@ -13,13 +13,16 @@ import (
 )
 
 const (
-	pollInterval = 25 * time.Millisecond // it adds to the pause of the clients
+	// pollInterval is short because it adds to the downtime that clients see.
+	pollInterval = 25 * time.Millisecond
 	thawTimeout  = 10 * time.Second
 )
 
-// execute runs all steps. After an earlier run it begins again; what is done already passes at once.
+// execute runs all steps of the migration. After an interrupted run it starts from the beginning,
+// and completed steps finish immediately.
 func (r *run) execute(ctx context.Context, clusterID string) error {
-	defer tool.SurvivePipe()() // do not leave the cluster frozen
+	// A closed output pipe must not kill the command while Kafka's controller is fenced.
+	defer tool.SurvivePipe()()
 	r.say("Step 1 of 5: check.")
 	c, err := r.check(ctx, clusterID)
 	if err != nil {
@@ -69,7 +72,8 @@ func (r *run) takeOver(ctx context.Context, frozen zk.MigrationState, brokers []
 		return nil, err
 	}
 	c := convert(znodes, r.settings, nil)
-	if err := r.report(c); err != nil { // step 1 may be long ago
+	// Check again, because the cluster may have changed since step 1.
+	if err := r.report(c); err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(c.brokers, func(id int32) bool { return !slices.Contains(brokers, id) }) {
@@ -82,7 +86,9 @@ func (r *run) takeOver(ctx context.Context, frozen zk.MigrationState, brokers []
 		return nil, err
 	}
 	r.say("Step 4 of 5: import the metadata. After this there is no way back.")
-	if znodes, err = r.m.Read(ctx, znodes); err != nil { // brokers change configurations and ACLs without a controller
+	// Read the znodes again. Until they stopped, the brokers could change configurations and ACLs
+	// without a controller.
+	if znodes, err = r.m.Read(ctx, znodes); err != nil {
 		return nil, err
 	}
 	c = convert(znodes, r.settings, standbys)
@@ -111,7 +117,9 @@ func (r *run) awaitStops(ctx context.Context, frozen zk.MigrationState, brokers 
 			return nil, fmt.Errorf("gregor no longer stands by for broker %s; start it again", tool.Join(gone, ", "))
 		}
 		maps.DeleteFunc(ready, func(_ int32, b zk.Standby) bool { return b.Released != frozen.Step })
-		if len(without(brokers, ready)) == 0 { // now the ports must be free too
+		// Once Kafka has released all directories, also wait until each gregor process has bound
+		// its ports.
+		if len(without(brokers, ready)) == 0 {
 			maps.DeleteFunc(ready, func(_ int32, b zk.Standby) bool { return len(b.Endpoints) == 0 })
 		}
 		running := without(brokers, ready)
@@ -136,7 +144,7 @@ func (r *run) awaitStarts(ctx context.Context, standbys map[int32]zk.Standby) er
 	})
 }
 
-// await waits until no broker is missing, and prints the progress.
+// await polls until missing returns no broker ids, and prints the progress.
 func (r *run) await(ctx context.Context, what string, missing func() ([]int32, error)) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -162,7 +170,8 @@ func without(brokers []int32, standbys map[int32]zk.Standby) []int32 {
 	return slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { _, ok := standbys[id]; return ok })
 }
 
-// giveUp ends the freeze after an error or an interrupt, and says where the cluster is.
+// giveUp unfreezes the cluster after an error or an interrupt, and prints the state of the
+// migration.
 func (r *run) giveUp(ctx context.Context, frozen zk.MigrationState, cause error) error {
 	thawing, cancel := context.WithTimeout(context.WithoutCancel(ctx), thawTimeout)
 	defer cancel()

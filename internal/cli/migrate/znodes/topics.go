@@ -47,7 +47,8 @@ func (c *conversion) topic(name string) {
 			c.brokers = append(c.brokers, replicas...)
 			r := &metadata.PartitionRecord{TopicID: id, PartitionID: int32(i), Replicas: replicas, ISR: replicas, Leader: replicas[0],
 				Directories: slices.Repeat([]metadata.UUID{metadata.DirUnassigned}, len(replicas))}
-			if state := fmt.Sprintf("%s/partitions/%d/state", path, i); c.has(state) { // otherwise it never had a leader
+			if state := fmt.Sprintf("%s/partitions/%d/state", path, i); c.has(state) {
+				// A partition without a state znode never had a leader.
 				c.partitionState(state, r)
 			}
 			c.add(path, r)
@@ -59,7 +60,8 @@ func areBrokers(ids []int32) bool {
 	return len(ids) > 0 && slices.Min(ids) >= 0 && len(tool.Duplicates(ids)) == 0
 }
 
-// partitionState sets leader, ISR and epochs. The leader stays if it can, because only it has all records of acks=1.
+// partitionState sets the leader, ISR and epochs of r from the partition's state znode. It keeps
+// the leader if possible, because only the leader is sure to have all records written with acks=1.
 func (c *conversion) partitionState(path string, r *metadata.PartitionRecord) {
 	s := struct {
 		Leader   int32
@@ -78,7 +80,8 @@ func (c *conversion) partitionState(path string, r *metadata.PartitionRecord) {
 		c.problem(path, "leader_epoch or leader_recovery_state is invalid; correct it with zookeeper-shell")
 		return
 	}
-	// A broker without a clean shutdown may have lost records that were not on disk.
+	// Remove brokers that did not shut down cleanly from the ISR, because they may have lost
+	// unsynced records. If that would empty the ISR, keep it unchanged.
 	r.ISR = slices.DeleteFunc(slices.Clone(s.ISR), func(id int32) bool { return !c.standbys[id].Clean })
 	if len(r.ISR) == 0 {
 		r.ISR = s.ISR
