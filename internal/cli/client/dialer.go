@@ -45,8 +45,7 @@ func (e *UnreachableError) Complete() {}
 
 // unknownHost returns the DNS error in err if it says that a host does not exist, else nil.
 func unknownHost(err error) *net.DNSError {
-	var dns *net.DNSError
-	if errors.As(err, &dns) && dns.IsNotFound {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
 		return dns
 	}
 	return nil
@@ -104,8 +103,7 @@ func (d *dialer) DialContext(ctx context.Context, network, address string) (net.
 				return nil, err
 			}
 			last = err
-			var handshake *tlsError
-			if errors.As(err, &handshake) {
+			if _, ok := errors.AsType[*tlsError](err); ok {
 				return nil, err
 			}
 			if unknownHost(err) != nil {

@@ -71,8 +71,7 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 
 // messageOf returns the broker's own text, if the error carries one.
 func messageOf(err error) *string {
-	var answered *tool.BrokerError
-	if errors.As(err, &answered) {
+	if answered, ok := errors.AsType[*tool.BrokerError](err); ok {
 		return answered.Message
 	}
 	return nil

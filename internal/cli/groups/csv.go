@@ -53,8 +53,7 @@ func parsePlan(text string, groups []string) ([]plannedOffset, error) {
 		if err == io.EOF {
 			break
 		}
-		var syntax *csv.ParseError
-		if errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*csv.ParseError](err); ok {
 			return nil, input.LineErrorf(syntax.Line, "%v. Put quotes around the whole value, and double a quote inside it", syntax.Err)
 		}
 		line, _ := r.FieldPos(0)

@@ -3,7 +3,6 @@ package groups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -37,8 +36,7 @@ func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitio
 	if len(set) > 0 {
 		results, top = c.DeleteOffsets(ctx, group, set)
 	}
-	var code *kerr.Error
-	if top != nil && !errors.As(top, &code) {
+	if top != nil && !tool.IsBrokerAnswer(top) {
 		return top
 	}
 	status, failed := map[ident.TopicPartition]error{}, false

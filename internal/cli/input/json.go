@@ -65,8 +65,7 @@ func ParseJSON(path, text string) (Object, error) {
 	whole := Value{file: file, end: len(text)}
 	var valid json.RawMessage
 	if err := json.Unmarshal([]byte(text), &valid); err != nil {
-		var syntax *json.SyntaxError
-		if errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			whole.at = max(0, min(len(text), int(syntax.Offset))-1)
 		}
 		return Object{}, fmt.Errorf("The input string is not a valid JSON\n%w", whole.Errorf("%s", jsonMistake(text, whole.at, err)))

@@ -13,9 +13,7 @@ import (
 )
 
 // zookeeperCopy is the file in a log directory that holds the metadata of a cluster on ZooKeeper.
-const (
-	zookeeperCopy = "gregor-metadata.checkpoint"
-)
+const zookeeperCopy = "gregor-metadata.checkpoint"
 
 // logFile is a segment or a snapshot of the metadata log. offset is a segment's base offset, or the
 // first offset after a snapshot.

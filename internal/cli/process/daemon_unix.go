@@ -4,6 +4,7 @@ package process
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,10 +34,7 @@ func startDaemon(ctx context.Context, command string, name LogName, args []strin
 		fmt.Fprintf(io.Err, "%s: %v\n", command, err)
 		return 1
 	}
-	dir := os.Getenv("LOG_DIR")
-	if dir == "" {
-		dir = "logs"
-	}
+	dir := cmp.Or(os.Getenv("LOG_DIR"), "logs")
 	path := filepath.Join(dir, name.file())
 	var out *os.File
 	err := os.MkdirAll(dir, 0o755)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -156,10 +157,7 @@ const movePause = 100 * time.Millisecond
 // startMoves starts moves between log directories. It retries until c.timeout, because a newly
 // assigned replica cannot be moved before its broker has created it.
 func (c *reassigner) startMoves(ctx context.Context, moves map[topicReplica]string) error {
-	left := map[topicReplica]string{}
-	for replica, dir := range moves {
-		left[replica] = dir
-	}
+	left := maps.Clone(moves)
 	for deadline := time.Now().Add(c.patience); len(left) > 0; {
 		done, err := c.alterDirs(ctx, left)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/config"
@@ -30,7 +31,7 @@ func succeeds(t *testing.T, args ...string) string {
 func edited(t *testing.T, hosts string, lines ...string) {
 	t.Chdir(t.TempDir())
 	succeeds(t, "--hosts", hosts, "--names", "balancer")
-	for i := range list(hosts) {
+	for i := range properties.List(hosts) {
 		file := fmt.Sprintf("secure/node-%d.properties", i+1)
 		text, err := os.ReadFile(file)
 		kit.Must(t, err)
@@ -70,7 +71,7 @@ func TestAnAddedNodeHasTheSettingsOfItsCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			edited(t, c.hosts, c.lines)
 			succeeds(t, "--add-node", c.host)
-			node := fmt.Sprint("secure/node-", len(list(c.hosts))+1)
+			node := fmt.Sprint("secure/node-", len(properties.List(c.hosts))+1)
 			wantSettings(t, node+".properties", c.want)
 			cert, err := readCertificate(node + ".pem")
 			kit.Must(t, err)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
 )
@@ -59,7 +60,7 @@ func (o *options) run(io tool.IO) error {
 	if n := o.port.Int(); n < 1 || n > 65535-3*clusterdir.MaxNodes {
 		return tool.Usagef("--port %d: must be from 1 to %d", n, 65535-3*clusterdir.MaxNodes)
 	}
-	for _, name := range list(o.names.Value()) {
+	for _, name := range properties.List(o.names.Value()) {
 		if err := checkHost(strings.TrimPrefix(name, "*.")); err != nil {
 			return err
 		}
@@ -85,7 +86,7 @@ func (o *options) create(dir string, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	hosts := list(o.hosts.Value())
+	hosts := properties.List(o.hosts.Value())
 	if !o.hosts.Seen() {
 		hosts = slices.Repeat([]string{"localhost"}, max(0, o.brokers.Int()))
 	}
@@ -98,7 +99,7 @@ func (o *options) create(dir string, io tool.IO) error {
 		}
 	}
 	c := New(dir, data, Places(hosts, o.port.Int()))
-	c.Names, c.Days = list(o.names.Value()), o.days.Int()
+	c.Names, c.Days = properties.List(o.names.Value()), o.days.Int()
 	if err := c.Create(); err != nil {
 		return err
 	}
@@ -112,7 +113,7 @@ func (o *options) change(dir string, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	c.Names, c.Days = list(o.names.Value()), o.days.Int()
+	c.Names, c.Days = properties.List(o.names.Value()), o.days.Int()
 	if o.relocate.Seen() {
 		return c.relocate(io)
 	}
@@ -194,15 +195,4 @@ func checkHost(host string) error {
 		return errors.New("give host names without ports, such as kafka1: " + host)
 	}
 	return nil
-}
-
-// list splits a list with commas.
-func list(text string) (items []string) {
-	for _, item := range strings.Split(text, ",") {
-		item = strings.TrimSpace(item)
-		if item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
 }

@@ -20,7 +20,7 @@ func StartCommand(serve func()) tool.Command {
 	}
 }
 
-// serverFlags are the options of server-start.
+// serverFlags are the options of server-start and zookeeper-server-start. Only brokers have overrides.
 type serverFlags struct {
 	file      string
 	overrides []string

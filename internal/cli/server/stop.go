@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -88,12 +87,8 @@ func (s *stopping) run(ctx context.Context, args []string, io tool.IO) int {
 		fmt.Fprintf(io.Err, "%s: %v\n", s.command, err)
 		return 1
 	}
-	if err := s.parse(args); errors.Is(err, tool.ErrHelp) {
-		fmt.Fprint(io.Out, tool.Advice(s.usage))
-		return 0
-	} else if err != nil {
-		fmt.Fprintf(io.Err, "%v\n%s", err, tool.Advice(s.usage))
-		return 1
+	if err := s.parse(args); err != nil {
+		return notStarted(err, s.usage, io)
 	}
 	signal, err := signalNamed(cmp.Or(s.signal, os.Getenv("SIGNAL")))
 	if err != nil {

@@ -78,16 +78,9 @@ func ZookeeperStopCommand() tool.Command {
 	}
 }
 
-// zookeeperFlags are the options of zookeeper-server-start.
-type zookeeperFlags struct {
-	file   string
-	log    logOptions
-	daemon bool
-}
-
 // parseZookeeperStart reads the command line. Options of kafka-run-class that only concern a JVM are ignored.
-func parseZookeeperStart(args []string) (zookeeperFlags, error) {
-	f := zookeeperFlags{log: defaultLogOptions()}
+func parseZookeeperStart(args []string) (serverFlags, error) {
+	f := serverFlags{log: defaultLogOptions()}
 	for len(args) > 0 {
 		name, value, hasValue := strings.Cut(args[0], "=")
 		args = args[1:]

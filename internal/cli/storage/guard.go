@@ -49,7 +49,7 @@ func useOf(dir string) (u use, err error) {
 				u.what = "a metadata log"
 				return u, nil
 			}
-		case e.IsDir() && (isPartition || strings.HasSuffix(e.Name(), "-stray") || strings.HasSuffix(e.Name(), "-future")):
+		case e.IsDir() && (isPartition || strings.HasSuffix(e.Name(), logfile.StrayDirSuffix) || strings.HasSuffix(e.Name(), logfile.FutureDirSuffix)):
 			u.what = "the partition " + e.Name()
 			return u, nil
 		}

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -280,7 +279,7 @@ func inspect(v *config.Values) storageState {
 			s.Metadata = m.Map()
 		case m.ClusterID != first.ClusterID:
 			s.Problems = append(s.Problems, "Mismatched cluster IDs between storage directories.")
-		case cmp.Compare(m.NodeID, first.NodeID) != 0:
+		case m.NodeID != first.NodeID:
 			s.Problems = append(s.Problems, "Mismatched node IDs between storage directories.")
 		}
 	}

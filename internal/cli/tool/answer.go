@@ -32,8 +32,7 @@ func KafkaMessage(err error, message *string) string {
 	if message != nil && *message != "" {
 		return *message
 	}
-	var ke *kerr.Error
-	if errors.As(err, &ke) {
+	if ke, ok := errors.AsType[*kerr.Error](err); ok {
 		// The client library words refusals as "Not authorized to access topics: [Topic authorization failed.]".
 		if _, inner, ok := strings.Cut(ke.Description, ": ["); ok {
 			return strings.TrimSuffix(inner, "]")

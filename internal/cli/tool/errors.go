@@ -61,7 +61,6 @@ type completeError interface {
 func Explain(err error) string {
 	var op *net.OpError
 	var dns *net.DNSError
-	var broker *kerr.Error
 	var complete completeError
 	var closed *kgo.ErrFirstReadEOF
 	var several *kadm.ShardErrors
@@ -103,7 +102,7 @@ func Explain(err error) string {
 		return fmt.Sprintf("Nothing listens on %s. Start the broker, or correct --bootstrap-server (or the broker's advertised.listeners if it names this address).", op.Addr)
 	case errors.As(err, &op) && op.Op == "read" && op.Timeout():
 		return fmt.Sprintf(Advice("%s did not answer in time. If it waits for the controllers, kafka-metadata-quorum.sh --bootstrap-controller ... describe --status shows whether they have a leader."), op.Addr)
-	case errors.As(err, &broker):
+	case IsBrokerAnswer(err):
 		return err.Error()
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, os.ErrPermission):
 		return "Error: " + err.Error()

@@ -310,11 +310,8 @@ func (f *Flags) checkRequired() error {
 			missing = append(missing, g.Name())
 		}
 	}
-	switch len(missing) {
-	case 0:
+	if len(missing) == 0 {
 		return nil
-	case 1:
-		return Usagef("Missing required option(s) [%s]", missing[0])
 	}
 	return Usagef("Missing required option(s) [%s]", strings.Join(missing, ", "))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -124,7 +125,7 @@ func (f *clusterFacts) askMetadata(ctx context.Context, cl *kgo.Client) error {
 // partition.
 func (f clusterFacts) balanced() error {
 	if len(f.brokers) != brokerCount {
-		return fmt.Errorf("brokers %s serve, not all %d", joinIDs(f.brokers), brokerCount)
+		return fmt.Errorf("brokers %s serve, not all %d", tool.Join(f.brokers, ","), brokerCount)
 	}
 	if err := f.inSync(); err != nil {
 		return err
@@ -149,7 +150,7 @@ func (f clusterFacts) inSync() error {
 		case p.leader < 0:
 			return fmt.Errorf("partition %d of %s has no leader", p.id, f.topic)
 		case len(p.isr) != brokerCount:
-			return fmt.Errorf("partition %d of %s has ISR %s, not all %d replicas", p.id, f.topic, joinIDs(p.isr), brokerCount)
+			return fmt.Errorf("partition %d of %s has ISR %s, not all %d replicas", p.id, f.topic, tool.Join(p.isr, ","), brokerCount)
 		}
 	}
 	return nil
@@ -206,7 +207,7 @@ func (f clusterFacts) draw() string {
 		if p.end >= 0 {
 			end = fmt.Sprint(p.end)
 		}
-		row = append(row, joinIDs(p.isr), end)
+		row = append(row, tool.Join(p.isr, ","), end)
 		if f.group != "" {
 			row = append(row, f.consumerOf(p.id))
 		}
@@ -250,14 +251,6 @@ func shortMember(id string) string {
 		return "consumer " + cut[:8]
 	}
 	return id
-}
-
-func joinIDs(ids []int32) string {
-	var text []string
-	for _, id := range ids {
-		text = append(text, fmt.Sprint(id))
-	}
-	return strings.Join(text, ",")
 }
 
 // boxed renders rows as a table with borders. The first row is the header.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"gregor/internal/cli/tool"
 )
 
 // The steps in this file go beyond the tutorial. They stop and restart each component in turn, as a
@@ -80,11 +82,11 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	gone := int32(id)
 	err = t.awaitFacts(ctx, topicName, "", func(f clusterFacts) error {
 		if slices.Contains(f.brokers, gone) || f.controller == gone || f.controller < 0 {
-			return missing(t.servers(), "broker %d has ended, and brokers %s serve with controller %d", id, joinIDs(f.brokers), f.controller)
+			return missing(t.servers(), "broker %d has ended, and brokers %s serve with controller %d", id, tool.Join(f.brokers, ","), f.controller)
 		}
 		for _, p := range f.partitions {
 			if p.leader < 0 || p.leader == gone || slices.Contains(p.isr, gone) {
-				return missing(t.servers(), "broker %d has ended, and partition %d has leader %d and ISR %s", id, p.id, p.leader, joinIDs(p.isr))
+				return missing(t.servers(), "broker %d has ended, and partition %d has leader %d and ISR %s", id, p.id, p.leader, tool.Join(p.isr, ","))
 			}
 		}
 		return nil

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/internal/cli/tool"
 )
 
 // tutorialStep is one step of the tutorial. Its title states the expected outcome.
@@ -151,7 +153,7 @@ func (t *tutorial) awaitBrokers(ctx context.Context) error {
 			return missing(t.servers(), "no broker answers: %v", err)
 		}
 		if len(m.brokers) != brokerCount {
-			return missing(t.servers(), "brokers %s serve, not all %d", joinIDs(m.brokers), brokerCount)
+			return missing(t.servers(), "brokers %s serve, not all %d", tool.Join(m.brokers, ","), brokerCount)
 		}
 		for _, b := range t.brokers {
 			if !b.says(" started ") {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/process"
@@ -193,6 +194,5 @@ func relocate(c *clusterdir.Cluster) error {
 }
 
 func exists(dir, name string) bool {
-	_, err := os.Stat(filepath.Join(dir, name))
-	return err == nil
+	return vfs.Exists(vfs.OS{}, filepath.Join(dir, name))
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -33,17 +32,13 @@ func (s clusterStatus) String() string {
 	} else {
 		fmt.Fprintf(&b, "controller %d", s.controller)
 	}
-	var ids []string
-	for _, id := range s.brokers {
-		ids = append(ids, strconv.Itoa(int(id)))
-	}
 	switch {
-	case len(ids) == 0:
+	case len(s.brokers) == 0:
 		b.WriteString(" | no broker serves")
-	case len(ids) > 9:
-		fmt.Fprintf(&b, " | %d of %d brokers", len(ids), s.of)
+	case len(s.brokers) > 9:
+		fmt.Fprintf(&b, " | %d of %d brokers", len(s.brokers), s.of)
 	default:
-		fmt.Fprintf(&b, " | brokers %s of %d", strings.Join(ids, " "), s.of)
+		fmt.Fprintf(&b, " | brokers %s of %d", tool.Join(s.brokers, " "), s.of)
 	}
 	fmt.Fprintf(&b, " | topics %d | under-replicated %d", s.topics, s.under)
 	if s.leaderless > 0 {

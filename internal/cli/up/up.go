@@ -159,8 +159,7 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 // fail prints an error and returns the exit code. It rewrites advice about broker settings to name
 // the options of gregor up.
 func (s *start) fail(err error) int {
-	var usage *tool.UsageError
-	if errors.As(err, &usage) {
+	if _, ok := errors.AsType[*tool.UsageError](err); ok {
 		return tool.Report(err, s.Flags, s.io)
 	}
 	text := strings.ReplaceAll(err.Error(), "use another directory in log.dirs", "use another directory ("+s.commandWith("data", "DIR")+")")

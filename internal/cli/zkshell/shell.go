@@ -236,8 +236,7 @@ func (s *shell) warn(format string, args ...any) {
 // command.
 func (s *shell) fail(err error) int {
 	s.code = exitFailed
-	var known *commandError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*commandError](err); ok {
 		s.code = known.code
 	}
 	s.warn("%v", err)

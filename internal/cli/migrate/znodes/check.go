@@ -15,6 +15,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/node/standby"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered/setup"
 )
 
@@ -69,7 +70,7 @@ func (r *run) checkTopicIDs(c *conversion) {
 	for _, dir := range r.settings.LogDirs() {
 		for t := range c.image.Topics() {
 			for i := range t.Partitions {
-				file := filepath.Join(dir, fmt.Sprintf("%s-%d", t.Name, i), "partition.metadata")
+				file := filepath.Join(dir, fmt.Sprintf("%s-%d", t.Name, i), logfile.PartitionMetadataFile)
 				if text, _ := os.ReadFile(file); len(text) > 0 && !slices.Contains(strings.Fields(string(text)), t.ID.String()) {
 					c.problem(file, "ZooKeeper has another topic id, %s; if the records belong to this topic, write that id into the file", t.ID)
 				}
