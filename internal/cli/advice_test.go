@@ -14,11 +14,11 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// ofClone matches the files that a clone has, and a program that was installed alone has not.
+// ofClone matches files that exist in a source checkout, but not next to a standalone binary.
 var ofClone = regexp.MustCompile("(kafka|zookeeper)-[a-z-]+\\.sh($|[^:])|(^|[ \"`(=])(bin|config|docs)/|\\w\\.md\\b")
 
-// TestHelpAlone: the test binary stands for a program that was installed alone.
-func TestHelpAlone(t *testing.T) {
+// The test binary has no scripts or sample files next to it, like a standalone installation.
+func TestHelpNamesOnlyInstalledFiles(t *testing.T) {
 	t.Setenv("PATH", "")
 	example := regexp.MustCompile(`(?m)^ +(kafka|zookeeper)-.*`)
 	for _, c := range append(ServerCommands(nil), Commands()...) {
@@ -38,8 +38,9 @@ func TestHelpAlone(t *testing.T) {
 	}
 }
 
-// TestTextsAlone: no text of the program names a file of the clone, unless the text is fitted to the installation before it is printed.
-func TestTextsAlone(t *testing.T) {
+// A string that names a file of the source checkout must pass through tool.Advice before it is
+// printed.
+func TestMessagesNameOnlyInstalledFiles(t *testing.T) {
 	files, texts := token.NewFileSet(), 0
 	never := regexp.MustCompile(`\b(bin/(kafka|zookeeper|gregor)|docs/)`) // tool.Advice does not fit these
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
@@ -77,7 +78,8 @@ func namesFileOfClone(text string) bool {
 	return mayMatch && ofClone.MatchString(text)
 }
 
-// fits tells whether the texts in a node are fitted, or are help, which TestHelpAlone reads.
+// fits reports whether the strings in n pass through tool.Advice, or are help texts, which another
+// test checks.
 func fits(n ast.Node) bool {
 	var named ast.Expr
 	switch n := n.(type) {

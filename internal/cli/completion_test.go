@@ -9,9 +9,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// TestCompleteServers: the options of the commands that run a server are offered once a dash is typed; before that a file
+// TestServerOptionsAreCompletedAfterADash: the options of the commands that run a server are offered once a dash is typed; before that a file
 // may be meant.
-func TestCompleteServers(t *testing.T) {
+func TestServerOptionsAreCompletedAfterADash(t *testing.T) {
 	for _, c := range []struct {
 		command, word string
 		want          []string

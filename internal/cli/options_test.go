@@ -41,20 +41,20 @@ func TestEveryCommandHelps(t *testing.T) {
 }
 
 // Tutorials from before Kafka 3.0 name ZooKeeper to the tools.
-func TestZooKeeperOption(t *testing.T) {
+func TestZooKeeperOptionSuggestsBootstrapServer(t *testing.T) {
 	code, _, stderr := tooltest.Run(t, topics.Command(), "", "--zookeeper", "localhost:2181", "--list")
 	if code != 1 || !strings.HasPrefix(stderr, "zookeeper is not a recognized option (the tools ask the brokers: use --bootstrap-server") {
 		t.Error(code, stderr)
 	}
 }
 
-func TestVersion(t *testing.T) {
+func TestVersionOptionPrintsKafkasRelease(t *testing.T) {
 	if code, stdout, _ := tooltest.Run(t, topics.Command(), "", "--version"); code != 0 || stdout != "4.4.0\n" {
 		t.Error(code, stdout)
 	}
 }
 
-func TestLookup(t *testing.T) {
+func TestCommandsAreFoundByNameOrScript(t *testing.T) {
 	for _, word := range []string{"topics", "kafka-topics", "kafka-topics.sh", "/opt/bin/kafka-topics.sh"} {
 		if c, ok := tool.Lookup(Commands(), word); !ok || c.Name != "topics" {
 			t.Errorf("%s: %v %v", word, c.Name, ok)
@@ -67,8 +67,8 @@ func TestLookup(t *testing.T) {
 	}
 }
 
-// TestOptionRules checks the combinations of options that a tool refuses before it talks to a broker.
-func TestOptionRules(t *testing.T) {
+// TestInvalidOptionsAreRefusedBeforeConnecting checks the combinations of options that a tool refuses before it talks to a broker.
+func TestInvalidOptionsAreRefusedBeforeConnecting(t *testing.T) {
 	const b = "--bootstrap-server localhost:1 "
 	for _, test := range []struct {
 		command tool.Command
@@ -121,7 +121,7 @@ func TestOptionRules(t *testing.T) {
 	}
 }
 
-func TestUnknownCommand(t *testing.T) {
+func TestUnknownCommandIsRefused(t *testing.T) {
 	for word, want := range map[string]string{
 		"foo":    "unknown command \"foo\" for \"gregor\"\nRun 'gregor --help' for the commands.\n",
 		"topcis": "unknown command \"topcis\" for \"gregor\"\n\nDid you mean this?\n\ttopics\nRun 'gregor --help' for the commands.\n",

@@ -9,7 +9,7 @@ import (
 )
 
 // The output is that of Apache Kafka 4.4.0's tool, with the ACLs in order.
-func TestACLs(t *testing.T) {
+func TestACLOutputMatchesKafka(t *testing.T) {
 	broker, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir(), Properties: map[string]string{
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS",
 	}})

@@ -94,7 +94,7 @@ func previewBalance(ctx context.Context, s *session, goal plan.Goal) error {
 		return err
 	}
 	s.showPlan(cluster, p, goal)
-	s.sayWarnings(cluster, p)
+	s.printWarnings(cluster, p)
 	pending := report.PendingIn(cluster, goal)
 	switch {
 	case pending.Moving > 0:

@@ -61,7 +61,7 @@ func buildDecommission(f *tool.Flags) tool.Action {
 			outcome, err := leave.Execute(ctx, s.cluster, task, s.watched(nil))
 			return s.endRun(ctx, outcome.Result, outcome.Summary, err)
 		}
-		s.sayWarnings(preview.Cluster, preview.Plan)
+		s.printWarnings(preview.Cluster, preview.Plan)
 		if len(preview.Steps) == 0 {
 			s.say("No step is left to do.")
 		} else {
@@ -92,7 +92,7 @@ func taskOf(ids, logDir *tool.Flag) (leave.Task, error) {
 
 func (s *session) showSteps(preview *leave.Preview) {
 	s.showPlan(preview.Cluster, preview.Plan, plan.Goal{})
-	s.sayNotes(preview.Notes)
+	s.printNotes(preview.Notes)
 	if len(preview.Steps) > 0 {
 		s.say("\nSteps:")
 	}

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/cli/screen"
 )
 
-func TestBrokerTable(t *testing.T) {
+func TestBrokerTableShowsTheLoadBeforeAndAfter(t *testing.T) {
 	cluster := &plan.Cluster{Brokers: []plan.Broker{
 		{ID: 1, Rack: "a", Dirs: []plan.Dir{{Path: "/one", Total: 10 << 20}}},
 		{ID: 2, Rack: "b\n\x1b", Dirs: []plan.Dir{{Path: "/one", Total: plan.Unknown, Cordoned: true}, {Path: "/two", Offline: true}}},

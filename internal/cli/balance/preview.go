@@ -32,19 +32,19 @@ func (s *session) showPlan(cluster *plan.Cluster, p *plan.Plan, goal plan.Goal) 
 		sentences = append(sentences, report.NothingToMove(p, goal))
 	}
 	s.say(strings.Join(append(sentences, pending.Sentences()...), "\n"))
-	s.sayNotes(p.Notes)
+	s.printNotes(p.Notes)
 }
 
-// sayWarnings prints the warnings about a plan in a preview. With --execute, package run reports
+// printWarnings prints the warnings about a plan in a preview. With --execute, package run reports
 // them instead.
-func (s *session) sayWarnings(cluster *plan.Cluster, p *plan.Plan) {
+func (s *session) printWarnings(cluster *plan.Cluster, p *plan.Plan) {
 	for _, warning := range run.Warnings(cluster, p) {
 		s.say("Warning: " + warning)
 	}
 }
 
-// sayNotes prints the notes that have not been printed before.
-func (s *session) sayNotes(notes []string) {
+// printNotes prints the notes that have not been printed before.
+func (s *session) printNotes(notes []string) {
 	for _, note := range notes {
 		if !s.noted[note] {
 			s.noted[note] = true

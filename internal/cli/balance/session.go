@@ -106,7 +106,7 @@ func (s *session) endRun(ctx context.Context, result run.Result, conclusions []s
 		return interruptedOr(ctx, err, "Interrupted. Moves that have begun go on, throttled. Run the same command again to finish, "+
 			"or with --cancel in place of --execute to stop them. Both remove the throttles.")
 	}
-	s.sayNotes(result.Notes)
+	s.printNotes(result.Notes)
 	switch {
 	case done != "":
 		s.say("Done in " + report.Time(time.Since(s.began)) + ". " + done)
@@ -127,7 +127,7 @@ func (s *session) endCancel(ctx context.Context, result run.Result, err error) e
 	if err != nil {
 		return interruptedOr(ctx, err, "Interrupted. Run the same command again to stop the other moves, and to remove the throttles.")
 	}
-	s.sayNotes(result.Notes)
+	s.printNotes(result.Notes)
 	if result.Cancelled == 0 {
 		s.say("No move of gregor was running.")
 	} else {

@@ -12,17 +12,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// changes lets a tool wait until its metadata changes have reached all brokers. The next command of
+// changeTracker lets a tool wait until its metadata changes have reached all brokers. The next command of
 // a script starts within milliseconds, and may query any broker. Kafka's tools need no such wait,
 // because the JVM starts slowly.
-type changes struct {
+type changeTracker struct {
 	// through is the id of the broker that answered the last modifying request, or nil if the tool
 	// has changed nothing.
 	through atomic.Pointer[int32]
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead.
-func (c *changes) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+func (c *changeTracker) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	switch kmsg.Key(key) {
 	case kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.ElectLeaders, kmsg.AlterPartitionAssignments,
 		kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs, kmsg.AlterClientQuotas, kmsg.UpdateFeatures, kmsg.UnregisterBroker,
@@ -36,7 +36,7 @@ func (c *changes) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _
 
 // await waits until every broker has applied the tool's changes, within the limits of
 // [request.AwaitMetadata].
-func (c *changes) await(ctx context.Context, client *kgo.Client) {
+func (c *changeTracker) await(ctx context.Context, client *kgo.Client) {
 	through := c.through.Load()
 	if through == nil {
 		return

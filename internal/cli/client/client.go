@@ -53,7 +53,7 @@ func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kg
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	changed, warned := new(changes), &warnings{to: io.Err}
+	changed, warned := new(changeTracker), &warnings{to: io.Err}
 	io.Err = warned
 	client, err := New(io, c.Bootstrap.Value(), props, kgo.WithHooks(changed))
 	if err != nil {
@@ -84,7 +84,7 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	if err != nil {
 		return nil, nil, err
 	}
-	changed := new(changes)
+	changed := new(changeTracker)
 	warned := &warnings{to: io.Err}
 	io.Err = warned
 	opts := []kgo.Opt{kgo.WithHooks(changed), kgo.BrokerMaxReadBytes(maxResponseBytes)}
@@ -188,7 +188,7 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	if err != nil {
 		return nil, err
 	}
-	patience, err := Duration(props, "default.api.timeout.ms", defaultUnreachable)
+	timeout, err := Duration(props, "default.api.timeout.ms", defaultUnreachable)
 	if err != nil {
 		return nil, err
 	}
@@ -196,8 +196,8 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	if err != nil {
 		return nil, err
 	}
-	dial := &dialer{warnings: io.Err, option: option, seeds: seeds, tls: tls, patience: patience, setup: setup}
-	connect := observed(dial.DialContext, newWaits(io.Err).observe)
+	dial := &dialer{warnings: io.Err, option: option, seeds: seeds, tls: tls, timeout: timeout, setup: setup}
+	connect := observed(dial.DialContext, newWaitReporter(io.Err).observe)
 	if io.DryRun {
 		connect = readOnly(connect)
 	}

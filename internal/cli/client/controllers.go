@@ -146,13 +146,13 @@ const controllerPause = 100 * time.Millisecond
 // limit that applies to reaching a broker.
 func (a *activeController) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	began := time.Now()
-	patience, err := Duration(a.props, "default.api.timeout.ms", defaultUnreachable)
+	timeout, err := Duration(a.props, "default.api.timeout.ms", defaultUnreachable)
 	if err != nil {
 		return nil, err
 	}
 	for warned := false; ; {
 		resp, err := a.once(ctx, req)
-		if err == nil && !movedController(resp) {
+		if err == nil && !isNotController(resp) {
 			return resp, nil
 		}
 		var unreachable *UnreachableError
@@ -163,7 +163,7 @@ func (a *activeController) Request(ctx context.Context, req kmsg.Request) (kmsg.
 		if err == nil {
 			err = errNoActiveController
 		}
-		if patience > 0 && time.Since(began) > patience {
+		if timeout > 0 && time.Since(began) > timeout {
 			return nil, err
 		}
 		if !warned {
@@ -213,8 +213,8 @@ func permanent(err error) bool {
 	return errors.As(err, &handshake) || errors.As(err, new(credentialError)) || tool.TooOld(err) || errors.Is(err, kerr.MismatchedEndpointType) || errors.As(err, &code) && !code.Retriable
 }
 
-// movedController reports whether resp indicates that the node is no longer the active controller.
-func movedController(resp kmsg.Response) bool {
+// isNotController reports whether resp indicates that the node is no longer the active controller.
+func isNotController(resp kmsg.Response) bool {
 	var code int16
 	switch r := resp.(type) {
 	case *kmsg.DescribeQuorumResponse:

@@ -62,14 +62,14 @@ type dialer struct {
 	seeds  []string
 	tls    *tls.Client // nil for plaintext
 	// timeout limits all attempts to make the first connection. Zero means no limit.
-	patience time.Duration
+	timeout time.Duration
 	// setup limits one connection attempt and, separately, its TLS handshake. Zero means
 	// dialTimeout.
 	setup time.Duration
 
-	mu     sync.Mutex
-	ever   bool
-	warned time.Time
+	mu           sync.Mutex
+	hasConnected bool
+	warned       time.Time
 }
 
 const (
@@ -118,8 +118,8 @@ func (d *dialer) DialContext(ctx context.Context, network, address string) (net.
 		if unknown == len(addresses) {
 			return nil, &UnreachableError{Option: d.option, Seeds: d.seeds, Last: last}
 		}
-		if d.patience > 0 && time.Since(began)+dialPause > d.patience {
-			return nil, &UnreachableError{Option: d.option, Seeds: d.seeds, After: d.patience, Last: last}
+		if d.timeout > 0 && time.Since(began)+dialPause > d.timeout {
+			return nil, &UnreachableError{Option: d.option, Seeds: d.seeds, After: d.timeout, Last: last}
 		}
 		if !clock.Sleep(ctx, dialPause) {
 			return nil, ctx.Err()
@@ -166,13 +166,13 @@ func (d *dialer) once(ctx context.Context, network, address string) (net.Conn, e
 func (d *dialer) connected() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.ever
+	return d.hasConnected
 }
 
 func (d *dialer) succeeded() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.ever = true
+	d.hasConnected = true
 	d.warned = time.Time{}
 }
 

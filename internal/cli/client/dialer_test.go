@@ -15,7 +15,7 @@ import (
 func TestDialerGivesUpAndSaysWhatToChange(t *testing.T) {
 	address := tooltest.ClosedPort(t)
 	var warnings bytes.Buffer
-	d := &dialer{warnings: &warnings, seeds: []string{address}, patience: 2 * time.Second}
+	d := &dialer{warnings: &warnings, seeds: []string{address}, timeout: 2 * time.Second}
 	_, err := d.DialContext(context.Background(), "tcp", address)
 	var unreachable *UnreachableError
 	if !errors.As(err, &unreachable) {
@@ -38,7 +38,7 @@ func TestDialerTriesEveryBootstrapAddress(t *testing.T) {
 	}
 	defer l.Close()
 	dead, alive := tooltest.ClosedPort(t), l.Addr().String()
-	d := &dialer{warnings: &bytes.Buffer{}, seeds: []string{dead, alive}, patience: time.Minute}
+	d := &dialer{warnings: &bytes.Buffer{}, seeds: []string{dead, alive}, timeout: time.Minute}
 	conn, err := d.DialContext(context.Background(), "tcp", dead)
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +47,8 @@ func TestDialerTriesEveryBootstrapAddress(t *testing.T) {
 	if conn.RemoteAddr().String() != alive {
 		t.Errorf("connected to %s", conn.RemoteAddr())
 	}
-	// Now that the cluster is known, a broker that is gone is the client's matter at once.
+	// After the first connection, the dialer fails immediately and leaves retries to the client
+	// library.
 	if _, err := d.DialContext(context.Background(), "tcp", dead); err == nil {
 		t.Error("connected to a closed port")
 	} else if errors.As(err, new(*UnreachableError)) {
@@ -55,15 +56,15 @@ func TestDialerTriesEveryBootstrapAddress(t *testing.T) {
 	}
 }
 
-// A name that nobody knows is a mistake that no wait mends. (.invalid is kept from ever being one, RFC 6761; without any name
-// service it is not known to be unknown.)
+// Waiting cannot fix an unknown host name. The domain .invalid never resolves (RFC 6761), but only
+// a working resolver reports it as nonexistent.
 func TestDialerGivesUpAtOnceWithoutAHost(t *testing.T) {
 	const host = "gregor.invalid"
 	if _, err := net.DefaultResolver.LookupHost(context.Background(), host); unknownHost(err) == nil {
 		t.Skipf("the name service does not say that %s does not exist: %v", host, err)
 	}
 	var warnings bytes.Buffer
-	d := &dialer{warnings: &warnings, seeds: []string{host + ":9092"}} // without end
+	d := &dialer{warnings: &warnings, seeds: []string{host + ":9092"}} // no timeout
 	_, err := d.DialContext(context.Background(), "tcp", host+":9092")
 	var unreachable *UnreachableError
 	if !errors.As(err, &unreachable) || err.Error() != `No address is known for host "gregor.invalid". Correct --bootstrap-server.` || warnings.Len() > 0 {
@@ -74,13 +75,13 @@ func TestDialerGivesUpAtOnceWithoutAHost(t *testing.T) {
 func TestDialerStopsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	address := tooltest.ClosedPort(t)
-	d := &dialer{warnings: cancelOnWrite{cancel}, seeds: []string{address}} // without end
+	d := &dialer{warnings: cancelOnWrite{cancel}, seeds: []string{address}} // no timeout
 	if _, err := d.DialContext(ctx, "tcp", address); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 }
 
-// cancelOnWrite calls off the work at its first warning.
+// cancelOnWrite cancels a context when the first warning is written.
 type cancelOnWrite struct{ cancel context.CancelFunc }
 
 func (c cancelOnWrite) Write(p []byte) (int, error) { c.cancel(); return len(p), nil }

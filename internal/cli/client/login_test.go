@@ -10,8 +10,8 @@ import (
 	"gregor/internal/config"
 )
 
-// TestCredentials: they come from sasl.jaas.config, or from the section KafkaClient of a file that a property or KAFKA_OPTS names.
-func TestCredentials(t *testing.T) {
+// TestCredentialsComeFromAPropertyOrAJAASFile: they come from sasl.jaas.config, or from the section KafkaClient of a file that a property or KAFKA_OPTS names.
+func TestCredentialsComeFromAPropertyOrAJAASFile(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)

@@ -7,27 +7,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// roundRobinPartitioner spreads records evenly over the partitions. Unless keysToo is set, records
+// roundRobinPartitioner spreads records evenly over the partitions. Unless ignoreKeys is set, records
 // with a key are partitioned by the murmur2 hash of the key, as in Kafka's clients.
-type turnPartitioner struct{ keysToo bool }
+type roundRobinPartitioner struct{ ignoreKeys bool }
 
-func (p turnPartitioner) ForTopic(string) kgo.TopicPartitioner {
-	return &turnTopic{keysToo: p.keysToo, byKey: kgo.StickyKeyPartitioner(nil).ForTopic("")}
+func (p roundRobinPartitioner) ForTopic(string) kgo.TopicPartitioner {
+	return &roundRobinTopic{ignoreKeys: p.ignoreKeys, byKey: kgo.StickyKeyPartitioner(nil).ForTopic("")}
 }
 
-type turnTopic struct {
-	keysToo bool
-	next    int
-	byKey   kgo.TopicPartitioner
+type roundRobinTopic struct {
+	ignoreKeys bool
+	next       int
+	byKey      kgo.TopicPartitioner
 }
 
-func (t *turnTopic) keyed(r *kgo.Record) bool { return !t.keysToo && r.Key != nil }
+func (t *roundRobinTopic) keyed(r *kgo.Record) bool { return !t.ignoreKeys && r.Key != nil }
 
 // RequiresConsistency returns false for round-robin records, so that they skip partitions without a
 // leader.
-func (t *turnTopic) RequiresConsistency(r *kgo.Record) bool { return t.keyed(r) }
+func (t *roundRobinTopic) RequiresConsistency(r *kgo.Record) bool { return t.keyed(r) }
 
-func (t *turnTopic) Partition(r *kgo.Record, n int) int {
+func (t *roundRobinTopic) Partition(r *kgo.Record, n int) int {
 	if t.keyed(r) {
 		return t.byKey.Partition(r, n)
 	}
@@ -41,11 +41,11 @@ func PartitionerFor(props map[string]string) (kgo.Partitioner, error) {
 	class, set := props["partitioner.class"]
 	ignoreKeys := strings.EqualFold(strings.TrimSpace(props["partitioner.ignore.keys"]), "true")
 	if !set {
-		return turnPartitioner{keysToo: ignoreKeys}, nil
+		return roundRobinPartitioner{ignoreKeys: ignoreKeys}, nil
 	}
 	switch strings.TrimPrefix(strings.TrimSpace(class), "org.apache.kafka.clients.producer.") {
 	case "RoundRobinPartitioner":
-		return turnPartitioner{keysToo: true}, nil
+		return roundRobinPartitioner{ignoreKeys: true}, nil
 	case "", "internals.DefaultPartitioner", "internals.BuiltInPartitioner":
 		return kgo.UniformBytesPartitioner(16<<10, true, !ignoreKeys, nil), nil
 	case "UniformStickyPartitioner":

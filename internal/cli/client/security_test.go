@@ -49,7 +49,7 @@ func TestSecurityIsUnderstoodOrRefused(t *testing.T) {
 	}
 }
 
-func TestParseBootstrap(t *testing.T) {
+func TestBootstrapAddressesNeedAHostAndAPort(t *testing.T) {
 	for list, want := range map[string]string{
 		"localhost:9092":             "localhost:9092",
 		"a:1, b:2,":                  "a:1 b:2",

@@ -29,10 +29,10 @@ const (
 const noCauseGiven = "The broker gives no cause. Check that as many brokers run as offsets.topic.replication.factor or " +
 	"transaction.state.log.replication.factor asks for."
 
-// waits warns the user when a tool keeps waiting for a coordinator or a leader. The client library
+// waitReporter warns the user when a tool keeps waiting for a coordinator or a leader. The client library
 // retries silently and exposes at most an error code, so waits extracts the cause from the raw
 // responses.
-type waits struct {
+type waitReporter struct {
 	warnings io.Writer
 
 	mu    sync.Mutex
@@ -46,11 +46,11 @@ type awaited struct {
 	name string
 }
 
-func newWaits(warnings io.Writer) *waits {
-	return &waits{warnings: warnings, since: map[awaited]time.Time{}}
+func newWaitReporter(warnings io.Writer) *waitReporter {
+	return &waitReporter{warnings: warnings, since: map[awaited]time.Time{}}
 }
 
-func (w *waits) observe(resp kmsg.Response) {
+func (w *waitReporter) observe(resp kmsg.Response) {
 	switch resp := resp.(type) {
 	case *kmsg.FindCoordinatorResponse:
 		// Before version 4, the result is in the top-level fields.
@@ -67,7 +67,7 @@ func (w *waits) observe(resp kmsg.Response) {
 	}
 }
 
-func (w *waits) observeCoordinator(key string, code int16, message *string) {
+func (w *waitReporter) observeCoordinator(key string, code int16, message *string) {
 	const fact = "Waiting for a coordinator. "
 	what := awaited{kmsg.FindCoordinator, key}
 	switch {
@@ -96,7 +96,7 @@ func whyNoLeader(t kmsg.MetadataResponseTopic, running []kmsg.MetadataResponseBr
 
 // note records why the tool is waiting, and prints the cause once after the wait has lasted for
 // quiet. An empty cause means that the wait is over.
-func (w *waits) note(what awaited, cause string, quiet time.Duration) {
+func (w *waitReporter) note(what awaited, cause string, quiet time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	since, isWaiting := w.since[what]

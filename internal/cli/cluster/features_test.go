@@ -9,7 +9,7 @@ import (
 )
 
 // The answers that need no cluster, against those of Apache Kafka 4.4.0's tool.
-func TestFeaturesOffline(t *testing.T) {
+func TestOfflineFeatureCommandsMatchKafka(t *testing.T) {
 	for line, want := range map[string]string{
 		"version-mapping": "metadata.version=33 (4.4-IV2)\nkraft.version=1\ntransaction.version=2\ngroup.version=1\n" +
 			"eligible.leader.replicas.version=1\nshare.version=2\nstreams.version=1\n",
@@ -50,7 +50,7 @@ func TestFeaturesOffline(t *testing.T) {
 	}
 }
 
-func TestFeatureLevelText(t *testing.T) {
+func TestMetadataVersionIsPrintedAsARelease(t *testing.T) {
 	for level, want := range map[int16]string{7: "3.3-IV3", 30: "4.3-IV0", 0: "UNKNOWN 0", 99: "UNKNOWN 99"} {
 		if got := levelText(metadataVersion, level); got != want {
 			t.Errorf("level %d is %q, want %q", level, got, want)

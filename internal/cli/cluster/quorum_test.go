@@ -29,7 +29,7 @@ func quorumReply() (kmsg.DescribeQuorumResponseTopicPartition, []kmsg.DescribeQu
 	return p, nodes
 }
 
-func TestQuorumState(t *testing.T) {
+func TestQuorumStateIsDerivedFromTheResponse(t *testing.T) {
 	s, err := newQuorumState(quorumReply())
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func TestQuorumState(t *testing.T) {
 	}
 }
 
-func TestAgo(t *testing.T) {
+func TestTimesArePrintedRelativeToNow(t *testing.T) {
 	for then, want := range map[int64]string{5_000: "0 ms ago", 4_880: "120 ms ago", -1: "-1"} {
 		if got, err := ago(5_000, then, "last fetch"); got != want || err != nil {
 			t.Errorf("%d: %q, %v, want %q", then, got, err, want)
@@ -81,7 +81,7 @@ func TestAgo(t *testing.T) {
 }
 
 // A broker that has no controller to ask keeps its client waiting: the message says where to look.
-func TestExplainNoAnswer(t *testing.T) {
+func TestReadTimeoutPointsToTheControllers(t *testing.T) {
 	at := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092}
 	err := fmt.Errorf("request: %w", &net.OpError{Op: "read", Net: "tcp", Addr: at, Err: os.ErrDeadlineExceeded})
 	if got := tool.Explain(err); !strings.HasPrefix(got, "127.0.0.1:9092 did not answer in time. ") || !strings.Contains(got, "--bootstrap-controller") {
@@ -89,7 +89,7 @@ func TestExplainNoAnswer(t *testing.T) {
 	}
 }
 
-func TestPrintTable(t *testing.T) {
+func TestTableColumnsArePadded(t *testing.T) {
 	var out bytes.Buffer
 	tool.PrintTable(&out, [][]string{{"Id", "Long head"}, {"1234", "x"}})
 	if want := "Id  \tLong head\t\n1234\tx        \t\n"; out.String() != want {
@@ -97,8 +97,8 @@ func TestPrintTable(t *testing.T) {
 	}
 }
 
-// What a new controller's file lacks is named as Kafka names it.
-func TestVoterToAdd(t *testing.T) {
+// Settings that are missing from a new controller's file are reported with Kafka's messages.
+func TestNewVoterIsReadFromItsProperties(t *testing.T) {
 	formatted := t.TempDir()
 	meta := "version=1\ncluster.id=x\nnode.id=4\ndirectory.id=uAMS2SRlQjCkWXKLpYgsXA\n"
 	if err := os.WriteFile(filepath.Join(formatted, "meta.properties"), []byte(meta), 0o644); err != nil {

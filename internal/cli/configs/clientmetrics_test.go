@@ -30,7 +30,7 @@ func answerMetrics(req kmsg.Request, resp kmsg.Response, note func(string, ...an
 	}
 }
 
-func TestClientMetrics(t *testing.T) {
+func TestMetricsToolManagesSubscriptions(t *testing.T) {
 	tooltest.RunCases(t, ClientMetricsCommand(), answerMetrics, []tooltest.Case{
 		{Args: "--list", Out: "a\nb\n"},
 		{Args: "--describe --name a", Out: "Client metrics configs for a are:\n  match=\n  metrics=*\n"},

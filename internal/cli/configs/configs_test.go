@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestConfigList(t *testing.T) {
+func TestBracketsGroupCommasInAConfigList(t *testing.T) {
 	got, err := parseConfigList("retention.ms=1000, cleanup.policy=[compact,delete],x=,SCRAM-SHA-256=[iterations=8192,password=s=t],")
 	if err != nil {
 		t.Fatal(err)
@@ -31,8 +31,8 @@ func TestConfigList(t *testing.T) {
 	}
 }
 
-// TestScramCredential: all that follows password= is the password, as in Kafka, but for iterations at the very end.
-func TestScramCredential(t *testing.T) {
+// TestScramPasswordMayContainCommas: all that follows password= is the password, as in Kafka, but for iterations at the very end.
+func TestScramPasswordMayContainCommas(t *testing.T) {
 	for text, want := range map[string]struct {
 		iterations int32
 		password   string
@@ -55,7 +55,7 @@ func TestScramCredential(t *testing.T) {
 	}
 }
 
-func TestDescribedConfigLine(t *testing.T) {
+func TestDescribedConfigsUseKafkasFormat(t *testing.T) {
 	d := describedEntity{Type: topicEntities, Name: "orders", Configs: []describedConfig{describeConfig(kmsg.DescribeConfigsResponseResourceConfig{
 		Name: "segment.bytes", Value: new("2000000"), Source: kmsg.ConfigSourceDynamicTopicConfig,
 		ConfigSynonyms: []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestPositions follows a member through a coordinator's restart: what was printed and not committed is not printed
+// TestPrintedRecordsAreNotRepeatedAfterALostAssignment follows a member through a coordinator's restart: what was printed and not committed is not printed
 // again, unless another member has committed further.
-func TestPositions(t *testing.T) {
+func TestPrintedRecordsAreNotRepeatedAfterALostAssignment(t *testing.T) {
 	adjust := func(p *positions, committed int64) int64 {
 		t.Helper()
 		offsets := map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().At(committed)}}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestGroupProtocol(t *testing.T) {
+func TestGroupProtocolSettingsAreAppliedOrRefused(t *testing.T) {
 	// The refusal ends the consumer. Only a heartbeat with the wanted assignor gets the one that the test expects.
 	refuse := func(req kmsg.Request, resp kmsg.Response, _ func(string, ...any)) {
 		switch r := resp.(type) {

@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A partition that is not there is waited for, as Kafka's consumer does, but not in silence.
-func TestConsumerOfAPartitionThatIsNotThere(t *testing.T) {
+// Like Kafka's consumer, the tool waits for a nonexistent partition, but it also prints a warning.
+func TestConsumerWarnsAboutAMissingPartition(t *testing.T) {
 	broker, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestShareFormatters(t *testing.T) {
+func TestShareRecordsArePrintedAsJSON(t *testing.T) {
 	deletedGroup := &kgo.Record{Key: []byte("\x00\x0b\x00\x01g")}
 	deletedState := &kgo.Record{Key: append([]byte("\x00\x00\x00\x01g"), make([]byte, 20)...)}
 	for class, want := range map[string]string{

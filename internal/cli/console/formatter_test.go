@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestDefaultFormatter(t *testing.T) {
+func TestDefaultFormatterPrintsTheSelectedColumns(t *testing.T) {
 	record := &kgo.Record{
 		Topic: "orders", Partition: 2, Offset: 7, Timestamp: time.UnixMilli(1795369071537),
 		Key: []byte("k"), Value: []byte("v"),
@@ -63,7 +63,7 @@ func TestUnknownFormatterIsNamed(t *testing.T) {
 	}
 }
 
-func TestDeserializers(t *testing.T) {
+func TestDeserializersPrintValuesAsJavaDoes(t *testing.T) {
 	for _, test := range []struct {
 		class string
 		in    []byte
@@ -95,8 +95,8 @@ func TestDeserializers(t *testing.T) {
 	}
 }
 
-// TestCoordinatorFormatters compares with lines that Apache Kafka 4.3.0 printed.
-func TestCoordinatorFormatters(t *testing.T) {
+// TestCoordinatorFormattersMatchKafka compares with lines that Apache Kafka 4.3.0 printed.
+func TestCoordinatorFormattersMatchKafka(t *testing.T) {
 	offsetKey := (&kmsg.OffsetCommitKey{Version: 1, Group: "g1", Topic: "t3", Partition: 1}).AppendTo(nil)
 	id, err := client.ParseTopicID("g2Dqfjd9SWiqRlBPbtb2QA")
 	if err != nil {
@@ -144,8 +144,8 @@ func FuzzCoordinatorFormatters(f *testing.F) {
 	})
 }
 
-// TestTransactionFormatter compares with what Apache Kafka 4.4.0 prints.
-func TestTransactionFormatter(t *testing.T) {
+// TestTransactionFormatterMatchesKafka compares with what Apache Kafka 4.4.0 prints.
+func TestTransactionFormatterMatchesKafka(t *testing.T) {
 	id, topic := "tx1", "t"
 	key := append([]byte{0, 0, 0, byte(len(id))}, id...)
 	value := kmsg.TxnMetadataValue{Version: 0, ProducerID: 7, ProducerEpoch: 1, TimeoutMillis: 40000, State: 2, LastUpdateTimestamp: 38, StartTimestamp: 37}

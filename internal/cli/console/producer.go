@@ -82,9 +82,9 @@ func (f *producerFlags) newReader(ctx context.Context, io tool.IO, kafka kafkaCl
 		if len(tool.Below(props, "value.schema")) > 0 {
 			fmt.Fprintf(io.Err, "WARN The lines are sent as they are, in spite of the schema. Add --reader-property %s.\n", words.Command(client.RegistryURLKey+"=URL"))
 		}
-		return newLineReader(&markWarner{Reader: io.In, log: io.Err}, f.topic.Value(), props, prompter(io))
+		return newLineReader(&bomWarner{Reader: io.In, log: io.Err}, f.topic.Value(), props, prompter(io))
 	}
-	lines, err := newLineReader(&markRemover{in: io.In}, f.topic.Value(), props, prompter(io))
+	lines, err := newLineReader(&bomRemover{in: io.In}, f.topic.Value(), props, prompter(io))
 	if err != nil {
 		return nil, err
 	}

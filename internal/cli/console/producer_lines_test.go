@@ -51,7 +51,7 @@ func show(r *kgo.Record) string {
 	return text
 }
 
-func TestLineReader(t *testing.T) {
+func TestLinesAreSplitIntoHeadersKeyAndValue(t *testing.T) {
 	both := map[string]string{"parse.key": "true", "parse.headers": "true", "null.marker": "NULL"}
 	for _, test := range []struct {
 		text  string
@@ -77,7 +77,7 @@ func TestLineReader(t *testing.T) {
 	}
 }
 
-func TestLineReaderRefuses(t *testing.T) {
+func TestLineReaderRefusesInvalidInput(t *testing.T) {
 	for _, test := range []struct {
 		text  string
 		props map[string]string

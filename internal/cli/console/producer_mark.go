@@ -10,15 +10,15 @@ import (
 	"gregor/internal/cli/input"
 )
 
-// markWarner is a reader that warns if the input starts with a byte-order mark. Some editors and
+// bomWarner is a reader that warns if the input starts with a byte-order mark. Some editors and
 // PowerShell write such a mark, and Kafka's console producer sends it as part of the first record.
-type markWarner struct {
+type bomWarner struct {
 	io.Reader
 	log   io.Writer
 	began bool
 }
 
-func (w *markWarner) Read(p []byte) (int, error) {
+func (w *bomWarner) Read(p []byte) (int, error) {
 	n, err := w.Reader.Read(p)
 	if n > 0 && !w.began {
 		w.began = true
@@ -32,14 +32,14 @@ func (w *markWarner) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// markRemover is for input that is known to be text. It drops a byte-order mark, and turns UTF-16 into UTF-8.
-type markRemover struct {
+// bomRemover is for input that is known to be text. It drops a byte-order mark, and turns UTF-16 into UTF-8.
+type bomRemover struct {
 	in, text io.Reader
 }
 
-func (r *markRemover) Read(p []byte) (n int, err error) {
+func (r *bomRemover) Read(p []byte) (n int, err error) {
 	if r.text == nil {
-		r.text, err = withoutMark(bufio.NewReader(r.in))
+		r.text, err = withoutBOM(bufio.NewReader(r.in))
 		if err != nil {
 			return 0, err
 		}
@@ -47,10 +47,10 @@ func (r *markRemover) Read(p []byte) (n int, err error) {
 	return r.text.Read(p)
 }
 
-// withoutMark returns the input as UTF-8 without a byte-order mark. It blocks only for the first
+// withoutBOM returns the input as UTF-8 without a byte-order mark. It blocks only for the first
 // character, so interactive input works. UTF-16 input, which is never interactive, is read
 // completely.
-func withoutMark(in *bufio.Reader) (io.Reader, error) {
+func withoutBOM(in *bufio.Reader) (io.Reader, error) {
 	first, err := in.Peek(1)
 	if err != nil {
 		return nil, err

@@ -75,7 +75,7 @@ func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)
 
 const allJobs = "--topic jobs --timeout-ms 20000 --max-messages 3 "
 
-func TestShareConsumer(t *testing.T) {
+func TestShareConsumerAcknowledgesAsItsOptionsSpecify(t *testing.T) {
 	const shorts = allJobs + "--value-deserializer org.apache.kafka.common.serialization.ShortDeserializer "
 	tooltest.RunCases(t, ShareConsumerCommand(), answerShare, []tooltest.Case{
 		{Args: "--topic jobs --timeout-ms 20000 --max-messages 1 --property print.delivery=true", Out: "Delivery:4\taa\n", Changes: "accept 0; release 1; release 2"},

@@ -34,7 +34,7 @@ func read(t *testing.T, env []string, files pairs) (s *Settings, root string) {
 	return s, root
 }
 
-func TestBitnamiProperties(t *testing.T) {
+func TestBitnamiVariablesBecomeProperties(t *testing.T) {
 	jks := pairs{certs + "kafka.keystore.jks": "", certs + "kafka.truststore.jks": ""}
 	for name, c := range map[string]struct {
 		env         []string
@@ -111,8 +111,8 @@ func with(files pairs, name, text string) pairs {
 	return files
 }
 
-// TestBitnamiUsers: each listener accepts its own users, with any letters in their passwords, and no others.
-func TestBitnamiUsers(t *testing.T) {
+// TestBitnamiListenersAcceptOnlyTheirOwnUsers: each listener accepts its own users, with any letters in their passwords, and no others.
+func TestBitnamiListenersAcceptOnlyTheirOwnUsers(t *testing.T) {
 	s, _ := read(t, compose("SASL_PLAINTEXT",
 		"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT,CLIENT:SASL_PLAINTEXT",
 		"KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN", "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-512",
@@ -133,7 +133,7 @@ func TestBitnamiUsers(t *testing.T) {
 	}
 }
 
-func TestBitnamiFormat(t *testing.T) {
+func TestBitnamiVariablesControlFormatting(t *testing.T) {
 	const dynamic = "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS="
 	for _, c := range []struct {
 		env         []string
@@ -154,7 +154,7 @@ func TestBitnamiFormat(t *testing.T) {
 	}
 }
 
-func TestRefusedVariables(t *testing.T) {
+func TestUnsupportedOrUnsafeVariablesAreRefused(t *testing.T) {
 	onZooKeeper := func(more ...string) []string {
 		return append(more, "KAFKA_CFG_ZOOKEEPER_CONNECT=z:1", "KAFKA_ZOOKEEPER_PROTOCOL=SSL")
 	}
@@ -209,7 +209,7 @@ func TestWarningsNameTheVariable(t *testing.T) {
 	}
 }
 
-func TestVariablesOfZooKeeperImages(t *testing.T) {
+func TestUnappliedZooKeeperVariablesAreRefused(t *testing.T) {
 	for _, c := range []struct {
 		variable string
 		has      ZooKeeperProtection

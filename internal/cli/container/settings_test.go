@@ -8,7 +8,7 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-func TestRead(t *testing.T) {
+func TestSettingsComeFromVariablesAndMountedFiles(t *testing.T) {
 	for name, c := range map[string]struct {
 		env         []string
 		files, want pairs

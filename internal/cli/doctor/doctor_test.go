@@ -69,13 +69,13 @@ func expect(t *testing.T, wantCode int, want, addr string, args ...string) {
 
 const withoutWeb = "health not checked, clocks not checked, file-limits not checked"
 
-func TestNoHTTPListener(t *testing.T) {
+func TestMissingHTTPListenerIsReported(t *testing.T) {
 	addr := startBroker(t, "", nil)
 	expect(t, 0, withoutWeb, addr)
 	expect(t, exitNotChecked, withoutWeb, addr, "--strict")
 }
 
-func TestNoPermission(t *testing.T) {
+func TestMissingPermissionIsReported(t *testing.T) {
 	denied := kerr.ClusterAuthorizationFailed.Code
 	addr := startBroker(t, "", func(resp kmsg.Response) {
 		switch r := resp.(type) {
@@ -94,7 +94,7 @@ func TestNoPermission(t *testing.T) {
 	expect(t, 0, strings.Join(checks, " not checked, ")+" not checked", addr)
 }
 
-func TestNotReady(t *testing.T) {
+func TestUnreadyNodeIsReported(t *testing.T) {
 	web := startWeb(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/ready" {
 			w.WriteHeader(http.StatusServiceUnavailable)
@@ -109,7 +109,7 @@ func TestRedirectIsNotFollowed(t *testing.T) {
 	expect(t, 0, withoutWeb, startBroker(t, web, nil))
 }
 
-func TestHTTPS(t *testing.T) {
+func TestHTTPSNeedsATrustedCertificate(t *testing.T) {
 	s := httptest.NewTLSServer(http.HandlerFunc(healthyPages))
 	defer s.Close()
 	addr := startBroker(t, s.URL, nil)
@@ -119,7 +119,7 @@ func TestHTTPS(t *testing.T) {
 	expect(t, 0, "", addr, "--command-config", filepath.Join(dir, "client"))
 }
 
-func TestSilence(t *testing.T) {
+func TestUnresponsiveServerIsReported(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +131,7 @@ func TestSilence(t *testing.T) {
 	}
 }
 
-func TestBundle(t *testing.T) {
+func TestBundleIsSavedToAFile(t *testing.T) {
 	addr, path := startBroker(t, startWeb(t, healthyPages), nil), filepath.Join(t.TempDir(), "b.zip")
 	expect(t, 0, "", addr, "--bundle", path, "--strict")
 	if code, _, errs := tooltest.Run(t, Command(), "", "--bootstrap-server", addr, "--bundle", path); code != 1 || !strings.Contains(errs, "exists") {

@@ -19,7 +19,7 @@ func reporting(t *testing.T, problems ...health.Tally) string {
 	})
 }
 
-func TestProblemOfANewerBroker(t *testing.T) {
+func TestProblemOfANewerBrokerIsReported(t *testing.T) {
 	addr := reporting(t, health.Tally{
 		Kind: "unheard_of", Severity: health.Error, Summary: "It is\x1b[2J new.", Count: 30, Examples: []health.Example{{Detail: "one\nline"}},
 	})

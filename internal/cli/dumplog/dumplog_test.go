@@ -32,7 +32,7 @@ func dumpFiles(names ...string) string {
 
 const segmentZero = "00000000000000000000"
 
-// What Apache Kafka printed about files that Apache Kafka wrote.
+// Apache Kafka wrote the input files and printed the expected output.
 func TestDumpLogPrintsKafkasLines(t *testing.T) {
 	txn := "txn-0/" + segmentZero
 	for name, args := range map[string][]string{
@@ -57,7 +57,7 @@ func TestDumpLogPrintsKafkasLines(t *testing.T) {
 				t.Errorf("exit code %d: %s", code, errs)
 			}
 			sameLines(t, out, string(want))
-			// Of standard error only what names no absolute path can be kept in a file.
+			// Absolute paths differ between machines, so compare standard error without them.
 			wantErrs, _ := os.ReadFile("testdata/dumplog/" + name + ".err")
 			if got, want := withoutPaths(errs), withoutPaths(string(wantErrs)); got != want {
 				t.Errorf("standard error %q, want %q", got, want)
@@ -164,7 +164,7 @@ func TestDumpLogChecksIndexes(t *testing.T) {
 	}
 }
 
-func TestDumpLogOfDamagedLog(t *testing.T) {
+func TestDamagedLogIsReported(t *testing.T) {
 	stem := writeSegment(t)
 	changeFile(t, stem+".log", func(b []byte) []byte { return b[:len(b)-5] })
 	out, errs, code := runDumpLog(t, "--files", stem+".log", "--deep-iteration")
@@ -187,7 +187,7 @@ func TestDumpLogOfDamagedLog(t *testing.T) {
 	}
 }
 
-func TestDumpLogOfDamagedSnapshot(t *testing.T) {
+func TestDamagedSnapshotIsReported(t *testing.T) {
 	good, err := os.ReadFile("testdata/dumplog/txn-0/00000000000000000024.snapshot")
 	if err != nil {
 		t.Fatal(err)
@@ -205,7 +205,7 @@ func TestDumpLogOfDamagedSnapshot(t *testing.T) {
 	}
 }
 
-func TestDumpLogJSON(t *testing.T) {
+func TestDumpCanBePrintedAsJSON(t *testing.T) {
 	stem := writeSegment(t)
 	out, errs, code := runDumpLog(t, "--output", "json", "--print-data-log", "--files",
 		stem+".log,"+stem+".index,"+dumpFiles("offsets-0/"+segmentZero+".log", "txn-0/00000000000000000024.snapshot"))
@@ -243,7 +243,7 @@ func TestDumpLogJSON(t *testing.T) {
 	}
 }
 
-func TestDumpLogRefuses(t *testing.T) {
+func TestDumpLogRefusesInvalidArguments(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{"orders.log": "", "orders.checkpoint": ""})
 	for want, args := range map[string][]string{
 		"Missing required option(s) [files]": {"--deep-iteration"},
@@ -259,7 +259,7 @@ func TestDumpLogRefuses(t *testing.T) {
 	}
 }
 
-// Any bytes may be taken for a record of any description.
+// Decoding arbitrary bytes as any record type must not panic.
 func FuzzRecordJSON(f *testing.F) {
 	f.Add("GroupMetadataValue", []byte{0, 8, 'c', 'o', 'n', 's', 'u', 'm', 'e', 'r', 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0})
 	f.Add("ConsumerGroupMemberMetadataValue", []byte{0, 0, 1, 1, 1, 1, 0, 0, 0, 1, 0, 1, 0, 1, 0})

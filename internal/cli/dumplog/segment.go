@@ -140,13 +140,13 @@ func (d *dumper) dumpSegment(file string) error {
 	return nil
 }
 
-// opened is a decoded record, with the additional fields of message formats 0 and 1.
-type opened struct {
+// decodedRecord is a decoded record, with the additional fields of message formats 0 and 1.
+type decodedRecord struct {
 	record record.Record
 	legacy *legacyFields
 }
 
-func (d *dumper) dumpRecord(b *dumpedBatch, o opened) error {
+func (d *dumper) dumpRecord(b *dumpedBatch, o decodedRecord) error {
 	r := o.record
 	out := &dumpedRecord{
 		Offset: r.Offset, TimestampType: b.TimestampType, Timestamp: r.Timestamp,
@@ -180,7 +180,7 @@ func nullableLen(b []byte) int {
 	return len(b)
 }
 
-func describe(raw []byte, position int64) (*dumpedBatch, func(func(opened, error) bool), error) {
+func describe(raw []byte, position int64) (*dumpedBatch, func(func(decodedRecord, error) bool), error) {
 	b, _, err := record.Next(raw)
 	if errors.Is(err, record.ErrOldMagic) {
 		return describeMessage(raw, position)
@@ -201,16 +201,16 @@ func describe(raw []byte, position int64) (*dumpedBatch, func(func(opened, error
 		ms := b.BaseTimestamp()
 		d.DeleteHorizonMs = &ms
 	}
-	return d, func(yield func(opened, error) bool) {
+	return d, func(yield func(decodedRecord, error) bool) {
 		for r, err := range b.Records() {
-			if !yield(opened{record: r}, err) {
+			if !yield(decodedRecord{record: r}, err) {
 				return
 			}
 		}
 	}, nil
 }
 
-func describeMessage(raw []byte, position int64) (*dumpedBatch, func(func(opened, error) bool), error) {
+func describeMessage(raw []byte, position int64) (*dumpedBatch, func(func(decodedRecord, error) bool), error) {
 	m, _, err := record.NextMessage(raw)
 	if err != nil {
 		return nil, nil, err
@@ -227,9 +227,9 @@ func describeMessage(raw []byte, position int64) (*dumpedBatch, func(func(opened
 	case m.HasLogAppendTime():
 		d.TimestampType = "LogAppendTime"
 	}
-	return d, func(yield func(opened, error) bool) {
+	return d, func(yield func(decodedRecord, error) bool) {
 		for inner, err := range m.Messages() {
-			o := opened{record: inner.Record}
+			o := decodedRecord{record: inner.Record}
 			if err == nil {
 				o.legacy = &legacyFields{inner.Message.CheckCRC() == nil, inner.Message.CRC()}
 			}

@@ -38,7 +38,7 @@ func answerConsumer(req kmsg.Request, resp kmsg.Response, note func(string, ...a
 	}
 }
 
-func TestConsumerGroupsOfBothProtocols(t *testing.T) {
+func TestConsumerGroupsToolHandlesBothProtocols(t *testing.T) {
 	tooltest.RunCases(t, Command(), answerConsumer, []tooltest.Case{
 		{Args: "--list", Out: "other\n"},
 		{Args: "--describe --group mixed --members --verbose", Err: "is rebalancing", Out: `

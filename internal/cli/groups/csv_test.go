@@ -20,7 +20,7 @@ func utf16Text(text string, order binary.AppendByteOrder) string {
 }
 
 // The same two offsets, as editors and spreadsheets save them.
-func TestOffsetsFromAFile(t *testing.T) {
+func TestOffsetFilesFromSpreadsheetsAreAccepted(t *testing.T) {
 	const plain = "t1,0,7\nt1,1,8\n"
 	for name, text := range map[string]string{
 		"plain":                    plain,
@@ -52,7 +52,7 @@ func TestOffsetsFromAFile(t *testing.T) {
 	}
 }
 
-func TestOffsetsThatCannotBeRead(t *testing.T) {
+func TestMalformedOffsetFilesAreRefused(t *testing.T) {
 	for _, test := range []struct{ text, want string }{
 		{"t1,0,7\nt1,0,8\n", "line 2: t1-0 has another offset in line 1"},
 		{"t1,0,1.23457E+11\n", "line 1: the offset 1.23457E+11 is not a whole number"},
@@ -80,7 +80,7 @@ func TestOffsetsThatCannotBeRead(t *testing.T) {
 }
 
 // Kafka's tool quotes a name by these rules, and reads it again.
-func TestExportedNames(t *testing.T) {
+func TestExportedNamesAreQuotedAsByKafka(t *testing.T) {
 	for name, want := range map[string]string{
 		"one": "one", "a,b": `"a,b"`, `q"x`: `"q""x"`, "two words": `"two words"`, "semi;x": "semi;x", "ä": "ä", "nl\nx": "\"nl\nx\"",
 		"exactly-twenty-four-char": "exactly-twenty-four-char", "exactly-twentyfive-chars.": `"exactly-twentyfive-chars."`,

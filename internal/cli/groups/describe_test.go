@@ -7,8 +7,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// TestGroupTables compares with what Apache Kafka 4.3.0 printed for the same groups.
-func TestGroupTables(t *testing.T) {
+// TestGroupTablesMatchKafka compares with what Apache Kafka 4.3.0 printed for the same groups.
+func TestGroupTablesMatchKafka(t *testing.T) {
 	member := groupMember{
 		MemberID: "console-consumer-ec5ab084-283e-46c1-9acc-75c06fc5fdff", Host: "/127.0.0.1", ClientID: "console-consumer",
 		Assignment: map[string][]int32{"t3": {2}},

@@ -62,7 +62,7 @@ func answerListAndDelete(groupType string, req kmsg.Request, resp kmsg.Response,
 	}
 }
 
-func TestShareGroups(t *testing.T) {
+func TestShareToolDescribesAndChangesGroups(t *testing.T) {
 	tooltest.RunCases(t, ShareCommand(), answerShare, []tooltest.Case{
 		{Args: "--list", Out: "idle\nlive\n"},
 		{Args: "--list --state stable", Out: "GROUP           STATE\nlive            Stable\n"},

@@ -63,7 +63,7 @@ func answerStreams(req kmsg.Request, resp kmsg.Response, note func(string, ...an
 	}
 }
 
-func TestStreamsGroups(t *testing.T) {
+func TestStreamsToolDescribesAndChangesGroups(t *testing.T) {
 	const reset = "--reset-offsets --export --shift-by -1 --delete-internal-topic idle-s-changelog "
 	tooltest.RunCases(t, StreamsCommand(), answerStreams, []tooltest.Case{
 		{Args: "--list", Out: "idle\nlive\n"},

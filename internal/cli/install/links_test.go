@@ -9,7 +9,7 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-func TestLinks(t *testing.T) {
+func TestLinksAreCreatedAndRemoved(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{"foreign.sh": "kept", "confluents": "kept"})
 	for _, step := range []struct{ names, option, want string }{
 		{"a.sh foreign.sh", "", "foreign.sh exists and is not a link to this program"},

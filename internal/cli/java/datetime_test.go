@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// What Kafka's tool takes for the same text was asked of it: where another number is expected here, it misreads.
-func TestParseDatetime(t *testing.T) {
+// The expected values come from Kafka's tool, except where a comment says that Kafka misreads or
+// refuses the input.
+func TestDatetimesAreReadCorrectlyOrRefused(t *testing.T) {
 	const y2020 = 1577836800000
 	for text, want := range map[string]int64{
 		"2020-01-01T00:00:00.000":        y2020,
@@ -48,7 +49,7 @@ func TestParseDatetime(t *testing.T) {
 	}
 }
 
-func TestParseDuration(t *testing.T) {
+func TestDurationsAreParsedInJavasFormat(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"PT1H": time.Hour, "pt1h": time.Hour, "P1DT2H3M4.5S": 26*time.Hour + 3*time.Minute + 4500*time.Millisecond,
 		"PT-1H": -time.Hour, "-PT1H": -time.Hour, "-PT-1H": time.Hour, "+P1D": 24 * time.Hour, "PT0S": 0, "PT1,5S": 1500 * time.Millisecond,

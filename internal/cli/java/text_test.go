@@ -3,7 +3,7 @@ package java
 import "testing"
 
 // kafka-dump-log --print-data-log prints bytes that are not UTF-8 as Java does.
-func TestText(t *testing.T) {
+func TestInvalidUTF8IsReplacedAsInJava(t *testing.T) {
 	const bad = "\uFFFD"
 	// What new String(bytes, UTF_8) gives in Java 17.
 	for in, want := range map[string]string{

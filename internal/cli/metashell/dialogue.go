@@ -18,8 +18,8 @@ const prompt = ">> "
 // lineReader prints the prompt, and returns the next line or io.EOF.
 type lineReader func() (string, error)
 
-// converse runs the interactive loop, which reads commands from standard input.
-func (s *shell) converse(ctx context.Context, streams tool.IO) error {
+// runInteractive runs the interactive loop, which reads commands from standard input.
+func (s *shell) runInteractive(ctx context.Context, streams tool.IO) error {
 	fmt.Fprintln(streams.Out, "Starting...\n[ Kafka Metadata Shell ]")
 	readLine, ok := s.terminalReader(ctx, streams)
 	if !ok {

@@ -40,7 +40,7 @@ func build(f *tool.Flags) tool.Action {
 		}
 		s.root = rootNode(loaded)
 		if s.interactive {
-			return s.converse(ctx, io)
+			return s.runInteractive(ctx, io)
 		}
 		s.execute(f.Rest)
 		return s.out.Flush()

@@ -118,9 +118,9 @@ func (g goal) judgeNodes(r *report, c *cluster) {
 		case m.Program == tooOld:
 			r.problem("%s runs Apache Kafka before 3.9, or gregor's first release. Upgrade it first.", m)
 		case m.Program == "" && m.Voter && !m.serves && !m.behind:
-			r.warn("%s votes, but does not answer this tool: %v. Run the tool where it reaches the controllers, with --controller-config if they need it.", m, m.silent)
+			r.warn("%s votes, but does not answer this tool: %v. Run the tool where it reaches the controllers, with --controller-config if they need it.", m, m.probeErr)
 		case m.Program == "":
-			r.warn("%s does not answer (%v), so its settings are not checked.", m, m.silent)
+			r.warn("%s does not answer (%v), so its settings are not checked.", m, m.probeErr)
 		}
 	}
 	if voters < 3 && restarts {

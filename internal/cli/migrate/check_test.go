@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestFindings(t *testing.T) {
+func TestCheckReportsIncompatibilities(t *testing.T) {
 	with := func(topic, line string) []resource {
 		name, value, _ := strings.Cut(line, "=")
 		c := []kmsg.DescribeConfigsResponseResourceConfig{{Name: name, Value: &value, Source: kmsg.ConfigSourceStaticBrokerConfig}}
@@ -69,7 +69,7 @@ func TestSchemaValidationKeepsAClusterFromApacheKafka(t *testing.T) {
 	}
 }
 
-func TestCommandLine(t *testing.T) {
+func TestCommandLineIsValidated(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	file := func(lines string) string {
 		path := filepath.Join(t.TempDir(), "server.properties")

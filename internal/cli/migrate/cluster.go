@@ -39,8 +39,8 @@ type member struct {
 	serves bool
 	// behind is set if the node is a voter that lags behind the active controller.
 	behind bool
-	// silent is the reason why the node does not answer, or nil.
-	silent error
+	// probeErr is the reason why the node does not answer, or nil.
+	probeErr error
 }
 
 func (m *member) String() string { return fmt.Sprintf("node %d (%s)", m.ID, m.Address) }

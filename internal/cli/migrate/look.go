@@ -134,15 +134,15 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 	var asking sync.WaitGroup
 	for _, m := range c.nodes {
 		if !m.serves && !m.Voter {
-			m.silent = errors.New("it is fenced")
+			m.probeErr = errors.New("it is fenced")
 			continue
 		}
 		a := n.member(m)
 		asking.Go(func() {
 			var resp *kmsg.ApiVersionsResponse
-			resp, m.silent = versions(ctx, a)
+			resp, m.probeErr = versions(ctx, a)
 			switch {
-			case m.silent != nil:
+			case m.probeErr != nil:
 			case peer.HasGregorTag(resp):
 				m.Program = gregor
 			case request.Supports(resp, kmsg.DescribeQuorum, 2) && request.Supports(resp, kmsg.CreateDelegationToken, 0):
@@ -152,7 +152,7 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 			case request.Supports(resp, kmsg.DescribeQuorum, 0):
 				m.Program = tooOld
 			default:
-				m.silent = errors.New("it is starting")
+				m.probeErr = errors.New("it is starting")
 			}
 		})
 	}

@@ -96,16 +96,16 @@ func (s step) before(c *cluster) string {
 	return c.unhealthy()
 }
 
-// isOvertaken reports whether the broker that s should stop has been assigned new replicas. In that
+// hasNewReplicas reports whether the broker that s should stop has been assigned new replicas. In that
 // case the step is abandoned, and the replicas are moved first.
-func (s step) isOvertaken(c *cluster) bool {
+func (s step) hasNewReplicas(c *cluster) bool {
 	return s.Action == stop && c.node(s.Node).serves && c.replicasOn(s.Node) > 0
 }
 
 // awaits describes the condition that a running step waits for. It returns "" if the step is done.
 func (g goal) awaits(s step, c *cluster) string {
 	switch m, n := c.node(s.Node), c.replicasOn(s.Node); {
-	case s.isOvertaken(c):
+	case s.hasNewReplicas(c):
 		return ""
 	case s.Action == move && !m.serves && c.onlyOn(m.ID) > 0:
 		return fmt.Sprintf("broker %d to start again: it has the only replica in sync of %d partitions", m.ID, c.onlyOn(m.ID))

@@ -22,7 +22,7 @@ func example() *cluster {
 
 func (m *member) stop() { m.Program, m.serves, m.behind = "", false, m.Voter }
 
-func TestSteps(t *testing.T) {
+func TestStepsFollowFromTheClusterState(t *testing.T) {
 	forth, replacing := goal{to: gregor}, goal{to: gregor, replace: []replacement{{4, 14}}}
 	for name, c := range map[string]struct {
 		goal          goal

@@ -144,7 +144,7 @@ func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 	what := g.awaits(s, c)
 	var err error
 	switch {
-	case s.isOvertaken(c):
+	case s.hasNewReplicas(c):
 		g.say(fmt.Sprintf("Do not stop node %d now: it has got new partitions.", s.Node))
 	case what == "":
 	case s.Action == move:

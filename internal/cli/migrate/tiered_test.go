@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestFindingsAboutTieredStorage(t *testing.T) {
+func TestCheckReportsIncompatibleTieredStorage(t *testing.T) {
 	const on = config.TieringKey + "=true "
 	const aiven = on + pluginClassKey + "=" + config.AivenPlugin + " "
 	const forKafka = aiven + "rsm.config.chunk.size=1 " + listenerKey + "=PLAINTEXT "

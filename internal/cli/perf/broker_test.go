@@ -16,7 +16,7 @@ import (
 )
 
 // Produce, consume, and look at the files: the three tools on a broker in this process.
-func TestPerfToolsOnABroker(t *testing.T) {
+func TestPerfToolsWorkWithARealBroker(t *testing.T) {
 	dir := t.TempDir()
 	broker, err := gregor.Start(t.Context(), gregor.Config{Dir: dir})
 	if err != nil {
@@ -53,7 +53,7 @@ func TestPerfToolsOnABroker(t *testing.T) {
 	run(ConsumerCommand(), date+`, 0, `+`(?s:.*)\n`, "--num-records", "2070", "--show-detailed-stats", "--hide-header", "--reporting-interval", "1")
 	run(ConsumerCommand(), `start.time, .*\nWARNING: Exiting before consuming .* \(3000 ms\) exceeded.*\n.*, 2070, .*\n`, "--num-records", "3000", "--timeout", "3000", "--group", "g")
 
-	// A topic that cannot be: every record fails, the error comes once.
+	// With an invalid topic name every record fails, but the error is printed only once.
 	var out, errs bytes.Buffer
 	args := []string{"--bootstrap-server", broker.Addr(), "--topic", "not/valid", "--num-records", "5", "--throughput", "-1", "--payload-monotonic"}
 	if code := ProducerCommand().Exec(t.Context(), args, tool.IO{Out: &out, Err: &errs}); code != 1 || strings.Count(errs.String(), "\n") != 2 || !strings.HasPrefix(out.String(), "0 records sent, ") {

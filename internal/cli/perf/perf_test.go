@@ -51,7 +51,7 @@ func TestPerfStatsKeepsSamples(t *testing.T) {
 	}
 }
 
-func TestThrottle(t *testing.T) {
+func TestThrottleLimitsTheRate(t *testing.T) {
 	start := time.UnixMilli(0)
 	at := func(ms int64) time.Time { return start.Add(client.Milliseconds(ms)) }
 	limited := throttle{100, start}
@@ -72,7 +72,7 @@ func TestThrottle(t *testing.T) {
 	}
 }
 
-func TestJavaDateFormat(t *testing.T) {
+func TestDatesFollowJavasPatterns(t *testing.T) {
 	at := time.Date(2026, 3, 4, 15, 6, 7, 89_000_000, time.UTC)
 	for pattern, want := range map[string]string{
 		"yyyy-MM-dd HH:mm:ss:SSS":     "2026-03-04 15:06:07:089",
@@ -97,7 +97,7 @@ func TestJavaDateFormat(t *testing.T) {
 	}
 }
 
-func TestLetters(t *testing.T) {
+func TestPayloadsConsistOfCapitalLetters(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	seen := map[byte]bool{}
 	for _, n := range []int{0, 1, 7, 8, 9, 1000} {
@@ -115,7 +115,7 @@ func TestLetters(t *testing.T) {
 	}
 }
 
-func TestPerfToolsRefuse(t *testing.T) {
+func TestPerfToolsRefuseInvalidOptions(t *testing.T) {
 	producer := []string{"--topic", "t", "--num-records", "5", "--throughput", "-1"}
 	with := func(more ...string) []string { return append(append([]string{}, producer...), more...) }
 	server := []string{"--bootstrap-server", "localhost:1"}

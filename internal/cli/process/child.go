@@ -83,11 +83,11 @@ func (c *Child) WaitOrKill(ctx context.Context) (killed bool) {
 
 // EndAll asks the children to exit, and waits for them. It kills the children that still run after
 // timeout, and returns their indexes.
-func EndAll(children []*Child, patience time.Duration) (killed []int) {
+func EndAll(children []*Child, timeout time.Duration) (killed []int) {
 	for _, c := range children {
 		c.stop()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	for i, c := range children {
 		if c.WaitOrKill(ctx) {

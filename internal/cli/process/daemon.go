@@ -5,8 +5,8 @@ import "os"
 // readyEnv names the file descriptor on which a server in the background reports that it is ready.
 const readyEnv = "GREGOR_READY_FD"
 
-// tellReady notifies the parent's StartDaemon, if any, that this server is ready.
-func tellReady() {
+// notifyParent notifies the parent's StartDaemon, if any, that this server is ready.
+func notifyParent() {
 	if os.Getenv(readyEnv) != "3" {
 		return
 	}

@@ -20,16 +20,16 @@ import (
 
 // readyTimeout is how long StartDaemon waits for the server to become ready. It cannot wait
 // forever, because the first nodes of a new cluster need nodes that are started later.
-const patience = 10 * time.Second
+const readyTimeout = 10 * time.Second
 
 // StartDaemon runs a server command of this program in the background, in a new session, and
 // returns an exit code. It returns when the server is ready or has exited, and at the latest after
 // readyTimeout. The server's output goes to a file in $LOG_DIR.
 func StartDaemon(ctx context.Context, command string, name LogName, args []string, io tool.IO) int {
-	return startDaemon(ctx, command, name, args, io, patience)
+	return startDaemon(ctx, command, name, args, io, readyTimeout)
 }
 
-func startDaemon(ctx context.Context, command string, name LogName, args []string, io tool.IO, patience time.Duration) int {
+func startDaemon(ctx context.Context, command string, name LogName, args []string, io tool.IO, timeout time.Duration) int {
 	fail := func(err error) int {
 		fmt.Fprintf(io.Err, "%s: %v\n", command, err)
 		return 1
@@ -75,7 +75,7 @@ func startDaemon(ctx context.Context, command string, name LogName, args []strin
 	_ = told.Close()
 	stop := context.AfterFunc(ctx, func() { _ = ready.Close() })
 	defer stop()
-	_ = ready.SetReadDeadline(time.Now().Add(patience))
+	_ = ready.SetReadDeadline(time.Now().Add(timeout))
 	line, err := bufio.NewReader(ready).ReadString('\n')
 	late := errors.Is(err, os.ErrDeadlineExceeded)
 	if late {

@@ -29,8 +29,9 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// The first of three nodes serves when the others are there, which the same shell starts after it.
-func TestDaemonThatWaitsForOthers(t *testing.T) {
+// The first of three nodes becomes ready only after the others have started, so -daemon must return
+// before that.
+func TestStartDaemonReturnsWhileTheServerWaitsForOthers(t *testing.T) {
 	t.Setenv("LOG_DIR", t.TempDir())
 	var errs bytes.Buffer
 	if code := startDaemon(t.Context(), "server-start", LogName{"kafkaServer", "1"}, nil, tool.IO{Err: &errs}, time.Millisecond); code != 0 {
@@ -46,7 +47,7 @@ func TestDaemonThatWaitsForOthers(t *testing.T) {
 	}
 }
 
-func TestDaemonWhoseOutputHasNoPlace(t *testing.T) {
+func TestStartDaemonFailsWithoutALogDirectory(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)

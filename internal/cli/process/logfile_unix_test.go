@@ -38,7 +38,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-func TestRotation(t *testing.T) {
+func TestFullLogFileIsRotated(t *testing.T) {
 	dir := t.TempDir()
 	f, stderr := newLogFile(t, dir)
 	for _, line := range []string{"lost ....\n", "a\n", "b\n", "longer than the limit\n", "c\n"} {
@@ -51,7 +51,7 @@ func TestRotation(t *testing.T) {
 	}
 }
 
-func TestLogThatIsRemoved(t *testing.T) {
+func TestRemovedLogFileIsRecreated(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "logs")
 	kit.Must(t, os.Mkdir(dir, 0o755))
 	f, _ := newLogFile(t, dir)

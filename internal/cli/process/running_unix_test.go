@@ -24,7 +24,7 @@ func TestListDescribesThisProcess(t *testing.T) {
 }
 
 // On macOS, arguments keep their spaces, and a relative link leads to its program. Incomplete data changes nothing.
-func TestReadProcArgs(t *testing.T) {
+func TestProcArgsKeepSpacesAndResolveLinks(t *testing.T) {
 	dir := t.TempDir()
 	program, err := tool.ThisProgram()
 	if err == nil {

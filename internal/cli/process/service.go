@@ -45,7 +45,7 @@ func (s *Service) Log(w io.Writer) io.Writer { return statusWriter{w, s} }
 
 // Ready notifies the supervisor that the server accepts requests.
 func (s *Service) Ready() {
-	tellReady()
+	notifyParent()
 	if s.starting.Swap(false) {
 		s.notify("READY=1\nSTATUS=running")
 	}

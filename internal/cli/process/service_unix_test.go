@@ -42,7 +42,8 @@ func listenAsSystemd(t *testing.T) (next func() string) {
 	}
 }
 
-// slowContext runs what waits for its end only when the test says so. A real context also closes Done first.
+// slowContext delays its AfterFunc callbacks until the test releases them. A real context also
+// closes Done before it runs them.
 type slowContext struct {
 	context.Context
 	waiting func()

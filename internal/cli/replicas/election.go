@@ -24,9 +24,9 @@ func LeaderElectionCommand() tool.Command {
 
 type electionFlags struct {
 	*tool.Flags
-	connection                   *client.Connection
-	topic, partition, all, file_ *tool.Flag
-	kind                         *tool.Flag
+	connection                  *client.Connection
+	topic, partition, all, file *tool.Flag
+	kind                        *tool.Flag
 }
 
 func buildLeaderElection(flags *tool.Flags) tool.Action {
@@ -42,7 +42,7 @@ func buildLeaderElection(flags *tool.Flags) tool.Action {
 	f.all = f.Switch("all-topic-partitions", "Every partition that such an election would change. Not with --topic or --path-to-json-file.")
 	f.topic = f.String("topic", "topic", "The topic. Not with --all-topic-partitions or --path-to-json-file.")
 	f.partition = f.Int("partition", "id", "The partition of --topic.")
-	f.file_ = f.String("path-to-json-file", "file", "A file that lists partitions: {\"partitions\":[{\"topic\": \"foo\", \"partition\": 1}]}. Not with --all-topic-partitions or --topic.")
+	f.file = f.String("path-to-json-file", "file", "A file that lists partitions: {\"partitions\":[{\"topic\": \"foo\", \"partition\": 1}]}. Not with --all-topic-partitions or --topic.")
 	f.Output()
 	return f.run
 }
@@ -60,7 +60,7 @@ func (f *electionFlags) check() (kind string, err error) {
 		return "", errors.New("Missing required option(s): " + strings.Join(missing, ", "))
 	case kind != "PREFERRED" && kind != "UNCLEAN":
 		return "", fmt.Errorf("Cannot parse argument '%s' of option election-type: it is preferred or unclean", f.kind.Value())
-	case !tool.ExactlyOne(f.topic, f.all, f.file_):
+	case !tool.ExactlyOne(f.topic, f.all, f.file):
 		return "", errors.New("One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file")
 	case f.topic.Seen() && !f.partition.Seen():
 		return "", errors.New("Missing required option(s): partition")
@@ -79,8 +79,8 @@ func (f *electionFlags) run(ctx context.Context, io tool.IO) error {
 	switch {
 	case f.topic.Seen():
 		chosen = []ident.TopicPartition{{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}}
-	case f.file_.Seen():
-		if chosen, err = electionPartitions(f.file_.Value()); err != nil {
+	case f.file.Seen():
+		if chosen, err = electionPartitions(f.file.Value()); err != nil {
 			return err
 		}
 	}
@@ -88,7 +88,7 @@ func (f *electionFlags) run(ctx context.Context, io tool.IO) error {
 	if kind == "UNCLEAN" {
 		req.ElectionType = request.UncleanElection
 	}
-	if !f.topic.Seen() && !f.file_.Seen() {
+	if !f.topic.Seen() && !f.file.Seen() {
 		req.Topics = nil // A null list selects all partitions.
 	}
 	ctx, client, done, err := f.connection.Dial(ctx, io)

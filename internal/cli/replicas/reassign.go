@@ -38,7 +38,7 @@ func (f *reassignFlags) act(ctx context.Context, io tool.IO) error {
 	case f.generate.Seen():
 		topics, brokers, err = f.generateArguments()
 	case !f.list.Seen():
-		plan, err = readReassignment(f.file_.Value())
+		plan, err = readReassignment(f.file.Value())
 		if err == nil && f.execute.Seen() {
 			err = plan.check()
 		}
@@ -51,7 +51,7 @@ func (f *reassignFlags) act(ctx context.Context, io tool.IO) error {
 		return err
 	}
 	defer done()
-	c := &reassigner{Cluster: cluster, asJSON: f.JSON(), patience: time.Duration(f.timeout_.Int64()) * time.Millisecond}
+	c := &reassigner{Cluster: cluster, asJSON: f.JSON(), timeout: time.Duration(f.timeout.Int64()) * time.Millisecond}
 	switch {
 	case f.generate.Seen():
 		return c.generate(ctx, topics, brokers, !f.disableRackAware.Seen(), rand.IntN)
@@ -70,8 +70,8 @@ func (f *reassignFlags) act(ctx context.Context, io tool.IO) error {
 // reassigner is the tool's connection to a cluster.
 type reassigner struct {
 	*client.Cluster
-	asJSON   bool
-	patience time.Duration // how long to retry starting moves between log directories
+	asJSON  bool
+	timeout time.Duration // how long to retry starting moves between log directories
 }
 
 func joinSorted(words []string) string {

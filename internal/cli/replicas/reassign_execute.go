@@ -158,7 +158,7 @@ const movePause = 100 * time.Millisecond
 // assigned replica cannot be moved before its broker has created it.
 func (c *reassigner) startMoves(ctx context.Context, moves map[topicReplica]string) error {
 	left := maps.Clone(moves)
-	for deadline := time.Now().Add(c.patience); len(left) > 0; {
+	for deadline := time.Now().Add(c.timeout); len(left) > 0; {
 		done, err := c.alterDirs(ctx, left)
 		if err != nil {
 			return err

@@ -13,11 +13,11 @@ func ReassignCommand() tool.Command {
 
 type reassignFlags struct {
 	*tool.Flags
-	connection                                  *client.Connection
-	generate, execute, verify, cancel, list     *tool.Flag
-	file_, topicsFile, brokers                  *tool.Flag
-	disableRackAware, additional, preserve      *tool.Flag
-	disallowRF, throttle, dirThrottle, timeout_ *tool.Flag
+	connection                                 *client.Connection
+	generate, execute, verify, cancel, list    *tool.Flag
+	file, topicsFile, brokers                  *tool.Flag
+	disableRackAware, additional, preserve     *tool.Flag
+	disallowRF, throttle, dirThrottle, timeout *tool.Flag
 }
 
 func buildReassign(flags *tool.Flags) tool.Action {
@@ -38,13 +38,13 @@ func buildReassign(flags *tool.Flags) tool.Action {
 	f.verify = f.Switch("verify", "Show the progress of the reassignment in --reassignment-json-file. Removes the throttles when everything is done.")
 	f.cancel = f.Switch("cancel", "Cancel the reassignments in --reassignment-json-file that are still running.")
 	f.list = f.Switch("list", "List all running reassignments.")
-	f.file_ = f.String("reassignment-json-file", "file", "The plan: {\"version\":1,\"partitions\":[{\"topic\":\"foo\",\"partition\":1,\"replicas\":[1,2,3],\"log_dirs\":[\"/a\",\"any\",\"any\"]}]}. The first replica is the preferred leader. log_dirs may be left out; \"any\" leaves the directory to the broker.")
+	f.file = f.String("reassignment-json-file", "file", "The plan: {\"version\":1,\"partitions\":[{\"topic\":\"foo\",\"partition\":1,\"replicas\":[1,2,3],\"log_dirs\":[\"/a\",\"any\",\"any\"]}]}. The first replica is the preferred leader. log_dirs may be left out; \"any\" leaves the directory to the broker.")
 	f.topicsFile = f.String("topics-to-move-json-file", "file", "With --generate: the topics: {\"version\":1,\"topics\":[{\"topic\":\"foo\"},{\"topic\":\"bar\"}]}.")
 	f.brokers = f.String("broker-list", "id,...", "With --generate: the brokers that get the partitions.")
 	f.disableRackAware = f.Switch("disable-rack-aware", "With --generate: ignore the brokers' racks.")
 	f.throttle = f.Long("throttle", "bytes/s", "With --execute: the limit for each broker's data moved between brokers. To change it, repeat the command with --additional. To remove it, run --verify afterwards.").Default("-1")
 	f.dirThrottle = f.Long("replica-alter-log-dirs-throttle", "bytes/s", "With --execute: how fast each broker may move data between its log directories.").Default("-1")
-	f.timeout_ = f.Long("timeout", "ms", "How long to try to start moves between log directories. A replica that is new on a broker must be copied there first.").Default("10000")
+	f.timeout = f.Long("timeout", "ms", "How long to try to start moves between log directories. A replica that is new on a broker must be copied there first.").Default("10000")
 	f.additional = f.Switch("additional", "With --execute: start even if other reassignments are running.")
 	f.preserve = f.Switch("preserve-throttles", "With --verify, --cancel: leave the throttles as they are.")
 	f.disallowRF = f.Switch("disallow-replication-factor-change", "With --execute: refuse a plan that changes how many replicas a partition has.")
@@ -70,9 +70,9 @@ func (f *reassignFlags) check() error {
 	}
 	rules := map[*tool.Flag]struct{ required, allowed []*tool.Flag }{
 		f.generate: {[]*tool.Flag{f.topicsFile, f.brokers}, []*tool.Flag{f.disableRackAware}},
-		f.execute:  {[]*tool.Flag{f.file_}, []*tool.Flag{f.additional, f.throttle, f.dirThrottle, f.timeout_, f.disallowRF}},
-		f.verify:   {[]*tool.Flag{f.file_}, []*tool.Flag{f.preserve}},
-		f.cancel:   {[]*tool.Flag{f.file_}, []*tool.Flag{c.Controllers, f.preserve, f.timeout_}},
+		f.execute:  {[]*tool.Flag{f.file}, []*tool.Flag{f.additional, f.throttle, f.dirThrottle, f.timeout, f.disallowRF}},
+		f.verify:   {[]*tool.Flag{f.file}, []*tool.Flag{f.preserve}},
+		f.cancel:   {[]*tool.Flag{f.file}, []*tool.Flag{c.Controllers, f.preserve, f.timeout}},
 		f.list:     {nil, []*tool.Flag{c.Controllers}},
 	}
 	for _, action := range f.actions() {

@@ -17,7 +17,7 @@ import (
 )
 
 // A plan keeps every partition and its number of replicas, uses only the brokers it may, and is even.
-func TestProposedAssignment(t *testing.T) {
+func TestProposedAssignmentIsCompleteAndEven(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		current := assignment{}
 		topics := rapid.IntRange(1, 3).Draw(t, "topics")
@@ -75,7 +75,7 @@ func TestProposedAssignment(t *testing.T) {
 	})
 }
 
-func TestParseReassignment(t *testing.T) {
+func TestReassignmentFilesAreValidated(t *testing.T) {
 	for _, test := range []struct{ name, text, want string }{
 		{"empty", `{"version":1,"partitions":[]}`, "Partition reassignment list cannot be empty"},
 		{"no list", `{}`, "Partition reassignment list cannot be empty"},
@@ -127,7 +127,7 @@ func TestParseReassignment(t *testing.T) {
 }
 
 // The file that is written is the one that Kafka's tool writes, and is read again.
-func TestPlanFile(t *testing.T) {
+func TestPlanFileMatchesKafkaAndRoundTrips(t *testing.T) {
 	a := assignment{{Topic: "b", Partition: 0}: {3, 1}, {Topic: "a", Partition: 10}: {1}, {Topic: "a", Partition: 9}: {2}}
 	text := input.JSONText(a.file(map[topicReplica]string{{ident.TopicPartition{Topic: "b", Partition: 0}, 1}: "/x&y"}))
 	want := `{"version":1,"partitions":[{"topic":"a","partition":9,"replicas":[2],"log_dirs":["any"]},{"topic":"a","partition":10,"replicas":[1],"log_dirs":["any"]},{"topic":"b","partition":0,"replicas":[3,1],"log_dirs":["any","/x&y"]}]}`
@@ -146,8 +146,9 @@ func TestPlanFile(t *testing.T) {
 	}
 }
 
-// A partition that is new to the plan is read from where it is; one that moves already, from where it moves from.
-func TestThrottledReplicas(t *testing.T) {
+// The sources of a move are the current replicas, or the original replicas if the partition is
+// already moving.
+func TestSourcesAndDestinationsAreThrottled(t *testing.T) {
 	running := map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{
 		{Topic: "a", Partition: 0}: {Replicas: []int32{4, 1, 2}, AddingReplicas: []int32{4}, RemovingReplicas: []int32{2}},
 		{Topic: "c", Partition: 0}: {Replicas: []int32{5, 6}, AddingReplicas: []int32{6}},
@@ -166,7 +167,7 @@ func TestThrottledReplicas(t *testing.T) {
 	}
 }
 
-func TestReassignmentLines(t *testing.T) {
+func TestReassignmentStatusUsesKafkasFormat(t *testing.T) {
 	tp := ident.TopicPartition{Topic: "a", Partition: 1}
 	for want, line := range map[string]any{
 		"Reassignment of partition a-1 is completed.":                                                                         partitionState{tp, true, []int32{1, 2}, []int32{1, 2}},
@@ -188,7 +189,7 @@ func TestReassignmentLines(t *testing.T) {
 	}
 }
 
-func TestReassignOptions(t *testing.T) {
+func TestInvalidReassignOptionsAreRefused(t *testing.T) {
 	for line, want := range map[string]string{
 		"--list":                                 "Please specify either --bootstrap-server or --bootstrap-controller",
 		"--bootstrap-server a:1":                 "Command must include exactly one action: --generate, --execute, --verify, --cancel, --list",
@@ -208,7 +209,7 @@ func TestReassignOptions(t *testing.T) {
 	}
 }
 
-func TestDuplicates(t *testing.T) {
+func TestEachDuplicateIsListedOnce(t *testing.T) {
 	if got := tool.Duplicates([]int{1, 2, 1, 3, 2, 1}); !slices.Equal(got, []int{1, 2}) {
 		t.Error(got)
 	}

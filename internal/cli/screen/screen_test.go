@@ -5,14 +5,15 @@ import (
 	"testing"
 )
 
-func TestScreen(t *testing.T) {
+func TestStatusIsRedrawnOnlyOnATerminal(t *testing.T) {
 	for _, c := range []struct {
 		terminal bool
 		want     string
 	}{
 		// A log has the status once for each change.
 		{false, "[1] one\ncontroller 1\n[1] two\ncontroller 2\n[1] three\nend\n"},
-		// A terminal has it below, taken back for each line, and cut where it would wrap.
+		// On a terminal the status is erased before each line, redrawn below it, and truncated to
+		// the width.
 		{true, "[1] one\ncontrolle\r\x1b[K[1] two\ncontrolle\r\x1b[Kcontrolle\r\x1b[K[1] three\ncontrolle\r\x1b[Kend\n"},
 	} {
 		var out bytes.Buffer

@@ -14,8 +14,8 @@ import (
 	"gregor/internal/config"
 )
 
-// sayCreated prints the instructions for starting a new cluster.
-func (c *Cluster) sayCreated(io tool.IO) error {
+// printCreated prints the instructions for starting a new cluster.
+func (c *Cluster) printCreated(io tool.IO) error {
 	fmt.Fprintf(io.Out, "Made %s: certificates and settings of %s, and the user %s, who may do everything.\n",
 		tool.FromHere(c.Dir), words.Count(len(c.Nodes), "node"), adminUser)
 	if slices.ContainsFunc(c.Nodes, isRemote) {
@@ -26,11 +26,11 @@ func (c *Cluster) sayCreated(io tool.IO) error {
 	}
 	fmt.Fprint(io.Out, "\nStart each node:\n\n")
 	for _, n := range c.Nodes {
-		c.sayStart(n, io)
+		c.printStart(n, io)
 	}
 	fmt.Fprintf(io.Out, "\nThen try it:\n\n  %s\n\n", c.adminCommand(tool.ScriptPath("kafka-topics.sh"), "--list"))
 	fmt.Fprint(io.Out, "Keep ca.key safe: who has it can make certificates. Delete format.args when all nodes are formatted.\n")
-	return c.sayExpiry(c.Nodes, io)
+	return c.printExpiry(c.Nodes, io)
 }
 
 func isRemote(n *clusterdir.Node) bool { return !config.IsLoopback(n.Host()) }
@@ -40,8 +40,8 @@ func (c *Cluster) adminCommand(script string, args ...string) string {
 	return script + " " + words.Command(append(login, args...)...)
 }
 
-// sayStart prints the commands that start a node. Without format.args the cluster exists, and a new broker gets the id from its controllers.
-func (c *Cluster) sayStart(n *clusterdir.Node, io tool.IO) {
+// printStart prints the commands that start a node. Without format.args the cluster exists, and a new broker gets the id from its controllers.
+func (c *Cluster) printStart(n *clusterdir.Node, io tool.IO) {
 	path := tool.FromHere
 	if isRemote(n) { // Relative paths would be wrong on another machine.
 		path = filepath.Clean
@@ -52,7 +52,7 @@ func (c *Cluster) sayStart(n *clusterdir.Node, io tool.IO) {
 	fmt.Fprintf(io.Out, "  %s %s\n", tool.ScriptPath("kafka-server-start.sh"), words.Command(path(n.File)))
 }
 
-func (c *Cluster) sayNodeAdded(n *clusterdir.Node, host string, notes []string, io tool.IO) error {
+func (c *Cluster) printNodeAdded(n *clusterdir.Node, host string, notes []string, io tool.IO) error {
 	fmt.Fprintf(io.Out, "Made the certificate and settings of node %d. It has what the brokers' files in %s say, and keeps its data in %s.\n",
 		n.ID, tool.FromHere(c.Dir), strings.Join(n.Dirs(), " and "))
 	if slices.ContainsFunc(c.Nodes, isRemote) {
@@ -69,18 +69,18 @@ func (c *Cluster) sayNodeAdded(n *clusterdir.Node, host string, notes []string, 
 		fmt.Fprintln(io.Out, note)
 	}
 	fmt.Fprintf(io.Out, "\nStart it on %s:\n\n", host)
-	c.sayStart(n, io)
-	return c.sayExpiry([]*clusterdir.Node{n}, io)
+	c.printStart(n, io)
+	return c.printExpiry([]*clusterdir.Node{n}, io)
 }
 
-func (c *Cluster) sayClientAdded(user string, io tool.IO) {
+func (c *Cluster) printClientAdded(user string, io tool.IO) {
 	fmt.Fprintf(io.Out, "Made %s, which has all that the client needs. Add its user to the cluster, and give it permissions:\n\n  %s\n  %s\n",
 		tool.FromHere(c.Client(user)),
 		c.adminCommand(tool.ScriptPath("kafka-configs.sh"), "--alter", "--entity-type", "users", "--entity-name", user, "--add-config-file", tool.FromHere(c.UserFile(user))),
 		c.adminCommand(tool.ScriptPath("kafka-acls.sh"), "--add", "--allow-principal", "User:"+user, "--producer", "--topic", "TOPIC"))
 }
 
-func (c *Cluster) sayRenewed(io tool.IO) error {
+func (c *Cluster) printRenewed(io tool.IO) error {
 	fmt.Fprintf(io.Out, "Renewed the certificates of %s in %s for %d days.", words.Count(len(c.Nodes), "node"), tool.FromHere(c.Dir), c.Days)
 	copies := ""
 	for _, n := range c.Nodes {
@@ -96,11 +96,11 @@ func (c *Cluster) sayRenewed(io tool.IO) error {
 	} else {
 		fmt.Fprintln(io.Out, " Nodes that run use them within seconds.")
 	}
-	return c.sayExpiry(c.Nodes, io)
+	return c.printExpiry(c.Nodes, io)
 }
 
-// sayExpiry prints when the newly issued certificates of nodes expire.
-func (c *Cluster) sayExpiry(nodes []*clusterdir.Node, io tool.IO) error {
+// printExpiry prints when the newly issued certificates of nodes expire.
+func (c *Cluster) printExpiry(nodes []*clusterdir.Node, io tool.IO) error {
 	ca, err := readCertificate(filepath.Join(c.Dir, "ca.pem"))
 	if err != nil {
 		return err

@@ -103,7 +103,7 @@ func (o *options) create(dir string, io tool.IO) error {
 	if err := c.Create(); err != nil {
 		return err
 	}
-	return c.sayCreated(io)
+	return c.printCreated(io)
 }
 
 // change modifies an existing cluster: it adds a node or a client, renews the certificates, or
@@ -150,14 +150,14 @@ func (o *options) apply(c *Cluster, io tool.IO) error {
 		if err := c.Renew(); err != nil {
 			return err
 		}
-		return c.sayRenewed(io)
+		return c.printRenewed(io)
 	case o.addNode.Seen():
 		return o.addBroker(c, io)
 	case o.addClient.Seen():
 		if err := c.AddClient(o.addClient.Value()); err != nil {
 			return err
 		}
-		c.sayClientAdded(o.addClient.Value(), io)
+		c.printClientAdded(o.addClient.Value(), io)
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (o *options) addBroker(c *Cluster, io tool.IO) (err error) {
 	if err != nil {
 		return err
 	}
-	return c.sayNodeAdded(n, a.Host, notes, io)
+	return c.printNodeAdded(n, a.Host, notes, io)
 }
 
 // checkHost rejects a host name that would result in unusable settings or certificates.

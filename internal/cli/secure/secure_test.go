@@ -29,8 +29,8 @@ func secrets(t *testing.T, dir string) (all []string) {
 	return all
 }
 
-// TestCreate: the settings are ones that a node accepts without a warning, only the owner reads secrets, and none is printed.
-func TestCreate(t *testing.T) {
+// TestNewClusterHasValidSettingsAndPrivateSecrets: the settings are ones that a node accepts without a warning, only the owner reads secrets, and none is printed.
+func TestNewClusterHasValidSettingsAndPrivateSecrets(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "secure")
 	code, out, errs := tooltest.Run(t, Command(), "", "--dir", dir, "--hosts", "kafka1,kafka2,kafka2", "--names", "kafka.example.com,10.0.0.7", "--days", "30")
 	if code != 0 {
@@ -84,8 +84,8 @@ func TestCreate(t *testing.T) {
 	}
 }
 
-// TestLater: nodes, clients and certificates are added to a cluster that is there, and what is there stays.
-func TestLater(t *testing.T) {
+// TestAdditionsPreserveAnExistingCluster: nodes, clients and certificates are added to a cluster that is there, and what is there stays.
+func TestAdditionsPreserveAnExistingCluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "secure")
 	run := func(want int, args ...string) string {
 		t.Helper()
@@ -139,7 +139,7 @@ func TestLater(t *testing.T) {
 	}
 }
 
-func TestRefuses(t *testing.T) {
+func TestInvalidOptionsAreRefused(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
 		{"--brokers 0", "there must be from 1 to 50"},
 		{"--hosts a --brokers 2", "can't be used with"},

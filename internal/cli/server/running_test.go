@@ -17,7 +17,7 @@ func pids(servers []runningServer) (all []int) {
 	return all
 }
 
-func TestBrokersAmong(t *testing.T) {
+func TestBrokersAreFoundByTheirCommandLines(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{
 		"s.properties": "node.id=4\n",
 		"controller.properties": "node.id=8\nprocess.roles=controller\ncontroller.listener.names=C\nlisteners=C://:9093\n" +
@@ -53,7 +53,7 @@ func TestBrokersAmong(t *testing.T) {
 	}
 }
 
-func TestZookeepersAmong(t *testing.T) {
+func TestZooKeepersAreFoundByTheirCommandLines(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{"z.properties": "dataDir=/tmp/z\nclientPort=2182\n"})
 	found := zookeepersAmong([]process.Running{
 		{Pid: 1, Args: []string{"/repo/build/gregor", "zookeeper-server-start", "z.properties"}, Dir: dir},
@@ -73,8 +73,8 @@ func TestZookeepersAmong(t *testing.T) {
 	}
 }
 
-// TestStopScope: servers of other installations are left alone, unless a file, a directory or --all names them.
-func TestStopScope(t *testing.T) {
+// TestStopSparesOtherInstallationsByDefault: servers of other installations are left alone, unless a file, a directory or --all names them.
+func TestStopSparesOtherInstallationsByDefault(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{
 		"one.properties":             "node.id=1\nlog.dirs=data/one\n",
 		"two.properties":             "node.id=1\nlog.dirs=elsewhere\n",
@@ -114,7 +114,7 @@ func TestStopScope(t *testing.T) {
 	}
 }
 
-func TestStopOptions(t *testing.T) {
+func TestStopOptionsAreValidated(t *testing.T) {
 	dir := t.TempDir()
 	for args, want := range map[string]string{
 		"--node-id 3 --data " + dir: "",
@@ -124,7 +124,7 @@ func TestStopOptions(t *testing.T) {
 		"--config " + dir + "/none": "--config: stat " + dir + "/none",
 	} {
 		var id string
-		s := stopping{options: map[string]*string{"--node-id": &id}}
+		s := stopCommand{options: map[string]*string{"--node-id": &id}}
 		err := s.parse(strings.Fields(args))
 		if want == "" && (err != nil || id != "3") || want != "" && (err == nil || !strings.HasPrefix(err.Error(), want)) {
 			t.Errorf("%s: node id %q, %v, want %q", args, id, err, want)
@@ -149,7 +149,7 @@ func TestStopDoesNotGuessTheWorkingDirectory(t *testing.T) {
 }
 
 func TestStopSwitchesHonourTheirValue(t *testing.T) {
-	var s stopping
+	var s stopCommand
 	if err := s.parse([]string{"--all=false", "--wait=true"}); err != nil || s.scope.all || !s.wait {
 		t.Errorf("got all %v, wait %v and error %v, want only wait", s.scope.all, s.wait, err)
 	}

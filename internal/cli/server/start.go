@@ -52,7 +52,7 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 	if f.daemon {
 		return process.StartDaemon(ctx, "server-start", nodeLogName(values, f.file), args, io)
 	}
-	b := broker{command: "server-start", values: values, log: f.log, warnings: append(pathWarnings, warnings...), warning: leftBehind(f, values)}
+	b := broker{command: "server-start", values: values, log: f.log, warnings: append(pathWarnings, warnings...), warning: advertisedPortWarning(f, values)}
 	return b.run(ctx, io, serve)
 }
 
@@ -114,10 +114,10 @@ func warn(logs *logging.Logs, warnings []config.Warning) {
 	}
 }
 
-// leftBehind returns the warning for an --override that moves the listeners while the file's advertised.listeners still names
+// advertisedPortWarning returns the warning for an --override that moves the listeners while the file's advertised.listeners still names
 // the old port: clients would connect once, and then be sent to a port where nobody listens. It is not an error, because
 // the advertised port may be that of a proxy.
-func leftBehind(f serverFlags, v *config.Values) string {
+func advertisedPortWarning(f serverFlags, v *config.Values) string {
 	overridden := func(key string) bool {
 		return slices.ContainsFunc(f.overrides, func(o string) bool { return strings.HasPrefix(o, key+"=") })
 	}

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/config"
 )
 
-func TestServerStartFlags(t *testing.T) {
+func TestServerStartOptionsAreParsed(t *testing.T) {
 	for _, c := range []struct {
 		args string
 		want serverFlags
@@ -46,7 +46,7 @@ func TestServerStartFlags(t *testing.T) {
 	}
 }
 
-func TestServerStartRefuses(t *testing.T) {
+func TestServerStartRefusesInvalidInput(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "s.properties")
 	data := filepath.Join(dir, "data")
@@ -74,7 +74,7 @@ func TestServerStartRefuses(t *testing.T) {
 	}
 }
 
-func TestListenersLeftBehind(t *testing.T) {
+func TestStaleAdvertisedListenersCauseAWarning(t *testing.T) {
 	for _, c := range []struct {
 		listeners, advertised string
 		overrides             []string
@@ -94,7 +94,7 @@ func TestListenersLeftBehind(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := leftBehind(serverFlags{file: "server.properties", overrides: c.overrides}, v)
+		got := advertisedPortWarning(serverFlags{file: "server.properties", overrides: c.overrides}, v)
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %q", c, got)
 		}

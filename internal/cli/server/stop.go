@@ -45,7 +45,7 @@ func StopCommand() tool.Command {
 
 func runServerStop(ctx context.Context, args []string, io tool.IO) int {
 	var nodeID, role string
-	s := stopping{
+	s := stopCommand{
 		command: "server-stop", nobody: "No kafka server to stop", usage: serverStopUsage,
 		options: map[string]*string{"--node-id": &nodeID, "--process-role": &role},
 		find: func(all []process.Running) []runningServer {
@@ -71,7 +71,7 @@ func isNode(s runningServer, nodeID, role string) bool {
 }
 
 // stopCommand implements kafka-server-stop and zookeeper-server-stop.
-type stopping struct {
+type stopCommand struct {
 	command string
 	nobody  string // the message to print if no server matches
 	usage   string
@@ -82,7 +82,7 @@ type stopping struct {
 	wait    bool
 }
 
-func (s *stopping) run(ctx context.Context, args []string, io tool.IO) int {
+func (s *stopCommand) run(ctx context.Context, args []string, io tool.IO) int {
 	fail := func(err error) int {
 		fmt.Fprintf(io.Err, "%s: %v\n", s.command, err)
 		return 1
@@ -126,7 +126,7 @@ func (s *stopping) run(ctx context.Context, args []string, io tool.IO) int {
 }
 
 // stop signals all servers before it waits for any, and returns the exit code.
-func (s *stopping) stop(ctx context.Context, servers []runningServer, signal os.Signal, io tool.IO) (code int) {
+func (s *stopCommand) stop(ctx context.Context, servers []runningServer, signal os.Signal, io tool.IO) (code int) {
 	var awaited []runningServer
 	for _, r := range servers {
 		fmt.Fprintf(io.Err, "Sending %s to %s\n", signalName(signal), r)
@@ -147,7 +147,7 @@ func (s *stopping) stop(ctx context.Context, servers []runningServer, signal os.
 }
 
 // parse reads options, each as --name=value or --name value.
-func (s *stopping) parse(args []string) (err error) {
+func (s *stopCommand) parse(args []string) (err error) {
 	switches := map[string]*bool{"--wait": &s.wait, "--all": &s.scope.all}
 	for len(args) > 0 {
 		name, value, hasValue := strings.Cut(args[0], "=")

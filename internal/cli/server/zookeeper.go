@@ -204,7 +204,7 @@ func serveZookeeper(ctx context.Context, s *zookeeper.Server, io tool.IO) int {
 
 func runZookeeperStop(ctx context.Context, args []string, io tool.IO) int {
 	var port string
-	s := stopping{
+	s := stopCommand{
 		command: "zookeeper-server-stop", nobody: "No zookeeper server to stop", usage: zookeeperStopUsage,
 		options: map[string]*string{"--port": &port},
 		find: func(all []process.Running) []runningServer {

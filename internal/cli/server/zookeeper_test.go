@@ -14,7 +14,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-func TestZookeeperStart(t *testing.T) {
+func TestZooKeeperStartsOrReportsWhyNot(t *testing.T) {
 	dir := t.TempDir()
 	taken, err := net.Listen("tcp", "localhost:0")
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-func TestCheck(t *testing.T) {
+func TestCheckReportsDamagedFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	fill := func(leave bool) *logdirs.Dirs {
 		d, err := logdirs.Open(logdirs.Options{Paths: []string{dir}, ClusterID: "c", NodeID: 1, FS: vfs.OS{}, Logger: slog.New(slog.DiscardHandler)})

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/auth/sasl"
 )
 
-// TestScramUsers has the forms of --add-scram, and Apache Kafka's messages. None repeats what may be a password.
-func TestScramUsers(t *testing.T) {
+// TestScramArgumentsAreParsedWithoutLeakingPasswords has the forms of --add-scram, and Apache Kafka's messages. None repeats what may be a password.
+func TestScramArgumentsAreParsedWithoutLeakingPasswords(t *testing.T) {
 	salted := `saltedpassword="` + "Wz9DuuaJ+3T0Sv8/rKZ7rw==" + `"`
 	for _, c := range []struct{ argument, want string }{
 		{`SCRAM-SHA-256=[name=alice,password=s3cret]`, ""},

@@ -19,7 +19,7 @@ func storage(t *testing.T, args ...string) (code int, out, err string) {
 }
 
 // A node on ZooKeeper is not formatted: the text is that of Apache Kafka 3.9.
-func TestStorageOnZooKeeper(t *testing.T) {
+func TestNodeOnZooKeeperIsNotFormatted(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "s.properties")
 	if err := os.WriteFile(file, []byte("broker.id=1\nzookeeper.connect=localhost:2181\nlog.dirs="+t.TempDir()+"\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func TestStorageOnZooKeeper(t *testing.T) {
 	}
 }
 
-func TestStorage(t *testing.T) {
+func TestDirectoriesAreFormattedAndDescribed(t *testing.T) {
 	dir := t.TempDir()
 	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
 	file := filepath.Join(dir, "s.properties")
@@ -75,7 +75,7 @@ func TestStorage(t *testing.T) {
 	step("format -c "+file+" -t "+id+" -g", 1, "", "Expected 2, but read 1")
 }
 
-func TestStorageUsage(t *testing.T) {
+func TestInvalidArgumentsPrintTheUsage(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
 		{"", "too few arguments"},
 		{"bogus", "invalid choice: 'bogus'"},
@@ -97,7 +97,7 @@ func TestStorageUsage(t *testing.T) {
 	}
 }
 
-func TestStorageOfADynamicQuorum(t *testing.T) {
+func TestFormatValidatesAndStoresInitialVoters(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "s.properties")
 	config := func(id, more string) string {

@@ -14,7 +14,7 @@ import (
 const plain = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 
 // The output is that of Apache Kafka 4.4.0's tool. A token that it prints lets a client log in.
-func TestTokens(t *testing.T) {
+func TestTokensArePrintedAsByKafkaAndAllowALogin(t *testing.T) {
 	broker, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir(), Properties: map[string]string{
 		"listeners": "CLIENTS://127.0.0.1:0", "listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT", "inter.broker.listener.name": "CLIENTS",
 		"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512", "sasl.mechanism.inter.broker.protocol": "PLAIN", "delegation.token.secret.key": "key",

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestErrorsOfSeveralBrokers(t *testing.T) {
+func TestErrorsOfSeveralBrokersAreSummarized(t *testing.T) {
 	one := kadm.ShardError{Err: kerr.ClusterAuthorizationFailed, Broker: kgo.BrokerMetadata{NodeID: 2, Host: "b", Port: 9092}}
 	err := fmt.Errorf("x: %w", &kadm.ShardErrors{Name: "ListGroups", Errs: []kadm.ShardError{one, one}})
 	if got, want := tool.Explain(err), "Broker 2 (b:9092): "+kerr.ClusterAuthorizationFailed.Error()+" (1 more part of the request failed too)"; got != want {
@@ -21,8 +21,9 @@ func TestErrorsOfSeveralBrokers(t *testing.T) {
 	}
 }
 
-// What a ZooKeeper server, a controller, or a listener without SASL does to a client.
-func TestBrokerThatHangsUp(t *testing.T) {
+// A ZooKeeper server, a controller, or a listener without SASL may simply close the client's
+// connection.
+func TestClosedConnectionIsExplained(t *testing.T) {
 	text := tool.Explain(fmt.Errorf("unable to begin: %w", io.EOF))
 	for _, want := range []string{"unable to begin: EOF\n", "ZooKeeper's (2181)", "security.protocol"} {
 		if !strings.Contains(text, want) {

@@ -50,7 +50,7 @@ func TestParseReadsOptionsAsKafkaDoes(t *testing.T) {
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParseRefusesInvalidOptions(t *testing.T) {
 	for args, want := range map[string]string{
 		"--bogus":                 "bogus is not a recognized option",
 		"--topics a":              "topics is not a recognized option (did you mean --topic?)",
@@ -73,7 +73,7 @@ func TestParseRefuses(t *testing.T) {
 }
 
 // An option that takes one value may come once: if the last one counted, a user would believe that both do.
-func TestAnOptionGivenTwice(t *testing.T) {
+func TestRepeatedOptionIsRefusedUnlessLastWins(t *testing.T) {
 	f, _ := sample()
 	want := "Found multiple arguments for option topic, but you asked for only one. Give --topic once."
 	if err := f.Parse(strings.Fields("--topic a --subject b")); err == nil || err.Error() != want {
@@ -89,7 +89,7 @@ func TestAnOptionGivenTwice(t *testing.T) {
 	}
 }
 
-func TestArgumentsThatAreNotUsed(t *testing.T) {
+func TestUnusedArgumentsCauseAWarning(t *testing.T) {
 	f, _ := sample()
 	if err := f.Parse(strings.Fields("--topic a b list")); err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func TestArgumentsThatAreNotUsed(t *testing.T) {
 	}
 }
 
-func TestQuotesThatTheShellLeaves(t *testing.T) {
+func TestTypographicQuotesCauseAWarning(t *testing.T) {
 	f, _ := sample()
 	if err := f.Parse([]string{"--topic", "\u201ca\u201d", "--config", "a=\u2019"}); err != nil {
 		t.Fatal(err)
@@ -116,8 +116,8 @@ func TestQuotesThatTheShellLeaves(t *testing.T) {
 	}
 }
 
-// What a word processor or a chat makes of a command line.
-func TestCharactersThatLookLikeOthers(t *testing.T) {
+// Word processors and chats replace the dashes and quotes in a command line.
+func TestLookalikeCharactersAreExplained(t *testing.T) {
 	for args, want := range map[string]string{
 		"–topic a":              "–topic is not an option (– is U+2013, an en dash: type -- instead)",
 		"—topic a":              "—topic is not an option (— is U+2014, an em dash: type -- instead)",
@@ -133,7 +133,7 @@ func TestCharactersThatLookLikeOthers(t *testing.T) {
 	}
 }
 
-func TestRequiredOption(t *testing.T) {
+func TestMissingRequiredOptionIsRefused(t *testing.T) {
 	f := NewFlags("sample", "A sample.")
 	f.String("a", "x", "A.").Required()
 	if err := f.Parse(nil); err == nil || err.Error() != "Missing required option(s) [a]" {

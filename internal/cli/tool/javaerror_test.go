@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-func TestJavaErrors(t *testing.T) {
+func TestErrorCodesMapToJavaExceptions(t *testing.T) {
 	for err, want := range map[error]string{
 		kerr.NonEmptyGroup:            "GroupNotEmptyException: The group is not empty.",
 		kerr.GroupIDNotFound:          "GroupIdNotFoundException: The group id does not exist.",

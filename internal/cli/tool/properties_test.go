@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestLoadProperties(t *testing.T) {
+func TestPropertiesAreReadAsInJava(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "client.properties")
 	text := "# comment\nclient.id = a b\nsasl.jaas.config=x \\\n  required;\nkeep=${this}\nuni=\\u00e9\n"
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -6,7 +6,7 @@ import (
 	"gregor/internal/cli/input"
 )
 
-func TestDeletionFile(t *testing.T) {
+func TestDeletionFileIsValidated(t *testing.T) {
 	good := `{"partitions":[{"topic":"a","partition":1,"offset":-1},{"topic":"b","partition":0,"offset":7,"note":"x"}],"version":1,"by":"me"}`
 	file, err := input.ParseJSON("", good)
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestTopicDescription has a line of Apache Kafka 3.9 (Elr: N/A) and one of 4.3.
-func TestTopicDescription(t *testing.T) {
+// TestTopicDescriptionMatchesKafka has a line of Apache Kafka 3.9 (Elr: N/A) and one of 4.3.
+func TestTopicDescriptionMatchesKafka(t *testing.T) {
 	topic := topicDescription{
 		Topic: "orders", TopicID: "oIpHN3jxQlen3YZEYjBHTA", PartitionCount: 3, ReplicationFactor: 2,
 		Configs: map[string]string{"compression.type": "lz4", "retention.ms": "1000"}, configOrder: []string{"compression.type", "retention.ms"},

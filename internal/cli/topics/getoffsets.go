@@ -23,9 +23,9 @@ import (
 
 type offsetsFlags struct {
 	*tool.Flags
-	connection                                *client.Connection
-	topicPartitions, topic, partitions, time_ *tool.Flag
-	excludeInternal                           *tool.Flag
+	connection                               *client.Connection
+	topicPartitions, topic, partitions, time *tool.Flag
+	excludeInternal                          *tool.Flag
 }
 
 func GetOffsetsCommand() tool.Command {
@@ -44,7 +44,7 @@ func buildGetOffsets(flags *tool.Flags) tool.Action {
 	f.topicPartitions = f.String("topic-partitions", "patterns", "Patterns of topics and partitions, separated by commas: topic, topic:1, topic:0-3 (3 is not included), topic:5-, topic:-3, :0. The topic is a regular expression.")
 	f.topic = f.String("topic", "topic", "The topic; a regular expression.")
 	f.partitions = f.String("partitions", "ids", "Partition ids, separated by commas.")
-	f.time_ = f.String("time", "time", "Which offset: a timestamp in ms (the first record of that time or later), -1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or earliest-pending-upload.").Default("latest")
+	f.time = f.String("time", "time", "Which offset: a timestamp in ms (the first record of that time or later), -1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or earliest-pending-upload.").Default("latest")
 	f.excludeInternal = f.Switch("exclude-internal-topics", "Leave internal topics out.")
 	f.Output()
 	return f.run
@@ -160,7 +160,7 @@ func (f *offsetsFlags) list(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	at, err := parseOffsetTime(f.time_.Value())
+	at, err := parseOffsetTime(f.time.Value())
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,7 @@ package topics
 
 import "testing"
 
-func TestPartitionRules(t *testing.T) {
+func TestRulesSelectTopicsAndPartitions(t *testing.T) {
 	for _, test := range []struct {
 		rule      string
 		topic     string

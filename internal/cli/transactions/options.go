@@ -17,14 +17,14 @@ func Command() tool.Command {
 // options contains the options of all subcommands of kafka-transactions.
 type options struct {
 	*tool.Flags
-	connection                       *client.Connection
-	duration, pattern, id            *tool.Flag
-	broker, topic, partition         *tool.Flag
-	maxTimeout                       *tool.Flag
-	start, producer, epoch, coordGen *tool.Flag
-	client                           *kgo.Client
-	io                               tool.IO
-	now                              func() time.Time
+	connection                               *client.Connection
+	duration, pattern, id                    *tool.Flag
+	broker, topic, partition                 *tool.Flag
+	maxTimeout                               *tool.Flag
+	start, producer, epoch, coordinatorEpoch *tool.Flag
+	client                                   *kgo.Client
+	io                                       tool.IO
+	now                                      func() time.Time
 }
 
 func buildTransactions(flags *tool.Flags) tool.Action {
@@ -53,7 +53,7 @@ func buildTransactions(flags *tool.Flags) tool.Action {
 	f.start = f.Long("start-offset", "offset", "With abort: the offset at which the transaction begins.")
 	f.producer = f.Long("producer-id", "id", "With abort, instead of --start-offset (for brokers older than 3.0): the producer's id.")
 	f.epoch = f.Int("producer-epoch", "number", "With --producer-id: the producer's epoch.")
-	f.coordGen = f.Int("coordinator-epoch", "number", "With --producer-id: the epoch of the transaction coordinator.")
+	f.coordinatorEpoch = f.Int("coordinator-epoch", "number", "With --producer-id: the epoch of the transaction coordinator.")
 	f.Output()
 	return f.run
 }
@@ -69,7 +69,7 @@ func (f *options) check(command string) error {
 		return errors.New("The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)") //nolint:staticcheck // Kafka's words
 	case command == "abort" && !f.start.Seen() && !f.epoch.Seen():
 		return errors.New("Missing required argument --producer-epoch") //nolint:staticcheck // Kafka's words
-	case command == "abort" && !f.start.Seen() && !f.coordGen.Seen():
+	case command == "abort" && !f.start.Seen() && !f.coordinatorEpoch.Seen():
 		return errors.New("Missing required argument --coordinator-epoch") //nolint:staticcheck // Kafka's words
 	case f.epoch.Seen() && (f.epoch.Int() < -1 || f.epoch.Int() > 1<<15-1):
 		return tool.Usagef("kafka-transactions.sh: error: argument --producer-epoch: could not convert '%s' to Short", f.epoch.Value())

@@ -108,7 +108,7 @@ func (f *options) abort(ctx context.Context) error {
 		marker.ProducerID, marker.ProducerEpoch = producers[i].ProducerID, int16(producers[i].Epoch)
 		marker.CoordinatorEpoch = producers[i].CoordinatorEpoch
 	} else {
-		marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch = f.producer.Int64(), int16(f.epoch.Int()), int32(f.coordGen.Int())
+		marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch = f.producer.Int64(), int16(f.epoch.Int()), int32(f.coordinatorEpoch.Int())
 	}
 	// The coordinator epoch is -1 if the producer has no marker in this partition yet. Use 0, which
 	// cannot fence a real coordinator.

@@ -18,7 +18,7 @@ import (
 )
 
 // leaderTimeout is how long the command waits for the leaders of a restored topic.
-const leaderPatience = 30 * time.Second
+const leaderTimeout = 30 * time.Second
 
 func buildRestore(f *tool.Flags) tool.Action {
 	f.About = "Brings a deleted topic back with its records, offsets, settings, remote segments and the positions of its groups.\n" +
@@ -87,7 +87,7 @@ func waitsForTransactions(topic string) error {
 
 // finish waits until the restored topic is served.
 func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) error {
-	if err := trash.AwaitLeaders(ctx, s.cluster, t, r, leaderPatience); err != nil {
+	if err := trash.AwaitLeaders(ctx, s.cluster, t, r, leaderTimeout); err != nil {
 		// If the listing fails, fall back to the general advice below.
 		list, _ := trash.ListWithRestored(ctx, s.cluster)
 		if slices.ContainsFunc(list, func(other trash.Topic) bool { return other.ID == t.ID && other.Restored }) {
@@ -113,7 +113,7 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 // reportFewerReplicas tells the user if a topic was restored with fewer replicas than it had. It
 // ignores errors, because the restore has already succeeded.
 func (s *session) reportFewerReplicas(ctx context.Context, t trash.Topic, name string) {
-	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	resp, err := request.Metadata(ctx, s.cluster, name)
 	if err != nil || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {

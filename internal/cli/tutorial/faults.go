@@ -28,16 +28,16 @@ func (t *tutorial) endConsumer(ctx context.Context) error {
 	if err := t.draw(ctx, groupName); err != nil {
 		return err
 	}
-	return t.goesOn(ctx)
+	return t.checkTraffic(ctx)
 }
 
-// goesOn checks that producing and consuming still work, and that nothing is lost.
-func (t *tutorial) goesOn(ctx context.Context) error {
+// checkTraffic checks that producing and consuming still work, and that nothing is lost.
+func (t *tutorial) checkTraffic(ctx context.Context) error {
 	from := len(t.sent)
 	if err := t.send(topicPartitions); err != nil {
 		return err
 	}
-	if err := t.awaitPrinted(ctx, patience, t.sent[from:], t.consumers...); err != nil {
+	if err := t.awaitPrinted(ctx, outcomeTimeout, t.sent[from:], t.consumers...); err != nil {
 		return err
 	}
 	_, err := t.partitionOf(ctx)
@@ -102,7 +102,7 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	if err := t.draw(ctx, ""); err != nil {
 		return err
 	}
-	if err := t.goesOn(ctx); err != nil {
+	if err := t.checkTraffic(ctx); err != nil {
 		return err
 	}
 	if err := t.startBroker(id); err != nil {
@@ -114,7 +114,7 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	if err := t.awaitInSync(ctx, firstTopicName, topicName); err != nil {
 		return err
 	}
-	if err := t.goesOn(ctx); err != nil {
+	if err := t.checkTraffic(ctx); err != nil {
 		return err
 	}
 	return t.draw(ctx, "")
@@ -140,7 +140,7 @@ func (t *tutorial) endCoordinator(ctx context.Context) error {
 	if err := t.interrupt(ctx, t.coordinator); err != nil {
 		return err
 	}
-	if err := t.goesOn(ctx); err != nil {
+	if err := t.checkTraffic(ctx); err != nil {
 		return err
 	}
 	if err := t.startCoordinator(ctx); err != nil {
@@ -153,7 +153,7 @@ func (t *tutorial) endCoordinator(ctx context.Context) error {
 	if err := t.awaitInSync(ctx, firstTopicName, topicName, "after_the_coordinator"); err != nil {
 		return err
 	}
-	return t.goesOn(ctx)
+	return t.checkTraffic(ctx)
 }
 
 func (t *tutorial) endEverything(ctx context.Context) error {

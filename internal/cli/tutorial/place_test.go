@@ -14,7 +14,7 @@ import (
 )
 
 // The files have the chosen ports and directory, and the removal leaves what the user has put there meanwhile.
-func TestChosenPlace(t *testing.T) {
+func TestChosenDirectoryAndPortsAreUsed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), `my \tutorial`)
 	var s *stage
 	var ports []int

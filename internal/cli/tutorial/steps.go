@@ -245,7 +245,7 @@ func (t *tutorial) consume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := t.awaitPrinted(ctx, patience, t.sent, n); err != nil {
+	if err := t.awaitPrinted(ctx, outcomeTimeout, t.sent, n); err != nil {
 		return err
 	}
 	if got := t.messagesOf(n); len(got) != len(t.sent) {
@@ -260,8 +260,8 @@ func (t *tutorial) messagesOf(n *terminal) []string {
 }
 
 // awaitPrinted waits until each message is printed by one of the consumers.
-func (t *tutorial) awaitPrinted(ctx context.Context, patience time.Duration, messages []string, by ...*terminal) error {
-	return t.untilWithin(ctx, patience, func(context.Context) error {
+func (t *tutorial) awaitPrinted(ctx context.Context, timeout time.Duration, messages []string, by ...*terminal) error {
+	return t.untilWithin(ctx, timeout, func(context.Context) error {
 		var all []string
 		for _, n := range by {
 			all = append(all, t.messagesOf(n)...)
@@ -324,14 +324,14 @@ func (t *tutorial) describedGroup(ctx context.Context) (outcome, error) {
 // starts at the log end offset, so it misses messages sent before it has resolved that offset.
 // Several rounds may therefore be needed.
 func (t *tutorial) produceAgain(ctx context.Context) error {
-	const rounds, patience = 6, 4 * time.Second
+	const rounds, timeout = 6, 4 * time.Second
 	var err error
 	for range rounds {
 		from := len(t.sent)
 		if err = t.send(topicPartitions); err != nil {
 			return err
 		}
-		if err = t.awaitPrinted(ctx, patience, t.sent[from:], t.consumers...); err == nil || ctx.Err() != nil {
+		if err = t.awaitPrinted(ctx, timeout, t.sent[from:], t.consumers...); err == nil || ctx.Err() != nil {
 			break
 		}
 	}
@@ -366,7 +366,7 @@ func (t *tutorial) produceAgain(ctx context.Context) error {
 // partitionOf reads the topic, and returns the partition of each message. It checks that each
 // message occurs exactly once.
 func (t *tutorial) partitionOf(ctx context.Context) (map[string]int32, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, outcomeTimeout)
 	defer cancel()
 	all, err := readTopic(ctx, t.stage.brokers(), topicName)
 	if err != nil {

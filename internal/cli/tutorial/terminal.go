@@ -111,12 +111,12 @@ func (t *tutorial) end(ctx context.Context, n *terminal, signal os.Signal) error
 	if err := n.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, outcomeTimeout)
 	defer cancel()
 	select {
 	case <-n.Done:
 	case <-ctx.Done():
-		return &finding{wrong: fmt.Sprintf("%s has not ended %v after it was told to", n.name, patience), look: []*terminal{n}}
+		return &finding{wrong: fmt.Sprintf("%s has not ended %v after it was told to", n.name, outcomeTimeout), look: []*terminal{n}}
 	}
 	t.forget(n)
 	return nil
@@ -127,13 +127,13 @@ func (t *tutorial) forget(n *terminal) {
 }
 
 // endAll stops all terminals in reverse order: the clients, then the brokers, then ZooKeeper.
-func (t *tutorial) endAll(patience time.Duration) {
+func (t *tutorial) endAll(timeout time.Duration) {
 	for len(t.terminals) > 0 {
 		last := len(t.terminals) - 1
 		n := t.terminals[last]
 		t.terminals = t.terminals[:last]
 		n.hush()
-		process.EndAll([]*process.Child{n.Child}, patience)
+		process.EndAll([]*process.Child{n.Child}, timeout)
 	}
 }
 
@@ -161,7 +161,7 @@ func (t *tutorial) runShown(ctx context.Context, show bool, script string, args 
 	if show {
 		t.say.command("", o.command)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, outcomeTimeout)
 	defer cancel()
 	var text strings.Builder
 	lines := &screen.LineWriter{Line: func(line string) {
@@ -176,7 +176,7 @@ func (t *tutorial) runShown(ctx context.Context, show bool, script string, args 
 	}
 	c.WaitOrKill(ctx)
 	if ctx.Err() != nil {
-		return o, &finding{wrong: fmt.Sprintf("%s has not ended within %v", o.command, patience)}
+		return o, &finding{wrong: fmt.Sprintf("%s has not ended within %v", o.command, outcomeTimeout)}
 	}
 	o.text, o.code = text.String(), cmd.ProcessState.ExitCode()
 	return o, nil
@@ -193,11 +193,11 @@ func (t *tutorial) mustRun(ctx context.Context, script string, args ...string) (
 
 // until polls holds until it returns nil. After outcomeTimeout it returns the last error.
 func (t *tutorial) until(ctx context.Context, holds func(context.Context) error) error {
-	return t.untilWithin(ctx, patience, holds)
+	return t.untilWithin(ctx, outcomeTimeout, holds)
 }
 
-func (t *tutorial) untilWithin(ctx context.Context, patience time.Duration, holds func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (t *tutorial) untilWithin(ctx context.Context, timeout time.Duration, holds func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()

@@ -21,7 +21,7 @@ const (
 	topicPartitions = 3
 	// outcomeTimeout is how long a step waits for an expected outcome. Outcomes normally take a few
 	// seconds; the rest allows for a busy machine.
-	patience = 30 * time.Second
+	outcomeTimeout = 30 * time.Second
 
 	topicName      = "kafka_temp_topic"
 	firstTopicName = "kinaction_helloworld"
@@ -92,7 +92,7 @@ func play(ctx context.Context, command tool.IO, scripts []string, at place, shor
 	steps, failure := t.play(ctx)
 	ended := time.Since(began)
 	t.client.Close()
-	t.endAll(patience)
+	t.endAll(outcomeTimeout)
 	if !t.stage.ours {
 		t.sweep()
 	}

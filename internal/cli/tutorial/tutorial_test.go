@@ -10,7 +10,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-func TestDrawCluster(t *testing.T) {
+func TestClusterIsDrawnAsATable(t *testing.T) {
 	f := clusterFacts{
 		zookeeper: "localhost:2181", controller: 1, brokers: []int32{0, 1}, topic: "t", group: "g",
 		partitions: []partitionFacts{
@@ -35,8 +35,7 @@ func TestDrawCluster(t *testing.T) {
 	}
 }
 
-// What the tutorial takes for a wrong outcome.
-func TestClusterFacts(t *testing.T) {
+func TestWrongOutcomesAreDetected(t *testing.T) {
 	three := []int32{0, 1, 2}
 	good := func() clusterFacts {
 		return clusterFacts{
@@ -72,8 +71,7 @@ func TestClusterFacts(t *testing.T) {
 	}
 }
 
-// The stage is the shipped files, but for ports and directories.
-func TestStage(t *testing.T) {
+func TestStageChangesOnlyPortsAndDirectories(t *testing.T) {
 	s, err := setStage(place{}, []string{"kafka-topics.sh"})
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 
 // clusterTimeout is how long up waits for the cluster to form before it prints a hint, and how long
 // it waits for the brokers to stop before it kills them.
-const patience = 15 * time.Second
+const clusterTimeout = 15 * time.Second
 
 // runCluster starts each broker as a child process, and displays the cluster's status until ctx
 // ends or no broker is left.
@@ -67,7 +67,7 @@ func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*brok
 	for _, n := range nodes {
 		go func() { <-n.Done; ended <- n }()
 	}
-	slow := time.NewTimer(patience)
+	slow := time.NewTimer(clusterTimeout)
 	defer slow.Stop()
 	serves, left, code := false, len(nodes), 0
 	for code == 0 && left > 0 && ctx.Err() == nil {
@@ -119,8 +119,8 @@ func endCluster(s *screen.Screen, nodes []*broker) {
 	for _, n := range nodes {
 		children = append(children, n.Child)
 	}
-	for _, i := range process.EndAll(children, patience) {
-		s.Line(fmt.Sprintf("Broker %d did not end within %v and was killed.", nodes[i].id, patience))
+	for _, i := range process.EndAll(children, clusterTimeout) {
+		s.Line(fmt.Sprintf("Broker %d did not end within %v and was killed.", nodes[i].id, clusterTimeout))
 	}
 }
 

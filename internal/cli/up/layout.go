@@ -19,8 +19,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// controllerPorts is added to the client port of an unsecured node to get its controller port.
-const controllerPorts = 10_000
+// controllerPortOffset is added to the client port of an unsecured node to get its controller port.
+const controllerPortOffset = 10_000
 
 // layout describes the cluster that up is about to start.
 type layout struct {
@@ -50,8 +50,8 @@ const rewrittenComment = "which writes this file anew."
 // plainLayout describes a cluster without security. Its brokers listen at port, port+1, ..., or at free ports if that is 0.
 func (s *start) plainLayout() (*layout, error) {
 	brokers, port := s.brokers.Int(), s.port.Int()
-	if highest := 65536 - controllerPorts - brokers; port > highest {
-		return nil, tool.Usagef("--port %d: the brokers' quorum listens at ports %d above theirs, so it must be at most %d", port, controllerPorts, highest)
+	if highest := 65536 - controllerPortOffset - brokers; port > highest {
+		return nil, tool.Usagef("--port %d: the brokers' quorum listens at ports %d above theirs, so it must be at most %d", port, controllerPortOffset, highest)
 	}
 	if exists(s.dir, logfile.MetaPropertiesFile) {
 		return nil, fmt.Errorf("%s holds the data of a single broker; use another directory for a cluster (%s)", s.dir, s.commandWith("data", "DIR"))
@@ -69,7 +69,7 @@ func (s *start) plainLayout() (*layout, error) {
 	}
 	var clients, controllers []clusterdir.Listener
 	for i := range brokers {
-		client, quorum := port+i, port+i+controllerPorts
+		client, quorum := port+i, port+i+controllerPortOffset
 		if err := s.chooseFree(&client, &quorum); err != nil {
 			return nil, err
 		}

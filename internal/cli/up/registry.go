@@ -8,8 +8,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// registryPorts is how far the first port of the schema registry is below the first port for clients: 8081 for 9092.
-const registryPorts = 1011
+// registryPortOffset is how far the first port of the schema registry is below the first port for clients: 8081 for 9092.
+const registryPortOffset = 1011
 
 // registryChoice is the parsed value of --registry-port. The zero value is the default.
 type registryChoice struct {
@@ -37,7 +37,7 @@ func (c registryChoice) urls(planned *plannedPorts, clientPort, brokers int) (ur
 	if c.off {
 		return nil, nil
 	}
-	first := clientPort - registryPorts
+	first := clientPort - registryPortOffset
 	if c.chosen {
 		first = c.port
 	}

@@ -17,7 +17,7 @@ func TestOnlyAChosenPortOfTheRegistryMustBeFree(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	urls, err := registryChoice{}.urls(&plannedPorts{first + 2}, first+registryPorts, 3)
+	urls, err := registryChoice{}.urls(&plannedPorts{first + 2}, first+registryPortOffset, 3)
 	if err != nil || len(urls) != 3 || urls[0] != free || slices.Contains(urls, busy) || slices.Contains(urls, ofConsole) {
 		t.Errorf("by default: got %v, %v; want %s and two other free ports", urls, err, free)
 	}

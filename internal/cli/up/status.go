@@ -17,12 +17,12 @@ import (
 
 // clusterStatus is the content of the status line.
 type clusterStatus struct {
-	controller int32   // the active controller, or -1
-	brokers    []int32 // the ids of the live brokers
-	of         int     // the number of brokers that were started
-	topics     int
-	under      int // the number of under-replicated partitions
-	leaderless int
+	controller      int32   // the active controller, or -1
+	brokers         []int32 // the ids of the live brokers
+	started         int     // the number of brokers that were started
+	topics          int
+	underReplicated int // the number of under-replicated partitions
+	leaderless      int
 }
 
 func (s clusterStatus) String() string {
@@ -36,11 +36,11 @@ func (s clusterStatus) String() string {
 	case len(s.brokers) == 0:
 		b.WriteString(" | no broker serves")
 	case len(s.brokers) > 9:
-		fmt.Fprintf(&b, " | %d of %d brokers", len(s.brokers), s.of)
+		fmt.Fprintf(&b, " | %d of %d brokers", len(s.brokers), s.started)
 	default:
-		fmt.Fprintf(&b, " | brokers %s of %d", tool.Join(s.brokers, " "), s.of)
+		fmt.Fprintf(&b, " | brokers %s of %d", tool.Join(s.brokers, " "), s.started)
 	}
-	fmt.Fprintf(&b, " | topics %d | under-replicated %d", s.topics, s.under)
+	fmt.Fprintf(&b, " | topics %d | under-replicated %d", s.topics, s.underReplicated)
 	if s.leaderless > 0 {
 		fmt.Fprintf(&b, " | without leader %d", s.leaderless)
 	}
@@ -88,7 +88,7 @@ func watchCluster(ctx context.Context, l *layout, show func(clusterStatus)) {
 }
 
 func askStatus(ctx context.Context, cl *kgo.Client, of int) clusterStatus {
-	s := clusterStatus{controller: -1, of: of}
+	s := clusterStatus{controller: -1, started: of}
 	resp, err := request.AllMetadata(ctx, cl)
 	if err != nil {
 		return s
@@ -103,7 +103,7 @@ func askStatus(ctx context.Context, cl *kgo.Client, of int) clusterStatus {
 		}
 		for _, p := range t.Partitions {
 			if len(p.ISR) < len(p.Replicas) {
-				s.under++
+				s.underReplicated++
 			}
 			if p.Leader < 0 {
 				s.leaderless++

@@ -18,11 +18,11 @@ import (
 	"gregor/test/kit"
 )
 
-func TestClusterStatusText(t *testing.T) {
+func TestStatusLineSummarizesTheCluster(t *testing.T) {
 	for want, s := range map[string]clusterStatus{
-		"controller 2 | brokers 1 2 3 of 3 | topics 4 | under-replicated 0":                {controller: 2, brokers: []int32{1, 2, 3}, of: 3, topics: 4},
-		"no controller | no broker serves | topics 0 | under-replicated 0":                 {controller: -1, of: 3},
-		"controller 1 | brokers 1 of 3 | topics 1 | under-replicated 5 | without leader 2": {controller: 1, brokers: []int32{1}, of: 3, topics: 1, under: 5, leaderless: 2},
+		"controller 2 | brokers 1 2 3 of 3 | topics 4 | under-replicated 0":                {controller: 2, brokers: []int32{1, 2, 3}, started: 3, topics: 4},
+		"no controller | no broker serves | topics 0 | under-replicated 0":                 {controller: -1, started: 3},
+		"controller 1 | brokers 1 of 3 | topics 1 | under-replicated 5 | without leader 2": {controller: 1, brokers: []int32{1}, started: 3, topics: 1, underReplicated: 5, leaderless: 2},
 	} {
 		if s.String() != want {
 			t.Errorf("%q, want %q", s.String(), want)
@@ -30,8 +30,7 @@ func TestClusterStatusText(t *testing.T) {
 	}
 }
 
-// What up writes for its brokers is a configuration that can be started, for any number of them.
-func TestUpLayout(t *testing.T) {
+func TestUpWritesValidSettingsForAnyClusterSize(t *testing.T) {
 	for _, n := range []int{2, 3, 5, 6, clusterdir.MaxNodes} {
 		l := prepared(t, t.TempDir(), "--brokers", strconv.Itoa(n))
 		controllers := 0
@@ -58,7 +57,7 @@ func TestUpLayout(t *testing.T) {
 	}
 }
 
-func TestUpRefuses(t *testing.T) {
+func TestUpRefusesInvalidOptions(t *testing.T) {
 	single, cluster := t.TempDir(), t.TempDir()
 	if err := os.WriteFile(filepath.Join(single, "meta.properties"), nil, 0o644); err != nil {
 		t.Fatal(err)

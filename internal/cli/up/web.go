@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// webPorts is subtracted from a broker's client port to get its preferred HTTP port.
-const webPorts = 1000
+// webPortOffset is subtracted from a broker's client port to get its preferred HTTP port.
+const webPortOffset = 1000
 
 // webURL chooses the HTTP listener of a broker. clientPort is 0 if the user asked for any free ports.
 func webURL(planned *plannedPorts, clientPort int) string {
-	return localURL(planned.take(clientPort - webPorts))
+	return localURL(planned.take(clientPort - webPortOffset))
 }
 
 func localURL(port int) string { return fmt.Sprint("http://localhost:", port) }

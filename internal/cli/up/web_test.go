@@ -11,7 +11,7 @@ import (
 
 // A secured cluster keeps the ports that --port 0 has given it, and they may be any distance apart.
 func TestConsolesAndRegistriesLeaveThePortsOfBrokersAlone(t *testing.T) {
-	for _, distance := range []int{webPorts, registryPorts, registryPorts - 1} {
+	for _, distance := range []int{webPortOffset, registryPortOffset, registryPortOffset - 1} {
 		port := kit.FreePorts(t, 1)
 		l := prepared(t, t.TempDir(), "--brokers", "2")
 		l = &layout{Cluster: l.Cluster}

@@ -16,7 +16,7 @@ import (
 type command struct {
 	usage   string // the usage text after the command's name
 	flags   string // option letters as for getopt; a colon marks a value
-	least   int    // the minimum number of arguments
+	minArgs int    // the minimum number of arguments
 	watched bool   // accepts the old syntax `get path watch` for `get -w path`
 	local   func(s *shell, ctx context.Context, a arguments) error
 	run     func(s *shell, ctx context.Context, a arguments) error
@@ -28,29 +28,29 @@ type command struct {
 // commands, which Kafka does not need.
 func commands() map[string]command {
 	return map[string]command{
-		"addWatch":             {usage: "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE", flags: "m:", least: 1, run: runAddWatch},
-		"addauth":              {usage: "scheme auth", least: 1, run: runAddAuth},
+		"addWatch":             {usage: "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE", flags: "m:", minArgs: 1, run: runAddWatch},
+		"addauth":              {usage: "scheme auth", minArgs: 1, run: runAddAuth},
 		"close":                {local: runClose},
 		"config":               {usage: "[-c] [-w] [-s]", flags: "cws", run: runConfig},
 		"connect":              {usage: "host:port", local: runConnect},
-		"create":               {usage: "[-s] [-e] [-c] [-t ttl] path [data] [acl]", flags: "sect:", least: 1, run: runCreate},
-		"delete":               {usage: "[-v version] path", flags: "v:", least: 1, run: runDelete},
-		"deleteall":            {usage: "path [-b batch size]", flags: "b:", least: 1, run: runDeleteAll},
-		"get":                  {usage: "[-s] [-w] path", flags: "sw", least: 1, watched: true, json: true, run: runGet},
-		"getAcl":               {usage: "[-s] path", flags: "s", least: 1, run: runGetACL},
-		"getAllChildrenNumber": {usage: "path", least: 1, run: runGetAllChildrenNumber},
+		"create":               {usage: "[-s] [-e] [-c] [-t ttl] path [data] [acl]", flags: "sect:", minArgs: 1, run: runCreate},
+		"delete":               {usage: "[-v version] path", flags: "v:", minArgs: 1, run: runDelete},
+		"deleteall":            {usage: "path [-b batch size]", flags: "b:", minArgs: 1, run: runDeleteAll},
+		"get":                  {usage: "[-s] [-w] path", flags: "sw", minArgs: 1, watched: true, json: true, run: runGet},
+		"getAcl":               {usage: "[-s] path", flags: "s", minArgs: 1, run: runGetACL},
+		"getAllChildrenNumber": {usage: "path", minArgs: 1, run: runGetAllChildrenNumber},
 		"getEphemerals":        {usage: "path", run: runGetEphemerals},
 		"history":              {local: runHistory},
-		"ls":                   {usage: "[-s] [-w] [-R] path", flags: "swR", least: 1, watched: true, json: true, run: runLs},
+		"ls":                   {usage: "[-s] [-w] [-R] path", flags: "swR", minArgs: 1, watched: true, json: true, run: runLs},
 		"printwatches":         {usage: "on|off", local: runPrintWatches},
 		"quit":                 {local: runQuit},
 		"reconfig":             {usage: "[-s] [-v version] [[-file path] | [-members serverID=host:port1:port2;port3[,...]*]] | [-add serverId=host:port1:port2;port3[,...]]* [-remove serverId[,...]*]", whole: true, run: runReconfig},
 		"redo":                 {usage: "cmdno", local: runRedo},
-		"removewatches":        {usage: "path [-c|-d|-a] [-l]", flags: "cdal", least: 1, run: runRemoveWatches},
-		"set":                  {usage: "[-s] [-v version] path data", flags: "sv:", least: 2, run: runSet},
-		"setAcl":               {usage: "[-s] [-v version] [-R] path acl", flags: "sv:R", least: 2, run: runSetACL},
-		"stat":                 {usage: "[-w] path", flags: "w", least: 1, watched: true, json: true, run: runStat},
-		"sync":                 {usage: "path", least: 1, run: runSync},
+		"removewatches":        {usage: "path [-c|-d|-a] [-l]", flags: "cdal", minArgs: 1, run: runRemoveWatches},
+		"set":                  {usage: "[-s] [-v version] path data", flags: "sv:", minArgs: 2, run: runSet},
+		"setAcl":               {usage: "[-s] [-v version] [-R] path acl", flags: "sv:R", minArgs: 2, run: runSetACL},
+		"stat":                 {usage: "[-w] path", flags: "w", minArgs: 1, watched: true, json: true, run: runStat},
+		"sync":                 {usage: "path", minArgs: 1, run: runSync},
 		"version":              {local: runVersion},
 		"whoami":               {run: runWhoAmI},
 	}
@@ -117,7 +117,7 @@ func parseArguments(c command, name string, words []string) (arguments, error) {
 			break
 		}
 	}
-	if len(a.args) < c.least {
+	if len(a.args) < c.minArgs {
 		return a, errorf("%s", a.usage)
 	}
 	return a, nil

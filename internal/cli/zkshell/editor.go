@@ -60,7 +60,7 @@ func (e *lineEditor) read(prompt string) (string, error) {
 }
 
 // completeTimeout limits how long tab completion waits for the server.
-const completePatience = 2 * time.Second
+const completeTimeout = 2 * time.Second
 
 // complete extends the word before the cursor to the longest common prefix of the matching commands
 // or znode paths.
@@ -102,7 +102,7 @@ func (s *shell) nodesBeside(word string) (paths []string) {
 	if client.CheckPath(on) != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), completePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), completeTimeout)
 	defer cancel()
 	reply, err := s.zk.Call(ctx, &proto.GetChildrenRequest{Type: proto.OpGetChildren, Path: s.zk.WithChroot(on)})
 	if err != nil {

@@ -202,15 +202,15 @@ func (s *shell) connect(ctx context.Context, server string) (err error) {
 		s.zk.Close()
 	}
 	s.server = server
-	s.zk, err = client.Dial(ctx, server, s.flags.timeout, s.dialer.Dial, s.tell)
+	s.zk, err = client.Dial(ctx, server, s.flags.timeout, s.dialer.Dial, s.printEvent)
 	if err != nil {
 		return errorf("%v", err)
 	}
 	return nil
 }
 
-// tell prints an event.
-func (s *shell) tell(e client.Event) {
+// printEvent prints an event.
+func (s *shell) printEvent(e client.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.watches && !s.quiet {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSplitWords(t *testing.T) {
+func TestQuotesGroupWords(t *testing.T) {
 	for line, want := range map[string][]string{
 		"": nil, "  ": nil, "ls /": {"ls", "/"}, `create /a "two words" 'and more'`: {"create", "/a", "two words", "and more"},
 		`set /a ""`: {"set", "/a", ""}, "  ls\t-s  /a ": {"ls", "-s", "/a"}, `set /a {"k":1}`: {"set", "/a", `{"k":1}`},

@@ -54,7 +54,7 @@ func runRemoveWatches(s *shell, ctx context.Context, a arguments) error {
 	for _, kind := range s.zk.Unwatch(path, kinds...) {
 		if event := kind.Removed(); !told[event] {
 			told[event] = true
-			s.tell(client.Event{State: client.Connected, Kind: event, Path: a.args[0]})
+			s.printEvent(client.Event{State: client.Connected, Kind: event, Path: a.args[0]})
 		}
 	}
 	return nil

@@ -98,7 +98,7 @@ func (s *site) start(id int) <-chan error {
 	return result
 }
 
-func TestStopAndContinue(t *testing.T) {
+func TestInterruptedMigrationCanBeContinued(t *testing.T) {
 	s := newSite(t)
 	running, err := vfs.OS{}.Lock(s.path(1, "data/.lock"))
 	kit.Must(t, err)
@@ -141,7 +141,7 @@ func TestStopAndContinue(t *testing.T) {
 	s.migrate(t.Context(), "--execute")("already belongs to gregor")
 }
 
-func TestProblemsOfOneBroker(t *testing.T) {
+func TestCheckReportsProblemsOfTheLocalBroker(t *testing.T) {
 	s := newSite(t)
 	s.migrate(t.Context())("exit 0")
 	s.migrate(t.Context(), "--override", "log.dirs="+t.TempDir())("run gregor on the machine of")

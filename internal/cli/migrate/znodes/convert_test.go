@@ -56,7 +56,7 @@ func show(c *conversion) (text string) {
 	return text
 }
 
-func TestRecordedZnodes(t *testing.T) {
+func TestZnodesWrittenByKafkaAreConverted(t *testing.T) {
 	c := convert(recorded(t), settings(t), nil)
 	got := c.summary() + "\n" + show(c)
 	for _, want := range []string{
@@ -79,7 +79,7 @@ func TestRecordedZnodes(t *testing.T) {
 	}
 }
 
-func TestOtherZnodes(t *testing.T) {
+func TestUnusualZnodesAreConvertedOrReported(t *testing.T) {
 	const problem, fine = true, false
 	for _, x := range []struct {
 		path, data string
