@@ -117,7 +117,8 @@ func listEndpoints(ctx context.Context, c *client.Cluster, fenced, asJSON bool) 
 }
 
 // printEndpoints prints the table with Kafka's column widths. The host and rack columns fit their
-// longest value, and a missing rack counts as 10 characters. withState is false for controllers,
+// longest value, and the rack column is 10 wide if no node has a rack.
+// withState is false for controllers,
 // which have no state column.
 func printEndpoints(io tool.IO, found []endpoint, withState bool) {
 	host, rack := 0, 0

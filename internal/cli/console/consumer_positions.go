@@ -87,7 +87,7 @@ func (p *positions) committed(offsets map[string]map[int32]kgo.EpochOffset) {
 	}
 }
 
-// revoke drops the positions of revoked partitions. The caller has already committed them.
+// revoke drops the positions of revoked partitions. The caller first tries to commit them.
 func (p *positions) revoke(partitions map[string][]int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

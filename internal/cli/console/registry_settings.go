@@ -18,8 +18,9 @@ type kafkaClient struct {
 }
 
 // registrySettings merges the properties of a reader or formatter (own) over the Kafka client's
-// properties, which often include the registry's settings. It inherits credentials only if they
-// were configured for the registry's host.
+// properties, which often include the registry's settings. It does not
+// inherit the login of a different registry, and uses the brokers' login by default only for an HTTPS
+// registry on a bootstrap host.
 func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 	theirURL, ownURL := k.props[client.RegistryURLKey], own[client.RegistryURLKey]
 	prefixes := []string{"sasl.", "config.providers"}

@@ -119,8 +119,7 @@ func oneOfList(what, text string, valid []string) ([]string, error) {
 	return names, nil
 }
 
-// listGroups returns the groups of one kind, sorted by name. It applies the state and type filters
-// itself too, because older brokers ignore them.
+// listGroups returns the groups of one kind, sorted by name. states and types are optional filters.
 func (c *groupsClient) listGroups(ctx context.Context, k kind, states, types []string) ([]Listing, error) {
 	all, err := ListAll(ctx, c.kafka, states, types)
 	if err != nil {

@@ -18,7 +18,7 @@ const prompt = ">> "
 // lineReader prints the prompt, and returns the next line or io.EOF.
 type lineReader func() (string, error)
 
-// runInteractive runs the interactive loop, which reads commands from standard input.
+// runInteractive reads and runs commands from standard input.
 func (s *shell) runInteractive(ctx context.Context, streams tool.IO) error {
 	fmt.Fprintln(streams.Out, "Starting...\n[ Kafka Metadata Shell ]")
 	readLine, ok := s.terminalReader(ctx, streams)

@@ -37,8 +37,8 @@ func (o *options) connect(warnings io.Writer) (*registry.Client, error) {
 	return client.Registry(props, warnings)
 }
 
-// inheritSecurity applies the TLS and login settings for brokers to the registry connection. It
-// passes credentials only to the hosts for which they were configured.
+// inheritSecurity applies the TLS and login settings for brokers to the registry connection. It requires
+// HTTPS and, if bootstrap.servers is set, a registry on one of those hosts.
 func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]string, error) {
 	urls, bootstrap := props[client.RegistryURLKey], props["bootstrap.servers"]
 	protocol := strings.ToUpper(props["security.protocol"])

@@ -209,7 +209,7 @@ func (s *shell) connect(ctx context.Context, server string) (err error) {
 	return nil
 }
 
-// printEvent prints an event.
+// printEvent prints a watch or session event.
 func (s *shell) printEvent(e client.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
