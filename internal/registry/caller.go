@@ -3,9 +3,9 @@ package registry
 // Operation is what a request does with a subject, or with the whole registry.
 type Operation int
 
-// The operations have the names of those in Kafka's ACLs.
+// The operations are named after the operations in Kafka's ACLs.
 const (
-	Describe        Operation = iota // see the name in a list
+	Describe        Operation = iota // see a subject's name in a list
 	Read                             // get, look up, check against or refer to a schema
 	Write                            // register a schema
 	Delete                           // delete a version, a subject or a context
@@ -13,23 +13,26 @@ const (
 	AlterConfigs                     // change config and mode
 )
 
-// Whole stands for a subject in questions about the whole registry or a whole context.
+// Whole is passed in place of a subject to check a permission on the whole registry or on a whole
+// context.
 const Whole = ""
 
-// Caller is who has sent a request. Subjects are in their one stored form: with ":.context:" in front, except in the default context.
+// Caller is the authenticated client of a request. Its methods expect subjects in canonical form:
+// prefixed with ":.context:", except in the default context.
 type Caller interface {
-	// May decides silently. It is for filtering lists.
+	// May reports whether the client may perform op on the subject. It logs nothing, so it suits
+	// the filtering of lists.
 	May(op Operation, subject string) bool
-	// Check decides as May does, and records a denial. The error says which ACL is missing.
+	// Check is like May, but logs a denial, and returns an error that names the missing ACL.
 	Check(op Operation, subject string) error
-	// Changed records a change, or the attempt of one.
+	// Changed writes a successful or failed change to the audit log.
 	Changed(Change)
 }
 
-// Change is an entry for the audit log. It never has the text of a schema.
+// Change is an entry for the audit log. It never contains the text of a schema.
 type Change struct {
-	Action  string // such as RegisterSchema
-	Subject string // or a context, or Whole
+	Action  string // the kind of change, such as RegisterSchema
+	Subject string // the changed subject or context, or Whole
 	Details map[string]string
 	Err     error // nil if the change was made
 }

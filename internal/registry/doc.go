@@ -1,31 +1,30 @@
-// Package registry is the schema registry. This package has only the types and errors that its parts share.
+// Package registry is the root of the schema registry, which serves Confluent's REST API from every
+// broker and stores its data in the compacted topic _schemas. This package contains only the types
+// and errors that the subpackages share. Start reading at subjects, store and rest.
 //
-//	schema/       what the formats have in common, and their limits
-//	avro/, protobuf/, jsonschema/  parse, print, compare, decode and encode; formats/ chooses among them
-//	jsontree/     JSON that keeps the order of its keys
-//	subjects/     the state machine over the topic _schemas
-//	decide/       the rules: from a state and a request to records
-//	parsing/      limits and remembers the work of parsing and comparing
-//	store/        reads that topic on every broker, and writes it
-//	sequencer/    at the topic's leader: one writer at a time
-//	rest/         Confluent's REST API
-//	access/       logins, ACLs and the audit log
-//	service/      the settings and the port
-//	framing/      how a record names its schema
-//	validate/     refuses records whose schema is not registered
-//	lru/          a cache with a limit on its size
-//	usage/        tells from the metadata whether the topic is in use
-//	registrytest/ a registry in memory, and scenarios for any registry
-//	client/, serde/  for tools and the console: a client of any registry, and records through it
+// # Vocabulary
 //
-//	caller.go     who may do what
-//	errors.go     why the state cannot be read or written
+// A subject is a named sequence of versions, each of which has a schema. A context is a namespace
+// of subjects. A schema has an id, which is unique within a context, and a guid, which is a hash of
+// its content. Produced records contain only the id or the guid, so the central invariant is that
+// an id is never assigned to a second schema: consumers would misread the older records.
 //
 // # How a schema is registered
 //
-//  1. registry/access logs the request in, and registry/rest finds its route.
-//  2. registry/store reads _schemas from its leader up to the end, into registry/subjects, and returns an immutable state.
-//  3. registry/decide has the schema parsed and compared, and returns records with the next id and version.
-//  4. registry/sequencer at the leader appends them only in that leader epoch and at that offset. Otherwise the broker decides
-//     again (decision 34).
+// Package access authenticates the request, and package rest finds its route. Package store reads
+// _schemas from its leader up to the end, applies the records to the state machine of package
+// subjects, and returns an immutable state.
+//
+// Package decide checks the schema against that state, and returns records with the next id and
+// version. It parses and compares schemas through package parsing, which bounds the work of the
+// packages avro, protobuf and jsonschema.
+//
+// At the leader of the topic, package broker/sequencer appends the records only if the leader epoch
+// and the end offset are still the same as when the state was read. Otherwise the broker reads and
+// decides again (decision 34).
+//
+// # Other users of schemas
+//
+// Package validate refuses produced records whose schema is not registered. The tools and the web
+// console use the packages client and serde, which work with any registry.
 package registry

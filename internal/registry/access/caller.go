@@ -16,10 +16,12 @@ type caller struct {
 	acl.Client
 	guard *Guard
 	port  uint16
-	token string // the id of the delegation token of its login
+	token string // the id of the delegation token that the client logged in with, if any
 }
 
-// operations has what an ACL must allow. The cluster stands for the whole registry, and Kafka's tools give it no Read, Write or Delete.
+// operations maps each registry operation to the ACL operation that it requires. Permissions on the
+// whole registry are ACLs on the cluster resource. Kafka's tools cannot grant Read, Write or Delete
+// on that resource, so other operations replace these three.
 var operations = [...]struct{ onSubject, onCluster kmsg.ACLOperation }{
 	registry.Describe:        {kmsg.ACLOperationDescribe, kmsg.ACLOperationDescribe},
 	registry.Read:            {kmsg.ACLOperationRead, kmsg.ACLOperationDescribe},
@@ -31,6 +33,8 @@ var operations = [...]struct{ onSubject, onCluster kmsg.ACLOperation }{
 
 var errDenied = errors.New("is denied")
 
+// decide asks the authorizer whether the client may perform op on the subject. It also returns the
+// ACL operation that op requires.
 func (c *caller) decide(op registry.Operation, subject string) (needed kmsg.ACLOperation, reason acl.Reason) {
 	authorizer := c.guard.o.Authorizer
 	switch {

@@ -1,14 +1,14 @@
-// Package access decides who may use the schema registry. It has no users and no ACLs of its own: whoever can log in at a listener of
-// the broker can log in here, and the broker's authorizer decides the rest.
+// Package access authenticates and authorizes the requests to the schema registry. It has no users
+// and no ACLs of its own: it accepts the users of a listener of the broker, and asks the broker's
+// authorizer for their permissions.
 //
-// The caller must Close each Guard.
+// A policy is derived from the broker's settings. It determines whether a login is required, and
+// which listeners verify the credentials. The package fails closed: if the settings do not yield a
+// valid policy, all requests are refused.
 //
-//	settings.go  the settings, and those that would protect nothing
-//	policy.go    whether a login is needed, and which listeners decide about it
-//	guard.go     admits requests, with the policy of the current settings
-//	login.go     passwords, tokens and certificates
-//	proofs.go    remembers the logins that have succeeded
-//	turns.go     shares a part of the processors among those whose passwords must be hashed
-//	caller.go    what a client may do
-//	events.go    what goes into the log and the audit log
+// HTTP sends credentials with every request, and hashing a password is expensive. Successful logins
+// are therefore cached; a cached login is called a proof. The remaining password checks share a
+// limited part of the processors.
+//
+// Start reading at [Guard.Admit]. The caller must Close each Guard.
 package access

@@ -12,10 +12,12 @@ import (
 	"gregor/internal/registry"
 )
 
-// requestName stands where the denials of the broker have the name of an API.
+// requestName identifies the registry in logged denials, in the field where the broker logs the
+// name of a Kafka API.
 const requestName = "SchemaRegistry"
 
-// reportPolicy says what an operator must know about a new policy.
+// reportPolicy logs and reports as a health problem that the next policy is invalid, admits
+// anonymous clients to a secured cluster, or lets credentials cross the network unencrypted.
 func (g *Guard) reportPolicy(old, next *policy) {
 	g.o.Problems.Track(health.ListenerUnavailable, "schema registry", next.err)
 	if next.err != nil && old.err == nil {
@@ -67,7 +69,8 @@ func (c *caller) loginFailed(mechanism, claimed string, err error) {
 	}
 }
 
-// denied writes one line and one event a minute for each client, operation and subject.
+// denied writes a denial to the authorizer log and the audit log, at most once a minute for each
+// client, operation and subject.
 func (c *caller) denied(operation, subject string, reason acl.Reason) {
 	g, host, resource := c.guard, c.Addr.String(), auditResource(subject)
 	source := logging.SourceOf(c.Principal, host)
@@ -88,7 +91,7 @@ func (c *caller) denied(operation, subject string, reason acl.Reason) {
 	}
 }
 
-// Changed leaves out the message of an error, which may quote a schema.
+// Changed writes a change to the audit log. It omits the error message, which may quote a schema.
 func (c *caller) Changed(change registry.Change) {
 	log := c.guard.o.Audit
 	if log == nil {

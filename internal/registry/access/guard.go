@@ -26,16 +26,16 @@ import (
 type Options struct {
 	Live       *config.Live
 	Listeners  *listeners.Set
-	Own        config.Listener // the port of the registry
+	Own        config.Listener // the registry's own HTTP listener
 	Image      func() *metadata.Image
-	Authorizer *acl.Authorizer // nil: whoever gets in may do everything
-	Audit      *audit.Log      // nil: off
+	Authorizer *acl.Authorizer // if nil, every admitted client may do everything
+	Audit      *audit.Log      // nil if the audit log is disabled
 	Logger     *slog.Logger
 	Denials    *slog.Logger
 	Problems   *health.Board
 }
 
-// Guard admits the requests of one registry.
+// Guard authenticates the HTTP requests of one registry.
 type Guard struct {
 	o           Options
 	proofs      *proofs
@@ -43,11 +43,11 @@ type Guard struct {
 	logLimit    *logging.Limiter
 	unsubscribe func()
 
-	reading sync.Mutex // held while a policy is made
+	reading sync.Mutex // held while a new policy is built from the settings
 	policy  atomic.Pointer[policy]
 }
 
-// New returns a Guard that follows the settings of the broker.
+// New returns a Guard whose policy is updated whenever the broker's settings change.
 func New(o Options) *Guard {
 	g := &Guard{o: o, proofs: newProofs(), turns: newTurns(max(1, runtime.GOMAXPROCS(0)/4)), logLimit: logging.NewLogLimiter(o.Logger)}
 	g.policy.Store(&policy{})
@@ -56,14 +56,15 @@ func New(o Options) *Guard {
 	return g
 }
 
-// Close stops following the settings.
+// Close unsubscribes the Guard from changes of the settings.
 func (g *Guard) Close() {
 	g.unsubscribe()
 	g.logLimit.Close()
 }
 
-// current returns the policy of the settings in force. Each request compares them, so there is no moment at which the broker has a new
-// protection and the registry does not.
+// current returns the policy for the broker's current settings, and rebuilds it if the settings
+// have changed. Every request makes this comparison instead of relying on the subscription, so
+// there is no window in which the broker enforces a new protection and the registry does not.
 func (g *Guard) current() *policy {
 	if p := g.policy.Load(); p.values == g.o.Live.Load() {
 		return p
@@ -74,6 +75,8 @@ func (g *Guard) current() *policy {
 	if old.values == v {
 		return old
 	}
+	// The new policy inherits secured. Otherwise removing the last listener that requires logins
+	// would silently open a running registry to anonymous clients.
 	next := readPolicy(v, g.o.Own, old.secured)
 	if next.err == nil && next.sasl != nil {
 		next.logins, next.err = login.NewListener(v, next.sasl.Name, g.o.Image)
@@ -83,9 +86,12 @@ func (g *Guard) current() *policy {
 	return next
 }
 
-// Admit logs a request in. If ok is false it has answered the request.
+// Admit authenticates a request, and returns its client. If ok is false, Admit has already sent the
+// error response.
 func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (_ registry.Caller, ok bool) {
 	p := g.current()
+	// Fail closed. Without a valid policy, or while a listener that the policy relies on is
+	// blocked, credentials cannot be verified as the operator has configured.
 	if p.err != nil || g.isBlocked(&p.own) || g.isBlocked(p.sasl) || g.isBlocked(p.certificates) {
 		Refuse(w, http.StatusServiceUnavailable, "The schema registry is closed, because it cannot check logins. The log of the broker has the cause.")
 		return nil, false
@@ -107,7 +113,8 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (_ registry.Caller
 
 func (g *Guard) isBlocked(l *config.Listener) bool { return l != nil && g.o.Live.Blocked(l.Name) }
 
-// challenge asks for a login. The answer is the same whatever was wrong.
+// challenge responds with 401, and lists the accepted authentication schemes. The response does not
+// depend on why the login failed, so it does not reveal which users exist.
 func challenge(w http.ResponseWriter, p *policy) {
 	if p.sasl == nil {
 		Refuse(w, http.StatusUnauthorized, "Unauthorized: connect with the certificate of a user of the cluster")
@@ -122,9 +129,11 @@ func challenge(w http.ResponseWriter, p *policy) {
 	Refuse(w, http.StatusUnauthorized, "Unauthorized")
 }
 
-// Refuse answers a request that does not reach the API, in the form of its errors.
+// Refuse sends an error response in the JSON format of the REST API, for a request that is refused
+// before it reaches the API.
 func Refuse(w http.ResponseWriter, status int, message string) {
 	w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]any{"error_code": status, "message": message}) // the client has gone
+	// Encode fails only if the client has disconnected.
+	_ = json.NewEncoder(w).Encode(map[string]any{"error_code": status, "message": message})
 }

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/config"
 )
 
-// The mechanisms, as the audit log names them.
+// The authentication mechanisms, by their names in the audit log.
 const (
 	basic       = "Basic"
 	bearer      = "Bearer"
@@ -23,23 +23,25 @@ const (
 
 const anonymous = "User:ANONYMOUS"
 
-// recheckAfter is how long a token or a certificate counts after its key was withdrawn or it was revoked.
+// recheckAfter is how long a verified bearer token or certificate is cached. It bounds how long a
+// token is accepted after its signing key is withdrawn, or a certificate after its revocation.
 const recheckAfter = 10 * time.Second
 
 var errNoLogin = errors.New("the request has no login")
 
-// attempt is the login of one request.
+// attempt is the state of authenticating one request.
 type attempt struct {
 	*caller
 	policy  *policy
 	request *http.Request
 
 	mechanism string
-	claimed   string // who the client says it is
+	claimed   string // the unverified user name, for logging a failure
 }
 
-// logIn sets the principal of a caller. Wrong credentials are refused also where none are needed. They are ignored only if there is
-// nothing to check them with, so that an application can keep its settings for a broker without users.
+// logIn authenticates a request, and sets the principal of c. Wrong credentials are refused even if
+// anonymous requests are allowed. Credentials are ignored only if no listener can verify them, so
+// that an application can keep its settings when it uses a broker without users.
 func (c *caller) logIn(p *policy, r *http.Request) error {
 	a := attempt{caller: c, policy: p, request: r}
 	found, err := a.prove()
@@ -52,7 +54,9 @@ func (c *caller) logIn(p *policy, r *http.Request) error {
 	case errors.Is(err, errNoLogin) && p.anonymous:
 		c.Principal = anonymous
 		return nil
-	case errors.Is(err, errNoLogin): // many clients send their password only when they are asked for it
+	// Missing credentials are not logged as a failure: many clients send their password only after
+	// a 401 response.
+	case errors.Is(err, errNoLogin):
 	default:
 		c.loginFailed(a.mechanism, a.claimed, err)
 		pause(r.Context(), p.values.Millis("connection.failed.authentication.delay.ms"))
@@ -60,10 +64,14 @@ func (c *caller) logIn(p *policy, r *http.Request) error {
 	return err
 }
 
+// prove verifies the credentials of the request. The Authorization header takes precedence over a
+// client certificate. It returns errNoLogin if the request has no credentials that the policy can
+// verify.
 func (a *attempt) prove() (found proof, err error) {
 	p := a.policy
 	if a.hasCertificate() {
-		// The handshake has done the same, but a connection may outlast its certificate.
+		// The TLS handshake has verified the certificate too, but it may have expired or been
+		// revoked while the connection was open.
 		found, err = a.checkCertificate(p.own)
 		if err != nil {
 			return found, err
@@ -76,6 +84,9 @@ func (a *attempt) prove() (found proof, err error) {
 	case !a.hasCertificate() || p.certificates == nil:
 		return proof{}, errNoLogin
 	case *p.certificates != p.own:
+		// The registry's port may trust more authorities than the Kafka listener that defines the
+		// users. Without this second check, such an authority could issue a certificate in the name
+		// of any Kafka user.
 		found, err = a.checkCertificate(*p.certificates)
 	}
 	if err == nil && found.principal == "" {
@@ -85,6 +96,8 @@ func (a *attempt) prove() (found proof, err error) {
 }
 
 func (a *attempt) checkHeader(header string) (proof, error) {
+	// If the Kafka listener requires a certificate in addition to SASL, the registry does too.
+	// Otherwise a stolen password alone would be enough here.
 	if a.policy.needsCertificate {
 		if _, err := a.checkCertificate(*a.policy.sasl); err != nil {
 			return proof{}, err
@@ -101,12 +114,15 @@ func (a *attempt) checkHeader(header string) (proof, error) {
 	return proof{}, errors.New("the header Authorization is neither valid Basic nor Bearer")
 }
 
-// checkPassword hashes a password only if this address has not proved it since the user last changed.
+// checkPassword verifies a Basic login. It skips the hashing if the same address has logged in with
+// this password since the user's credentials last changed.
 func (a *attempt) checkPassword(name, password string) (proof, error) {
 	a.mechanism, a.claimed = basic, name
 	logins, proofs := a.policy.logins, a.guard.proofs
 	key := proofs.key(a.Addr, basic, name, password)
-	// The version is taken first. If the password changes during the check, the proof has the old version, and is never used again.
+	// Read the password version before checking the password. If the password changes during the
+	// check, the proof is cached with the old version, and never matches again. In the opposite
+	// order, the old password could be cached with the new version, and would stay valid.
 	under := conditions{password: logins.PasswordVersion(name)}
 	found, ok := proofs.find(key, under)
 	if ok {
@@ -126,7 +142,8 @@ func (a *attempt) checkPassword(name, password string) (proof, error) {
 func passwordProof(name, user string, terms sasl.Terms) proof {
 	p := proof{principal: "User:" + user}
 	if terms.Token {
-		p.token = strings.Clone(name) // without the password, which is behind it in memory
+		// name shares its memory with the password, which must not stay in the cache.
+		p.token = strings.Clone(name)
 		p.until = time.UnixMilli(terms.ExpiresMs)
 	}
 	return p
@@ -153,8 +170,9 @@ func (a *attempt) hasCertificate() bool {
 	return a.request.TLS != nil && len(a.request.TLS.PeerCertificates) > 0
 }
 
-// checkCertificate judges the client's certificate by the trust store, the revocation lists and the rules of a listener. Those of the
-// registry's port may be wider. The proof has no principal if no rule fits.
+// checkCertificate verifies the client's certificate with the trust store and the revocation lists
+// of listener l, which may be stricter than the registry's port. The proof has no principal if none
+// of the listener's principal mapping rules matches.
 func (a *attempt) checkCertificate(l config.Listener) (proof, error) {
 	a.mechanism = certificate
 	if !a.hasCertificate() {

@@ -11,24 +11,35 @@ import (
 	"gregor/internal/network/listeners"
 )
 
-// policy says who gets in under one state of the broker's settings. It does not change once it is in force.
+// policy determines which clients are admitted under one version of the broker's settings. It is
+// immutable once the Guard has published it.
 type policy struct {
 	values *config.Values
-	own    config.Listener // the port of the registry
-	err    error           // why nobody gets in
+	own    config.Listener // the registry's own HTTP listener
+	err    error           // if not nil, all requests are refused for this reason
 
-	secured   bool // the broker asks for logins or has ACLs, or did so earlier in this run
-	anonymous bool // requests without a login are admitted
+	// secured is true if the broker requires logins or has ACLs, or did at any time since it
+	// started.
+	secured bool
+	// anonymous is true if requests without credentials are admitted.
+	anonymous bool
 
-	certificates *config.Listener // names the users of certificates; nil: a certificate is no login
+	// certificates is the listener that maps client certificates to users. If nil, a certificate
+	// does not log a client in.
+	certificates *config.Listener
 
-	sasl             *config.Listener // has the passwords and tokens; nil: there are none
-	logins           *login.Listener  // of sasl; the Guard sets it
-	needsCertificate bool             // sasl wants one besides the login
-	unsignedTokens   bool             // they count if sasl takes them
+	// sasl is the listener that verifies passwords and tokens, or nil.
+	sasl *config.Listener
+	// logins contains the mechanisms of the sasl listener. The Guard sets it.
+	logins *login.Listener
+	// needsCertificate is true if the sasl listener also requires a client certificate.
+	needsCertificate bool
+	// unsignedTokens allows unsigned bearer tokens, provided that the sasl listener accepts them.
+	unsignedTokens bool
 }
 
-// readPolicy never returns a policy that is more open than the settings ask for: if in doubt, it sets err.
+// readPolicy derives the policy from the broker's settings. The result is never more permissive
+// than the settings: if they are invalid or cannot be enforced, its err is set.
 func readPolicy(v *config.Values, own config.Listener, wasSecured bool) *policy {
 	p := &policy{values: v, own: own, secured: wasSecured}
 	p.err = p.read()
@@ -65,15 +76,19 @@ func (p *policy) useNamed(names []string, known []config.Listener) error {
 			return fmt.Errorf("%s: %w", listenersKey, err)
 		}
 	}
-	// Whoever names a listener that the network reaches has chosen its tokens for the network, whatever they are.
+	// Anybody can forge an unsigned token, so by default only a registry on loopback accepts them.
+	// But an operator who explicitly names a listener that is reachable from the network has
+	// already accepted that listener's tokens from the network.
 	if p.sasl != nil && !p.sasl.IsLoopback() {
 		p.unsignedTokens = true
 	}
 	return nil
 }
 
-// useDefault takes the first listener for clients with passwords or tokens, or else with certificates. Then come the listeners between
-// nodes, and the registry's own port. If that one does not fit, it does not go on to the next, which has other users.
+// useDefault chooses the listener whose users may log in, if the settings name none. It searches
+// the client listeners, then the listeners between nodes, then the registry's own port. Within each
+// group it prefers passwords and tokens to certificates. If the first candidate is unusable, it
+// fails instead of trying the next, which would admit a different set of users.
 func (p *policy) useDefault(all *config.Listeners) error {
 	forClients := slices.DeleteFunc(slices.Clone(all.Broker), func(l config.Listener) bool {
 		return l.Name == all.InterBroker || l.Name == all.ControlPlane
@@ -92,7 +107,7 @@ func (p *policy) useDefault(all *config.Listeners) error {
 
 const askForCertificates = "use https in schema.registry.listener and set " + ownPrefix + "ssl.client.auth=required"
 
-// use admits the users of a listener. After an error it has changed nothing.
+// use makes the policy admit the users of listener l. If it fails, the policy is unchanged.
 func (p *policy) use(l config.Listener) error {
 	byCertificate := p.hasCertificateUsers(l)
 	needsCertificate := byCertificate || p.clientAuth(l) == "required"
@@ -116,30 +131,37 @@ func (p *policy) use(l config.Listener) error {
 	return nil
 }
 
-// isUnfitForSecrets reports whether the network can read the requests, and the operator has not accepted that.
+// isUnfitForSecrets reports whether requests cross the network unencrypted, and the operator has
+// not explicitly allowed plaintext logins.
 func (p *policy) isUnfitForSecrets() bool {
 	return !listeners.UsesTLS(p.own) && !p.own.IsLoopback() && !p.values.Bool(plaintextKey)
 }
 
-// exposesSecrets is worth a warning although the listener has no TLS either: SCRAM never sends the password, but Basic does.
+// exposesSecrets reports whether passwords or tokens cross the network unencrypted. This deserves a
+// warning even though the SASL listener has no TLS either: SCRAM never sends the password, but HTTP
+// Basic does.
 func (p *policy) exposesSecrets() bool { return p.err == nil && p.sasl != nil && p.isUnfitForSecrets() }
 
 func (p *policy) keepsStrangersOut(l config.Listener) bool {
 	return listeners.UsesSASL(l) || p.clientAuth(l) == "required"
 }
 
-// hasSecrets reports whether a listener has passwords or tokens. One with wrong settings may have them, so that no other takes its place.
+// hasSecrets reports whether a listener accepts passwords or tokens. It also returns true for a
+// SASL listener with invalid settings, so that useDefault does not fall back to a listener with
+// other users.
 func (p *policy) hasSecrets(l config.Listener) bool {
 	return l != p.own && listeners.UsesSASL(l) && !slices.Equal(listeners.LoginAt(p.values, l).Mechanisms(), []string{sasl.GSSAPI})
 }
 
-// hasCertificateUsers reports whether a certificate names a user at a listener. With SASL it does not, as in Kafka.
+// hasCertificateUsers reports whether a listener derives the principal from the client certificate.
+// As in Kafka, a SASL listener never does.
 func (p *policy) hasCertificateUsers(l config.Listener) bool {
 	auth := p.clientAuth(l)
 	return (l == p.own || !listeners.UsesSASL(l)) && (auth == "required" || auth == "requested")
 }
 
-// clientAuth returns ssl.client.auth of a listener, or "".
+// clientAuth returns the ssl.client.auth setting of a listener, or "" if the listener does not use
+// TLS.
 func (p *policy) clientAuth(l config.Listener) string {
 	if !listeners.UsesTLS(l) {
 		return ""

@@ -11,10 +11,10 @@ import (
 	"gregor/internal/auth/login"
 )
 
-// maxProofs bounds the memory of the proofs to a few MB. Only logins that have succeeded take room.
+// maxProofs bounds the cache of logins to a few MB. Failed logins are not cached.
 const maxProofs = 20_000
 
-// proofs remembers logins, because each request of HTTP has one.
+// proofs caches successful logins, because HTTP clients send their credentials with every request.
 type proofs struct {
 	salt string
 
@@ -22,29 +22,35 @@ type proofs struct {
 	byKey map[proofKey]proof
 }
 
-// proofKey is a hash of credentials and of the address that has sent them. A proof is found at once, while other passwords wait for
-// their turn. Without the address, strangers could test guesses by that difference as fast as they can send them.
+// proofKey is a salted hash of the credentials and the client's address.
+//
+// The address prevents a timing attack. A cached password is accepted at once, while any other
+// password waits in a queue. If the cache were shared between addresses, an attacker could
+// recognize the right guess by its fast response, and so bypass the limit on password checks.
 type proofKey [sha256.Size]byte
 
-// proof is a login that has succeeded.
+// proof is the cached result of a successful login.
 type proof struct {
 	principal string
-	token     string    // the id of a delegation token
-	until     time.Time // zero: no end
+	token     string    // the id of the delegation token used for the login, if any
+	until     time.Time // when the proof expires; zero means never
 	under     conditions
-	first     bool // these credentials were not known from this address
+	first     bool // true for the first login with these credentials from this address
 }
 
-// conditions are what a proof depends on. It counts only while they stay equal.
+// conditions is the state under which a proof was verified. The proof is valid only while that
+// state is unchanged.
 type conditions struct {
 	password login.PasswordVersion
-	policy   *policy // for tokens and certificates
+	policy   *policy // set only for bearer tokens and certificates
 }
 
 func newProofs() *proofs { return &proofs{salt: rand.Text(), byKey: map[proofKey]proof{}} }
 
 func (p *proofs) key(from netip.Addr, mechanism, name, secret string) proofKey {
 	text := make([]byte, 0, 256)
+	// The length prefixes keep different credentials, such as ("ab", "c") and ("a", "bc"), from
+	// having the same key.
 	for _, part := range []string{p.salt, mechanism, name, secret} {
 		text = binary.AppendUvarint(text, uint64(len(part)))
 		text = append(text, part...)
@@ -59,7 +65,8 @@ func (p *proofs) find(key proofKey, under conditions) (proof, bool) {
 	return found, ok && found.under == under && (found.until.IsZero() || time.Now().Before(found.until))
 }
 
-// findOrMake calls check if there is no proof that still counts.
+// findOrMake returns the cached proof for key if it is still valid. Otherwise it calls check, and
+// caches a successful result.
 func (p *proofs) findOrMake(key proofKey, under conditions, check func() (proof, error)) (proof, error) {
 	if found, ok := p.find(key, under); ok {
 		return found, nil
@@ -73,7 +80,8 @@ func (p *proofs) findOrMake(key proofKey, under conditions, check func() (proof,
 	return made, nil
 }
 
-// add forgets a random proof if there is no room.
+// add caches a proof, and reports whether its key is new. If the cache is full, it evicts a random
+// proof.
 func (p *proofs) add(key proofKey, made proof) (first bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -15,11 +15,12 @@ const (
 	listenersKey      = "schema.registry.authentication.listeners"
 	plaintextKey      = "schema.registry.allow.plaintext.logins"
 
-	// ownPrefix begins the settings of TLS for the port of the registry.
+	// ownPrefix is the prefix of the TLS settings for the registry's port.
 	ownPrefix = "listener.name.registry."
 )
 
-// Check returns why a registry at the port own must not start with these settings.
+// Check returns an error if a registry on the listener own must not start, because its security
+// settings are invalid or would have no effect.
 func Check(v *config.Values, own config.Listener) error {
 	unknown := v.Extra()
 	for _, name := range slices.Sorted(maps.Keys(unknown)) {
@@ -30,8 +31,9 @@ func Check(v *config.Values, own config.Listener) error {
 	return readPolicy(v, own, false).err
 }
 
-// whyIneffective judges a name that is not in the table of settings. It returns "" unless the name may be meant to protect the registry.
-// A warning is not enough for those: the port would be more open than its owner thinks.
+// whyIneffective explains why an unknown setting does not protect the registry, if its name
+// suggests that it is meant to. For other names it returns "". Such a setting is an error and not a
+// warning, because the port would be less protected than the operator believes.
 func whyIneffective(name string, own config.Listener) string {
 	const instead = "use " + authenticationKey + " for logins, " + ownPrefix + "ssl.* for TLS, and ACLs for permissions"
 	if key, ok := strings.CutPrefix(name, ownPrefix); ok {
@@ -48,7 +50,7 @@ func whyIneffective(name string, own config.Listener) string {
 	switch {
 	case slices.ContainsFunc(confluentProtections, hasPrefix):
 		return "it is a setting of Confluent's registry; " + instead
-	case plain == "schema.registry.url": // of clients
+	case plain == "schema.registry.url": // a client setting, which is harmless here
 		return ""
 	case slices.ContainsFunc([]string{"schema.registry.", "listener.name.schema.registry.", ownPrefix}, hasPrefix):
 		return "there is no such setting. Correct or remove it; " + instead
@@ -56,7 +58,8 @@ func whyIneffective(name string, own config.Listener) string {
 	return ""
 }
 
-// confluentProtections begin the names of the settings with which Confluent's registry keeps clients out.
+// confluentProtections lists the prefixes of the authentication and authorization settings of
+// Confluent's registry.
 var confluentProtections = []string{
 	"authentication.method", "authentication.realm", "authentication.roles", "ssl.client.authentication", "resource.extension.class",
 	"rest.servlet.initializor.classes", "confluent.schema.registry.auth", "confluent.schema.registry.acl",

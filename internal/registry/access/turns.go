@@ -8,38 +8,44 @@ import (
 )
 
 const (
-	// maxWait is how long a password waits for its turn.
+	// maxWait is how long a password check may wait in the queues.
 	maxWait = 20 * time.Second
-	// A place rests restFactor times as long as a wrong password has used it, so wrong ones get a quarter of its time.
+	// After a failed check, its slot stays occupied for penaltyFactor times the duration of the
+	// check. Wrong passwords can therefore keep a processor busy for only a quarter of the time.
 	restFactor = 3
-	// maxRest keeps a stall of the machine from being multiplied.
+	// maxPenalty caps the pause after a failed check, in case the check was slow only because the
+	// machine stalled.
 	maxRest = 200 * time.Millisecond
 )
 
 var errBusy = errors.New("too many passwords are waiting to be checked")
 
-// turns limits the hashing of passwords. With SCRAM the client does that work, but with Basic the broker does.
+// hashLimiter limits the processor time spent on hashing passwords. With SCRAM the client does the
+// hashing, but with HTTP Basic the broker does.
 //
-// A check passes three queues, each in the order of arrival: that of its name at its source, that of its source, and that of the places.
-// The first two let one check through at a time. So however many wrong passwords a source sends, a check of another source waits for
-// one of them, and likewise for the names of one source. Nothing counts failures, so no user is ever locked.
+// A check passes three FIFO queues: one for its source address and user name, one for its source
+// address, and one for the slots in which checks run. The first two queues admit one check at a
+// time. So however many wrong passwords a source sends, it is ahead of another source by at most
+// one check. The same holds for the user names of one source. Failures are not counted, so an
+// attacker cannot lock a user out.
 type turns struct {
 	places chan struct{}
 
 	mu     sync.Mutex
-	queues map[string]*queue // only those in use
+	queues map[string]*queue // contains only the queues that have a waiting or running check
 }
 
 type queue struct {
 	head  chan struct{}
-	users int // guarded by turns.mu
+	users int // the number of checks in the queue; guarded by hashLimiter.mu
 }
 
 func newTurns(places int) *turns {
 	return &turns{places: make(chan struct{}, places), queues: map[string]*queue{}}
 }
 
-// take calls check when it is its turn. It returns the error of check, or errBusy.
+// take waits for a free slot, calls check, and returns its error. It returns errBusy if the wait
+// times out or ctx ends.
 func (t *turns) take(ctx context.Context, source, name string, check func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
@@ -58,7 +64,8 @@ func (t *turns) take(ctx context.Context, source, name string, check func() erro
 	began := time.Now()
 	err := check()
 	if err != nil {
-		time.Sleep(min(restFactor*time.Since(began), maxRest)) // also if the client has gone, or it would always go
+		// The pause ignores ctx. Otherwise an attacker could skip it by disconnecting.
+		time.Sleep(min(restFactor*time.Since(began), maxRest))
 	}
 	return err
 }

@@ -14,24 +14,28 @@ import (
 
 // Options say where a registry is, and how to log in.
 type Options struct {
-	// URLs are nodes of one registry. Each may have a path, and a user with a password.
+	// URLs are the addresses of the nodes of one registry. Each may contain a path, a user and a
+	// password.
 	URLs []string
-	// Transport is nil for http.DefaultTransport. The caller closes its connections.
+	// Transport defaults to http.DefaultTransport. The caller must close its connections.
 	Transport http.RoundTripper
-	// User and Password are for a Basic login. They win over those of a URL.
+	// User and Password are the credentials for HTTP Basic. They override the credentials in a URL.
 	User, Password string
-	// Token is for a Bearer login, and wins over a Basic one. It is called for each request.
+	// Token returns a bearer token, and is called for each request. If it is set, HTTP Basic is not
+	// used.
 	Token func(context.Context) (string, error)
 	// Header is added to each request.
 	Header http.Header
 	// Timeout limits one request to one URL. The default is 30 s.
 	Timeout time.Duration
-	// Retries is how often all URLs are tried again while none is available, each time after RetryWait.
+	// Retries is the number of further passes over the URLs if no node is available. RetryWait is
+	// the pause before each such pass.
 	Retries   int
 	RetryWait time.Duration
 }
 
-// Client is safe for concurrent use. It has no cache.
+// Client sends requests to a registry, and fails over between its nodes. It caches nothing, and is
+// safe for concurrent use.
 type Client struct {
 	options Options
 	nodes   []node
@@ -39,11 +43,11 @@ type Client struct {
 }
 
 type node struct {
-	url  string // without the user, so that errors may show it
+	url  string // the base URL without credentials, so that errors may include it
 	user *url.Userinfo
 }
 
-// New checks the URLs. It does not connect.
+// New validates the URLs, and returns a Client. It does not connect.
 func New(o Options) (*Client, error) {
 	if len(o.URLs) == 0 {
 		return nil, errors.New("the schema registry has no URL")
@@ -66,8 +70,9 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// parseNode does not repeat a bad URL, which may have a password. After a password with "/", "?" or "#", the user would pass for the
-// host and the rest for a path, a query or a fragment.
+// parseNode splits a URL into its credentials and the rest. The error does not quote the URL, which
+// may contain a password. URLs with "?", "#" or an "@" in the path are refused: they result from an
+// unescaped password, whose parts would be mistaken for the host and the path.
 func parseNode(text string) (node, error) {
 	u, err := url.Parse(text)
 	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
@@ -79,7 +84,8 @@ func parseNode(text string) (node, error) {
 	return node{url: strings.TrimRight(u.String(), "/"), user: user}, nil
 }
 
-// do sends a request until a node is available, or the retries are used up.
+// do sends a request, and decodes the response into answer. It retries while no node is available,
+// up to Options.Retries times.
 func (c *Client) do(ctx context.Context, r request, answer any) error {
 	for retries := 0; ; retries++ {
 		err := c.tryNodes(ctx, r, answer)

@@ -9,18 +9,19 @@ import (
 	"strings"
 )
 
-// ErrUnavailable is wrapped by errors that say nothing about the request: the registry was not reached, or could not work.
+// ErrUnavailable means that the registry could not be reached or could not serve requests. The
+// request itself may be valid.
 var ErrUnavailable = errors.New("the schema registry is not available")
 
-// Codes of errors.
+// Error codes of the registry that callers test for.
 const (
-	SubjectNotFound = 40401 // it has no live version
+	SubjectNotFound = 40401 // the subject does not exist, or all its versions are deleted
 	SchemaNotFound  = 40403
 )
 
-// Error is a refusal by the registry.
+// Error is an error response of the registry.
 type Error struct {
-	Status  int    `json:"-"` // of HTTP
+	Status  int    `json:"-"` // the HTTP status code
 	Code    int    `json:"error_code"`
 	Message string `json:"message"`
 }
@@ -29,7 +30,7 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s (error %d)", strings.TrimSuffix(e.Message, "."), e.Code)
 }
 
-// Code is the registry's error code, or 0 if err is no refusal.
+// Code returns the registry's error code, or 0 if err does not wrap an [Error].
 func Code(err error) int {
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		return refusal.Code
@@ -37,7 +38,7 @@ func Code(err error) int {
 	return 0
 }
 
-// Status is the HTTP status of a refusal, or 0.
+// Status returns the HTTP status code, or 0 if err does not wrap an [Error].
 func Status(err error) int {
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		return refusal.Status
@@ -45,13 +46,14 @@ func Status(err error) int {
 	return 0
 }
 
-// IsNotFound reports whether the registry lacks what was asked for.
+// IsNotFound reports whether err is a 404 response of the registry.
 func IsNotFound(err error) bool { return Status(err) == http.StatusNotFound }
 
-// errNotReached is an ErrUnavailable of a request that was never sent.
+// errNotReached is like ErrUnavailable, but also guarantees that the request was never sent.
 var errNotReached = fmt.Errorf("%w", ErrUnavailable)
 
-// unavailable keeps only the text of the cause. A tool would take a network error for one of its brokers.
+// unavailable returns an ErrUnavailable with the message of cause. It does not wrap cause, because
+// the tools would report a wrapped network error as a failure to reach a broker.
 func (n node) unavailable(cause error) error {
 	if network, ok := errors.AsType[*net.OpError](cause); ok && network.Op == "dial" {
 		return fmt.Errorf("%w at %s: %v; check the URL, and that the registry runs (schema.registry.listener)", errNotReached, n.url, network.Err)
@@ -59,7 +61,9 @@ func (n node) unavailable(cause error) error {
 	return fmt.Errorf("%w at %s: %v", ErrUnavailable, n.url, cause)
 }
 
-// refusal never shows a body that is not the registry's: the error page of a proxy may repeat the request's headers.
+// refusal converts an error response to an error. It ignores a body that is not in the registry's
+// format, because the error page of a proxy may echo the request's headers, including the
+// credentials.
 func (n node) refusal(status int, body []byte) error {
 	e := &Error{Status: status}
 	isRegistry := json.Unmarshal(body, e) == nil && e.Code != 0

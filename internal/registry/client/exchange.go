@@ -20,17 +20,19 @@ const (
 
 type request struct {
 	method string
-	path   []string // its segments, not escaped
+	path   []string // the unescaped segments of the path
 	query  url.Values
 	body   any
 }
 
-// mayRepeat is false for a deletion that may have arrived: a second one of "latest" would take another version.
+// mayRepeat reports whether the request may be retried after err. A DELETE that may have reached
+// the registry is not retried: deleting "latest" twice would delete two versions.
 func (r request) mayRepeat(err error) bool {
 	return errors.Is(err, errNotReached) || errors.Is(err, ErrUnavailable) && r.method != http.MethodDelete
 }
 
-// target refuses the names with which a server or a proxy would take the path for another one.
+// target returns the escaped path and query. It refuses the segments "", "." and "..", because a
+// server or proxy that cleans the path would address a different resource.
 func (r request) target() (string, error) {
 	var target strings.Builder
 	for _, segment := range r.path {
@@ -45,7 +47,9 @@ func (r request) target() (string, error) {
 	return target.String(), nil
 }
 
-// exchange uses the transport without an http.Client, so no redirect is followed, and credentials reach no other address.
+// exchange sends a request to one node, and decodes the response into answer. It uses the transport
+// without an http.Client, so that redirects are not followed and credentials never reach another
+// address.
 func (c *Client) exchange(ctx context.Context, n node, r request, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
 	defer cancel()
@@ -99,7 +103,8 @@ func (c *Client) newRequest(ctx context.Context, n node, r request) (*http.Reque
 	maps.Copy(req.Header, c.options.Header)
 	req.Header.Set("Accept", contentType)
 	req.Header.Set("Content-Type", contentType)
-	req.Header.Set("Confluent-Accept-Unknown-Properties", "true") // some registries leave the guid out without it
+	// Some registries omit the guid from their responses unless this header is set.
+	req.Header.Set("Confluent-Accept-Unknown-Properties", "true")
 	return req, c.logIn(req, n)
 }
 

@@ -13,29 +13,29 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Numbers that stand for versions.
+// Special version numbers.
 const (
 	Latest      = -1
-	AllVersions = 0 // for Check and Delete
+	AllVersions = 0 // accepted only by Check and Delete
 )
 
-// Schema is what a registry gives an id.
+// Schema is the content that a schema id identifies.
 type Schema struct {
-	Type       schema.Type     `json:"schemaType,omitempty"` // never empty in an answer
+	Type       schema.Type     `json:"schemaType,omitempty"` // always set in a schema that the Client returns
 	Text       string          `json:"schema"`
 	References []Reference     `json:"references,omitempty"`
 	Metadata   json.RawMessage `json:"metadata,omitempty"`
 	RuleSet    json.RawMessage `json:"ruleSet,omitempty"`
 }
 
-// Reference says where a schema is that another one calls Name.
+// Reference maps a name that a schema imports to the subject and version of the imported schema.
 type Reference struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject"`
 	Version int    `json:"version"`
 }
 
-// Version is a registered schema. Older registries leave out what they do not know, such as the guid.
+// Version is a registered schema. Older registries omit some fields, such as the guid.
 type Version struct {
 	Subject     string `json:"subject,omitempty"`
 	Version     int    `json:"version,omitempty"`
@@ -46,13 +46,14 @@ type Version struct {
 	Schema
 }
 
-// Verdict says whether a schema is compatible, and why not.
+// Verdict is the result of a compatibility check. Messages lists the incompatibilities.
 type Verdict struct {
 	Compatible bool     `json:"is_compatible"`
 	Messages   []string `json:"messages,omitempty"`
 }
 
-// Subjects lists those that begin with prefix. With deleted, here and below, the soft-deleted ones count too.
+// Subjects lists the subjects that begin with prefix. If deleted is true, it includes soft-deleted
+// subjects.
 func (c *Client) Subjects(ctx context.Context, prefix string, deleted bool) ([]string, error) {
 	query := flag("deleted", deleted)
 	if prefix != "" {
@@ -61,12 +62,14 @@ func (c *Client) Subjects(ctx context.Context, prefix string, deleted bool) ([]s
 	return ask[[]string](ctx, c, get(query, "subjects"))
 }
 
-// Versions lists the versions of a subject.
+// Versions lists the version numbers of a subject. If deleted is true, it includes soft-deleted
+// versions.
 func (c *Client) Versions(ctx context.Context, subject string, deleted bool) ([]int, error) {
 	return ask[[]int](ctx, c, get(flag("deleted", deleted), "subjects", subject, "versions"))
 }
 
-// Version returns one version, or the Latest.
+// Version returns a version of a subject. The number may be Latest. If deleted is true, it also
+// finds a soft-deleted version.
 func (c *Client) Version(ctx context.Context, subject string, version int, deleted bool) (Version, error) {
 	return c.askVersion(ctx, get(flag("deleted", deleted), "subjects", subject, "versions", segment(version)))
 }
@@ -76,7 +79,8 @@ func (c *Client) ReferencedBy(ctx context.Context, subject string, version int) 
 	return ask[[]int32](ctx, c, get(nil, "subjects", subject, "versions", segment(version), "referencedby"))
 }
 
-// Named returns the schema of an id or a guid. Each context counts its own ids; subject helps to find the context, and may be empty.
+// Named returns the schema with the given id or guid. Ids are unique only within a context, so the
+// registry uses subject, which may be empty, to choose the context.
 func (c *Client) Named(ctx context.Context, name framing.Name, subject string) (Version, error) {
 	if name.IsGUID {
 		return c.byGUID(ctx, name.String())
@@ -90,7 +94,8 @@ func (c *Client) Named(ctx context.Context, name framing.Name, subject string) (
 	return v, err
 }
 
-// byGUID goes by way of an id. The direct answer lacks the id, and the context in which the references are.
+// byGUID translates a guid to an id, and fetches the schema by that id. It fetches by guid only as
+// a fallback, because that response lacks the id, and the context needed to resolve references.
 func (c *Client) byGUID(ctx context.Context, guid string) (Version, error) {
 	type place struct {
 		Context string `json:"context"`
@@ -102,14 +107,17 @@ func (c *Client) byGUID(ctx context.Context, guid string) (Version, error) {
 	}
 	for _, p := range places {
 		v, err := c.Named(ctx, framing.Name{ID: p.ID}, ":"+p.Context+":")
-		if err == nil && v.GUID == guid { // a context in the URL can turn the id into that of another schema
+		// Compare the guid: if the base URL contains a context, the id may have been resolved
+		// there, to a different schema.
+		if err == nil && v.GUID == guid {
 			return v, nil
 		}
 	}
 	return c.askVersion(ctx, get(nil, "schemas", "guids", guid))
 }
 
-// Register makes s a version of the subject, unless it is one. The result has the metadata and rules that the registry has added.
+// Register adds s as a new version of the subject, unless the subject already contains it. The
+// result includes the metadata and rules that the registry has added.
 func (c *Client) Register(ctx context.Context, subject string, s Schema, normalize bool) (Version, error) {
 	v, err := c.askVersion(ctx, request{http.MethodPost, []string{"subjects", subject, "versions"}, flag("normalize", normalize), s})
 	if err == nil && v.Text == "" { // older registries answer only with the id
@@ -124,7 +132,8 @@ func (c *Client) Lookup(ctx context.Context, subject string, s Schema, normalize
 	return c.askVersion(ctx, request{http.MethodPost, []string{"subjects", subject}, flag("normalize", normalize), s})
 }
 
-// Check compares s with one version. With AllVersions it checks what Register would.
+// Check tests whether s is compatible with one version of the subject. With AllVersions, it makes
+// the same check as a registration.
 func (c *Client) Check(ctx context.Context, subject string, version int, s Schema, normalize bool) (Verdict, error) {
 	path := []string{"compatibility", "subjects", subject, "versions"}
 	if version != AllVersions {
@@ -135,7 +144,8 @@ func (c *Client) Check(ctx context.Context, subject string, version int, s Schem
 	return ask[Verdict](ctx, c, request{http.MethodPost, path, query, s})
 }
 
-// Delete deletes one version or AllVersions, and returns their numbers. A permanent deletion must follow a soft one.
+// Delete deletes one version or AllVersions, and returns the deleted version numbers. A version
+// must be soft-deleted before it can be deleted permanently.
 func (c *Client) Delete(ctx context.Context, subject string, version int, permanent bool) ([]int, error) {
 	r := request{method: http.MethodDelete, path: []string{"subjects", subject}, query: flag("permanent", permanent)}
 	if version == AllVersions {
@@ -164,7 +174,8 @@ func get(query url.Values, path ...string) request {
 	return request{method: http.MethodGet, path: path, query: query}
 }
 
-// flag leaves a false one out, so that the subject's own setting counts.
+// flag returns a query with a boolean parameter. A false parameter is omitted, so that the
+// subject's config applies.
 func flag(name string, on bool) url.Values {
 	if on {
 		return url.Values{name: {"true"}}

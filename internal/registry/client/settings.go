@@ -5,24 +5,27 @@ import (
 	"net/http"
 )
 
-// Level returns the compatibility level that is in force for a subject. Here and below, the subject "" is the whole registry.
+// Level returns the effective compatibility level of a subject, or of the whole registry if subject
+// is empty.
 func (c *Client) Level(ctx context.Context, subject string) (string, error) {
 	type config struct {
 		Level string `json:"compatibilityLevel"`
 	}
 	answer, err := ask[config](ctx, c, get(flag("defaultToGlobal", true), settingPath("config", subject)...))
-	if subject != "" && (IsNotFound(err) || err == nil && answer.Level == "") { // not every registry knows defaultToGlobal
+	// Some registries ignore defaultToGlobal, so ask for the global level explicitly.
+	if subject != "" && (IsNotFound(err) || err == nil && answer.Level == "") {
 		return c.Level(ctx, "")
 	}
 	return answer.Level, err
 }
 
-// SetLevel sets the compatibility level.
+// SetLevel sets the compatibility level of a subject, or of the whole registry if subject is empty.
 func (c *Client) SetLevel(ctx context.Context, subject, level string) error {
 	return c.do(ctx, request{http.MethodPut, settingPath("config", subject), nil, map[string]string{"compatibility": level}}, &struct{}{})
 }
 
-// ResetConfig removes the level and all other settings but the mode.
+// ResetConfig deletes the config of a subject, including its compatibility level. The mode is not
+// part of the config.
 func (c *Client) ResetConfig(ctx context.Context, subject string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: settingPath("config", subject)}, nil)
 }
@@ -31,7 +34,7 @@ type modeBody struct {
 	Mode string `json:"mode"`
 }
 
-// Mode returns the mode that is in force for a subject.
+// Mode returns the effective mode of a subject, or of the whole registry if subject is empty.
 func (c *Client) Mode(ctx context.Context, subject string) (string, error) {
 	answer, err := ask[modeBody](ctx, c, get(flag("defaultToGlobal", true), settingPath("mode", subject)...))
 	if subject != "" && IsNotFound(err) {
@@ -40,12 +43,13 @@ func (c *Client) Mode(ctx context.Context, subject string) (string, error) {
 	return answer.Mode, err
 }
 
-// SetMode sets the mode. IMPORT needs force where there are schemas.
+// SetMode sets the mode of a subject, or of the whole registry if subject is empty. Changing to
+// IMPORT requires force if schemas already exist.
 func (c *Client) SetMode(ctx context.Context, subject, mode string, force bool) error {
 	return c.do(ctx, request{http.MethodPut, settingPath("mode", subject), flag("force", force), modeBody{mode}}, &struct{}{})
 }
 
-// ResetMode removes the mode.
+// ResetMode deletes the mode of a subject, so that the subject inherits its mode again.
 func (c *Client) ResetMode(ctx context.Context, subject string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: settingPath("mode", subject)}, nil)
 }

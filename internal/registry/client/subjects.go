@@ -11,10 +11,11 @@ import (
 	"gregor/internal/base/words"
 )
 
-// ErrAlias is wrapped by the refusal of CheckDeletable.
+// ErrAlias is wrapped by the error that CheckDeletable returns for an alias.
 var ErrAlias = errors.New("is an alias")
 
-// SplitContext takes ":.context:" from the front of a subject.
+// SplitContext splits a subject into its ":.context:" prefix, which may be empty, and the bare
+// name.
 func SplitContext(subject string) (prefix, bare string) {
 	if rest, ok := strings.CutPrefix(subject, ":."); ok {
 		name, bare, _ := strings.Cut(rest, ":")
@@ -23,15 +24,17 @@ func SplitContext(subject string) (prefix, bare string) {
 	return "", subject
 }
 
-// InContextOf gives a subject without a context that of the referrer.
+// InContextOf qualifies subject with the context of the subject referrer, unless subject has its
+// own context prefix.
 func InContextOf(referrer, subject string) string {
 	inherited, _ := SplitContext(referrer)
 	own, bare := SplitContext(subject)
 	return cmp.Or(own, inherited) + bare
 }
 
-// CheckDeletable refuses an alias, for which Delete would delete the versions of its target. It reads the subject's config, because the
-// subject in a version also differs with a context in the URL.
+// CheckDeletable returns an error if subject is an alias, because Delete would delete the versions
+// of the alias's target. It reads the subject's config to find out. Comparing the subject of a
+// fetched version would not work, because that also differs if the base URL contains a context.
 func (c *Client) CheckDeletable(ctx context.Context, subject string) error {
 	type config struct {
 		Alias string `json:"alias"`

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// Incompatibilities says why a schema could not follow one version of a subject. With number 0 the level chooses the versions.
+// Incompatibilities returns the reasons why s is incompatible with a version of the subject. If
+// number is 0, the subject's compatibility level determines which versions are compared.
 func (d Decider) Incompatibilities(subject string, number int32, s subjects.Schema, normalize bool) ([]string, error) {
 	earlier := d.State.NewestFirst(subject, subjects.Live)
 	if v := d.State.Version(subject, number, subjects.Live); v != nil {
@@ -29,7 +30,8 @@ func (d Decider) Incompatibilities(subject string, number int32, s subjects.Sche
 	return d.incompatibilities(o, earlier, config)
 }
 
-// incompatibilities gets the earlier versions with the newest first, and stops at the first that does not fit.
+// incompatibilities compares o with the earlier versions, which must be ordered newest first. It
+// returns the messages for the first incompatible version.
 func (d Decider) incompatibilities(o opened, earlier iter.Seq[*subjects.Version], c subjects.Config) (messages []string, err error) {
 	if isTrue(c.ValidateFields) {
 		messages, err = checkFields(o, first(earlier))
@@ -75,13 +77,16 @@ func (d Decider) compare(o opened, v *subjects.Version, c subjects.Config) ([]st
 		forward, err = old.parsed.Incompatibilities(o.parsed, schema.Comparison{Reader: "old", Writer: "new", Lenient: lenient})
 	}
 	messages := slices.Concat(backward, forward)
+	// The messages may quote the schemas that the old version refers to, which the client must not
+	// see without permission.
 	if old.usesHidden {
 		return withoutDetails(messages, err)
 	}
 	return messages, err
 }
 
-// withoutDetails keeps the verdict of a comparison, and drops all that may quote a schema.
+// withoutDetails replaces the messages and the error of a comparison with generic text that quotes
+// no schema. The outcome stays the same.
 func withoutDetails(messages []string, err error) ([]string, error) {
 	const advice = "to see why, you need the operation Read on all subjects that the old schema refers to"
 	switch {

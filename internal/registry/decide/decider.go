@@ -8,18 +8,22 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// Decider decides one request on one state. Its methods take canonical subjects whose aliases are resolved.
+// Decider evaluates one request against one state. Its methods expect subjects in canonical form,
+// with aliases already resolved.
 type Decider struct {
 	State  *subjects.State
 	Caller registry.Caller
-	// Job returns the one job of the request. Plain reads do not call it.
+	// Job returns the request's parsing job, the same on every call. Reads that parse nothing do
+	// not call it.
 	Job          func() *parsing.Job
 	DefaultLevel subjects.Level
-	// HasACLs says that contexts may have different owners.
+	// HasACLs is true if the broker has an authorizer, so that contexts may belong to users who do
+	// not trust each other.
 	HasACLs bool
 }
 
-// Authorize refuses unless the caller may do that with a subject or a context.
+// Authorize returns a Denied error unless the client may perform op on scope, which is a subject or
+// a context.
 func (d Decider) Authorize(op registry.Operation, scope string) error {
 	if subjects.IsContext(scope) {
 		scope = registry.Whole
@@ -30,7 +34,8 @@ func (d Decider) Authorize(op registry.Operation, scope string) error {
 	return nil
 }
 
-// Config returns the config that applies in a scope.
+// Config returns the effective config of a subject or context, with the default compatibility level
+// filled in.
 func (d Decider) Config(scope string) subjects.Config {
 	return d.withLevel(d.State.Config(scope))
 }

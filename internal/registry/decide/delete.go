@@ -9,7 +9,8 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// concerned returns the versions that a deletion takes away, and whose references block it.
+// affectedVersions returns the filter for the versions that a deletion applies to. The same filter
+// selects the versions whose references block the deletion.
 func concerned(permanent bool) subjects.Filter {
 	if permanent {
 		return subjects.All
@@ -17,7 +18,7 @@ func concerned(permanent bool) subjects.Filter {
 	return subjects.Live
 }
 
-// DeleteVersion returns the number of the version.
+// DeleteVersion soft-deletes a version, or removes it if permanent is set, and returns its number.
 func (d Decider) DeleteVersion(subject string, number int32, permanent bool) (_ int32, none subjects.Decision, _ error) {
 	v := d.State.Version(subject, number, subjects.All)
 	if v == nil {
@@ -44,7 +45,9 @@ func (d Decider) DeleteVersion(subject string, number int32, permanent bool) (_ 
 	return v.Number, batch.Decision(), nil
 }
 
-// DeleteSubject returns the numbers of all versions that are to be deleted, also with a partial decision.
+// DeleteSubject soft-deletes all versions of a subject, or removes them if permanent is set. It
+// returns the numbers of all these versions, even if the decision is partial and removes only some
+// of them.
 func (d Decider) DeleteSubject(subject string, permanent bool) (numbers []int32, none subjects.Decision, _ error) {
 	if err := d.CheckExists(subject, subjects.All); err != nil {
 		return nil, none, err
@@ -69,7 +72,8 @@ func (d Decider) DeleteSubject(subject string, permanent bool) (numbers []int32,
 		batch.SoftDeleteSubject(subject)
 		return numbers, batch.Decision(), nil
 	}
-	// The newest go first, because they may refer to older ones.
+	// Remove the newest versions first. They may refer to older versions, and a deletion that stops
+	// after a partial decision must not leave dangling references.
 	if !removeAll(batch, d.State.NewestFirst(subject, subjects.All)) {
 		return numbers, batch.PartialDecision(), nil
 	}
@@ -77,7 +81,8 @@ func (d Decider) DeleteSubject(subject string, permanent bool) (numbers []int32,
 	return numbers, batch.Decision(), nil
 }
 
-// removeAll reports whether the batch had room for all versions.
+// removeAll adds the removal of each version to the batch. It returns false if the batch became
+// full before the last version.
 func removeAll(batch *subjects.Batch, versions iter.Seq[*subjects.Version]) bool {
 	for v := range versions {
 		if batch.Full() {
@@ -88,7 +93,8 @@ func removeAll(batch *subjects.Batch, versions iter.Seq[*subjects.Version]) bool
 	return true
 }
 
-// checkUnreferenced overlooks the referrers in one subject, if that is not empty.
+// checkUnreferenced returns an error if a version that matches f refers to v. References from
+// ignoredSubject, which may be empty, do not count.
 func (d Decider) checkUnreferenced(v *subjects.Version, f subjects.Filter, overlooked string) error {
 	for referrer := range d.State.Referrers(v, f) {
 		if referrer.Subject == overlooked {
@@ -107,7 +113,7 @@ func (d Decider) checkUnreferenced(v *subjects.Version, f subjects.Filter, overl
 	return nil
 }
 
-// DeleteContext takes an empty context from the list of contexts.
+// DeleteContext removes a context from the list of contexts. The context must have no subjects.
 func (d Decider) DeleteContext(context string) (subjects.Decision, error) {
 	for range d.State.Subjects(context, subjects.All) {
 		return subjects.Decision{}, Errorf(ContextNotEmpty, "%s is not empty. Delete its subjects permanently first.", describe(context))

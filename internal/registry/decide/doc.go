@@ -1,20 +1,14 @@
-// Package decide has the rules of the registry. From a state and a request it makes an answer, and the records to append. It neither reads
-// nor writes the topic, and knows nothing of HTTP.
+// Package decide implements the rules of the registry. Given a state and a request, a [Decider]
+// returns the response and the records to append. It performs no I/O, so a request can be decided
+// again if another writer appends first.
 //
-// The caller has checked the permission on the subject of the request. This package checks those on all other subjects that the request
-// turns out to touch.
+// A scope is a subject or a context. A live version is a version that is not soft-deleted. To open
+// a schema is to resolve its references, so that it can be parsed on demand.
 //
-//	decider.go        what every decision needs
-//	errors.go         Confluent's error codes
-//	limits.go         names and sizes that are refused
-//	references.go     from references to the texts that a parser needs
-//	read.go           finds versions by number, id, guid and metadata
-//	lookup.go         finds a version by its schema
-//	register.go       adds a version, and chooses its id
-//	inherit.go        what a new version takes from the latest and from the config
-//	tags.go           new versions with other tags
-//	compatibility.go  the levels
-//	fields.go         validateFields
-//	delete.go         soft and hard deletion
-//	settings.go       configs and modes
+// The calling code must check the permission on the subject that the request names. This package
+// checks the permissions on all other subjects that the request touches, for example through
+// references, ids or aliases. It keeps the text of schemas that the client may not read out of
+// responses and errors.
+//
+// Start reading at [Decider.Register].
 package decide

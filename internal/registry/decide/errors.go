@@ -9,7 +9,7 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// Code is the error_code of an answer: an HTTP status, or one with two more digits.
+// Code is the error_code of a response: an HTTP status, optionally followed by two more digits.
 type Code int
 
 // The codes of Confluent's API.
@@ -40,7 +40,7 @@ const (
 	NoLeader              Code = 50004
 )
 
-// Error is a refusal, as a client gets it.
+// Error is the JSON body of an error response.
 type Error struct {
 	Code    Code   `json:"error_code"`
 	Message string `json:"message"`
@@ -64,7 +64,8 @@ func CodeOf(err error) Code {
 	return 0
 }
 
-// schemaError gives a code to an error of parsing or comparing.
+// schemaError converts an error from parsing or comparing schemas to an *Error. It returns
+// parsing.ErrBusy and errors that already have a code unchanged.
 func schemaError(err error) error {
 	switch {
 	case err == nil || CodeOf(err) != 0 || errors.Is(err, parsing.ErrBusy):
@@ -75,12 +76,13 @@ func schemaError(err error) error {
 	return Errorf(InvalidSchema, "Invalid schema: %w", err)
 }
 
-// isInterruption tells errors that say nothing about a schema from those that do.
+// isInterruption reports whether work on a schema was abandoned for lack of time or budget, so that
+// err does not mean that the schema is invalid.
 func isInterruption(err error) bool {
 	return errors.Is(err, parsing.ErrBusy) || errors.Is(err, schema.ErrTooCostly)
 }
 
-// CheckExists refuses unless the subject has such a version.
+// CheckExists returns a SubjectNotFound error unless the subject has a version that matches f.
 func (d Decider) CheckExists(subject string, f subjects.Filter) error {
 	if !d.State.Has(subject, f) {
 		return Errorf(SubjectNotFound, "Subject '%s' not found.", subject)

@@ -15,10 +15,13 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// reservedProperty lists the names that no top-level field may have, with commas between them.
+// reservedProperty is the metadata property with a comma-separated list of names that no top-level
+// field may have.
 const reservedProperty = "confluent:reserved"
 
-// checkFields does what validateFields asks for. latest may be nil.
+// checkFields implements the config validateFields: no top-level field may begin with $$ or have a
+// reserved name, and the names that the latest version reserves must stay reserved. latest may be
+// nil.
 func checkFields(o opened, latest *subjects.Version) (messages []string, err error) {
 	fields, err := topLevelFields(o)
 	if err != nil {
@@ -92,7 +95,8 @@ func protobufFields(o opened) (names []string, err error) {
 	return stringsAt(file, messagesOfFile, fieldsOfMessage, nameOfField), err
 }
 
-// stringsAt returns the strings at a path of field numbers. Package descriptorpb would do that too, but it slows the start of every broker.
+// stringsAt returns the strings at a path of field numbers in a serialized Protobuf message. It
+// avoids importing descriptorpb, whose initialization would slow the start of every broker.
 func stringsAt(message []byte, path ...protowire.Number) (found []string) {
 	if len(path) == 0 {
 		return []string{string(message)}

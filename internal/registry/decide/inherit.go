@@ -8,10 +8,12 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// versionProperty has the number of the version. It makes a schema differ from all earlier ones.
+// versionProperty is the metadata property that contains the version number. Setting it makes a
+// schema differ from all earlier versions, even if the text is the same.
 const versionProperty = "confluent:version"
 
-// complete fills in what a registration leaves out. number is that of the new version.
+// complete returns the schema of a registration, with the omitted parts taken from the latest
+// version and the config. number is the new version's number.
 func (d Decider) complete(r Registration, number int32) (s subjects.Schema, err error) {
 	latest := d.State.Highest(r.Subject, subjects.Live)
 	s = inherit(r.Schema, latest, d.Config(r.Subject))
@@ -22,7 +24,8 @@ func (d Decider) complete(r Registration, number int32) (s subjects.Schema, err 
 		return s, nil
 	}
 	if isBlank(s.Text) {
-		// The answer will have the text.
+		// The response will contain the text of the latest version, so Write permission alone is
+		// not enough.
 		if err := d.Authorize(registry.Read, r.Subject); err != nil {
 			return s, err
 		}
@@ -36,7 +39,9 @@ func (d Decider) complete(r Registration, number int32) (s subjects.Schema, err 
 	return s, err
 }
 
-// inherit takes missing metadata and rules from latest, which may be nil, and puts them between the defaults and the overrides.
+// inherit copies the metadata and rules that s lacks from latest, which may be nil. It then merges
+// in the config: s takes precedence over the config's defaults, and the config's overrides take
+// precedence over s.
 func inherit(s subjects.Schema, latest *subjects.Version, c subjects.Config) subjects.Schema {
 	if latest != nil {
 		s.Metadata = cmp.Or(s.Metadata, latest.Metadata)

@@ -11,14 +11,18 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// The limits besides those of package schema. docs/schema-registry.md states them. What is stored already can always be read.
+// These limits apply in addition to the limits in package schema, and are documented in
+// docs/schema-registry.md. Data that is already stored can always be read.
 const (
-	MaxSubjectBytes   = 1024
-	MaxMetadataBytes  = 128 << 10 // of the JSON of the metadata and the rules of one version, and of one config
+	MaxSubjectBytes = 1024
+	// MaxMetadataBytes limits the JSON of one version's metadata and rules, and the JSON of one
+	// config.
+	MaxMetadataBytes  = 128 << 10
 	MaxReferenceDepth = 100
 )
 
-// checkScope refuses a name that can have no config or mode.
+// checkScope returns an error if the name of a subject or context is too long, malformed or
+// reserved.
 func checkScope(scope string) error {
 	name := strings.TrimPrefix(scope, subjects.ContextOf(scope))
 	switch {
@@ -32,7 +36,7 @@ func checkScope(scope string) error {
 	return nil
 }
 
-// checkSubject refuses a name that can have no schemas.
+// checkSubject returns an error if schemas cannot be registered under this name.
 func checkSubject(subject string) error {
 	switch {
 	case subjects.IsContext(subject):
@@ -43,7 +47,9 @@ func checkSubject(subject string) error {
 	return checkScope(subject)
 }
 
-// checkTextSize refuses a long text unless the subject has it already. The parser cannot tell, because lenient requests also call theirs stored.
+// checkTextSize refuses a text above schema.MaxBytes, unless the subject already contains it. The
+// parser cannot make this check, because imports and lookups also set Source.Stored, which disables
+// its size limit.
 func (d Decider) checkTextSize(subject string, s subjects.Schema) error {
 	if len(s.Text) <= schema.MaxBytes {
 		return nil

@@ -14,14 +14,15 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// Match is the version that has the schema of a request.
+// Match is a version whose schema matches the schema in a request.
 type Match struct {
 	*subjects.Version
-	// Equivalent says that it is stored in another form.
+	// Equivalent is true if the match was found by comparing parsed schemas, so that the stored
+	// text may differ from the requested text.
 	Equivalent bool
 }
 
-// Lookup finds the version that has a schema.
+// Lookup returns the version of the subject whose schema matches s.
 func (d Decider) Lookup(subject string, s subjects.Schema, normalize bool, f subjects.Filter) (Match, error) {
 	normalize = normalize || isTrue(d.Config(subject).Normalize)
 	m, err := d.findInherited(subject, s, normalize, f)
@@ -37,7 +38,9 @@ func (d Decider) Lookup(subject string, s subjects.Schema, normalize bool, f sub
 	return m, cmp.Or(d.checkFlaws(subject, s), d.CheckExists(subject, f), Errorf(SchemaNotFound, "Schema not found in subject '%s'.", subject))
 }
 
-// checkFlaws refuses what a search has overlooked in vain. As in Confluent's, flaws of Avro and deleted references are only not found.
+// checkFlaws parses s strictly, and returns the error. Searches parse leniently, so this lets a
+// failed search report an invalid schema. As in Confluent's registry, it ignores invalid Avro and
+// references to deleted versions, which are reported as not found.
 func (d Decider) checkFlaws(subject string, s subjects.Schema) error {
 	if s.Type == schema.Avro || isBlank(s.Text) {
 		return nil
@@ -50,7 +53,8 @@ func (d Decider) checkFlaws(subject string, s subjects.Schema) error {
 	return schemaError(err)
 }
 
-// findInherited also tries the schema with the metadata and the rules that a registration would give it.
+// findInherited is like find, but also tries s with the metadata and rules that it would inherit in
+// a registration.
 func (d Decider) findInherited(subject string, s subjects.Schema, normalize bool, f subjects.Filter) (Match, error) {
 	m, err := d.find(subject, s, normalize, f)
 	latest := d.State.Highest(subject, subjects.Live)
@@ -64,13 +68,15 @@ func (d Decider) findInherited(subject string, s subjects.Schema, normalize bool
 	return d.find(subject, inherited, normalize, f)
 }
 
-// find returns a Match without a version if the subject does not have the schema.
+// find searches the subject for a version that is identical or equivalent to s. If there is none,
+// Match.Version is nil.
 func (d Decider) find(subject string, s subjects.Schema, normalize bool, f subjects.Filter) (Match, error) {
 	if isBlank(s.Text) {
 		return Match{}, nil
 	}
 	if v := d.identical(subject, s, f); v != nil && !normalize {
-		_, err := d.open(subject, s, asImported) // for the permissions on its references; nothing is parsed
+		// open checks the permissions on the references. It does not parse the schema.
+		_, err := d.open(subject, s, asImported)
 		return Match{Version: v}, err
 	}
 	o, err := d.openForSearch(subject, s, normalize)
@@ -94,7 +100,9 @@ func (d Decider) findOpened(subject string, o opened, f subjects.Filter) (Match,
 	return d.equivalent(o, d.State.NewestFirst(subject, f))
 }
 
-// openForSearch opens a schema for a search, which must also find one with flaws. It tries the strict way first, which a registration needs next.
+// openForSearch is like canonical, but falls back to lenient parsing, because a search must also
+// find stored schemas that are not strictly valid. It tries strict parsing first, because a
+// registration that follows can reuse that result.
 func (d Decider) openForSearch(subject string, s subjects.Schema, normalize bool) (opened, error) {
 	o, err := d.canonical(subject, s, asNew, normalize)
 	if CodeOf(err) == InvalidSchema {
@@ -111,10 +119,13 @@ func (d Decider) identical(subject string, s subjects.Schema, f subjects.Filter)
 	return v
 }
 
-// equivalent finds a version that another registry or another client has written differently.
+// equivalent searches versions for the same schema as o in a different spelling, as another
+// registry or client may have stored it.
 //
-// Each version is parsed for this once, and then known by its fingerprint. If a subject has more unknown versions than half a budget pays
-// for, the request fails with an error that clients retry, and the next one goes on from there.
+// Each version is parsed once, and later searches skip it unless its fingerprint matches. If
+// parsing the versions takes more than half of the request's budget, equivalent returns
+// parsing.ErrBusy. Clients retry on that error, and the retry benefits from the fingerprints
+// computed so far.
 func (d Decider) equivalent(o opened, versions iter.Seq[*subjects.Version]) (Match, error) {
 	if first(versions) == nil {
 		return Match{}, nil
@@ -147,11 +158,13 @@ func (d Decider) equivalent(o opened, versions iter.Seq[*subjects.Version]) (Mat
 
 func fingerprint(form string) uint32 { return max(1, crc32.ChecksumIEEE([]byte(form))) }
 
-// storedForm also notes the fingerprint. A text that cannot be parsed gets that of the empty form.
+// storedForm is like form, but takes a stored version, and caches the fingerprint of the result in
+// v. A version that cannot be parsed gets the fingerprint of the empty string.
 func (d Decider) storedForm(v *subjects.Version) (form string, err error) {
 	o, err := d.open(v.Subject, v.Schema, asStored)
 	if err != nil {
-		return "", err // The missing reference may still be imported.
+		// Cache no fingerprint, because a missing reference may be imported later.
+		return "", err
 	}
 	o.Text, err = o.parsed.Text(false)
 	if err == nil {
@@ -163,15 +176,18 @@ func (d Decider) storedForm(v *subjects.Version) (form string, err error) {
 	return form, err
 }
 
-// form is equal for equivalent schemas. For Avro the order of properties does not count, nor whether a type is inline or referenced:
-// generated classes have all their types inline.
+// form returns a text that is equal for equivalent schemas. For Avro it ignores the order of
+// properties, and whether a type is inline or referenced, because generated classes inline all
+// their types.
 func (d Decider) form(o opened) (string, error) {
 	if o.Type != schema.Avro {
 		return o.Text, nil
 	}
 	text, err := o.parsed.Formatted("comparable")
 	if err != nil && !isInterruption(err) {
-		return o.Text, nil // With its types inline it is above the limits, so no client can send it that way.
+		// The schema exceeds the limits when its types are inlined, so no client can send it in
+		// that form.
+		return o.Text, nil
 	}
 	return text, err
 }
@@ -181,7 +197,8 @@ func sameAttachments(s subjects.Schema, v *subjects.Version) bool {
 	return s.Type == v.Type && sameReferences && reflect.DeepEqual(s.RuleSet, v.RuleSet) && sameMetadata(s.Metadata, v)
 }
 
-// sameMetadata overlooks versionProperty if only one side has it, and it is not wrong.
+// sameMetadata reports whether m matches the metadata of v. Either side may lack versionProperty,
+// but if only m has the property, it must equal the number of v.
 func sameMetadata(m *subjects.Metadata, v *subjects.Version) bool {
 	asked, isAsked := m.Property(versionProperty)
 	stored, isStored := v.Metadata.Property(versionProperty)

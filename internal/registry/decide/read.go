@@ -8,7 +8,9 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// sameNameInOtherContexts returns the subjects of the same name in other contexts, where a subject without a context is also sought.
+// sameNameInOtherContexts returns the readable subjects in other contexts that have the same name
+// as a subject of the default context. Lookups of an unqualified subject fall back to these
+// subjects.
 func (d Decider) sameNameInOtherContexts(subject string) (found []string) {
 	if subject == "" || subjects.ContextOf(subject) != subjects.DefaultContext {
 		return nil
@@ -22,8 +24,10 @@ func (d Decider) sameNameInOtherContexts(subject string) (found []string) {
 	return found
 }
 
-// substitutes returns the namesakes that answer for the versions of a subject. With ACLs there are none: the owner of any context could
-// choose the schema of a producer, and ByID would take its id for that of the default context.
+// substitutes returns the subjects in other contexts to search if subject lacks a requested
+// version. With ACLs there is no such fallback. It would let the owner of any context choose the
+// schema that another user's producer gets, and ByID would later resolve that schema's id in the
+// default context, to a different schema.
 func (d Decider) substitutes(subject string) []string {
 	if d.HasACLs {
 		return nil
@@ -31,13 +35,15 @@ func (d Decider) substitutes(subject string) []string {
 	return d.sameNameInOtherContexts(subject)
 }
 
-// isProtected reports whether no namesake may answer for an id, because records may mean the schema of the default context by it.
+// isProtected reports whether a lookup of id must not fall back to other contexts. With ACLs this
+// holds for every id that the default context uses or has retired, because existing records may
+// refer to that context's schema.
 func (d Decider) isProtected(id int32) bool {
 	_, isRetired := d.State.Retired(subjects.DefaultContext, id)
 	return d.HasACLs && (isRetired || d.State.FirstUse(subjects.DefaultContext, id) != nil)
 }
 
-// Version finds a version by its number, or subjects.Latest.
+// Version returns the version of a subject with the given number, which may be subjects.Latest.
 func (d Decider) Version(subject string, number int32, f subjects.Filter) (*subjects.Version, error) {
 	if v := d.State.Version(subject, number, f); v != nil {
 		return v, nil
@@ -69,7 +75,7 @@ func hasProperties(m *subjects.Metadata, properties map[string]string) bool {
 	return m != nil
 }
 
-// Readable leaves out the versions that the caller may not read.
+// Readable filters out the versions that the client may not read.
 func (d Decider) Readable(versions iter.Seq[*subjects.Version]) iter.Seq[*subjects.Version] {
 	return func(yield func(*subjects.Version) bool) {
 		for v := range versions {
@@ -87,7 +93,9 @@ func first(versions iter.Seq[*subjects.Version]) *subjects.Version {
 	return nil
 }
 
-// ExactlyByID finds a readable version with that id in a subject or a context, or nil. No new id can change such a hit.
+// ExactlyByID returns a version in scope that has the id and that the client may read, or nil.
+// Registering a new id cannot change a non-nil result, so the state need not contain the newest
+// ids.
 func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
 	v := d.State.FirstUse(scope, id)
 	if v == nil || d.Caller.May(registry.Read, v.Subject) {
@@ -96,7 +104,9 @@ func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
 	return first(d.Readable(d.State.Uses(scope, id)))
 }
 
-// ByID is ExactlyByID, but for a subject without a context it goes on to the other contexts, and then to the other subjects.
+// ByID is like ExactlyByID, but returns an error instead of nil. For a subject without a context
+// prefix, it also searches subjects of the same name in other contexts, and then the whole default
+// context.
 func (d Decider) ByID(scope string, id int32) (*subjects.Version, error) {
 	scopes := []string{scope}
 	if d.State.FirstUse(scope, id) == nil && !d.isProtected(id) {
@@ -132,7 +142,7 @@ func (d Decider) ExactlyByGUID(guid subjects.GUID) *subjects.Version {
 	return first(d.InEachContext(guid))
 }
 
-// ByGUID is ExactlyByGUID with an error in the place of nil.
+// ByGUID is like ExactlyByGUID, but returns an error instead of nil.
 func (d Decider) ByGUID(guid subjects.GUID) (*subjects.Version, error) {
 	if v := d.ExactlyByGUID(guid); v != nil {
 		return v, nil
@@ -144,8 +154,10 @@ func (d Decider) ByGUID(guid subjects.GUID) (*subjects.Version, error) {
 	return nil, d.schemaNotFound(guid, hidden)
 }
 
-// schemaNotFound answers the same for a schema that is hidden and one that does not exist, unless the caller may see the whole registry.
-// Only the record of the denial names the hidden subject.
+// schemaNotFound returns the error for an id or guid without a readable version. hidden is a
+// version that the client may not read, or nil if the schema does not exist. Both cases give the
+// same error unless the client may read the whole registry, so clients cannot probe which schemas
+// exist. Only the logged denial names the hidden subject.
 func (d Decider) schemaNotFound(name any, hidden *subjects.Version) error {
 	scope := registry.Whole
 	if hidden != nil {

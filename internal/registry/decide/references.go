@@ -18,16 +18,18 @@ const stepsPerReference = 20
 type resolver struct {
 	d      Decider
 	filter subjects.Filter
-	// authorize says that the caller must be allowed to read every version on the way.
+	// authorize requires the client to have Read permission on every directly or indirectly
+	// referenced subject.
 	authorize bool
 
-	seen       map[string]bool // by name, which also ends a cycle
+	seen       map[string]bool // the reference names visited so far; this also stops cycles
 	imports    []schema.Import
 	sizeBytes  int
 	usesHidden bool
 }
 
-// follow collects the imports. It returns the references with a number in the place of each version -1.
+// follow resolves references recursively, and appends the referenced schemas to r.imports. It
+// returns a copy of references in which version -1 (latest) is replaced by the actual number.
 func (r *resolver) follow(subject string, references []subjects.Reference, depth int) ([]subjects.Reference, error) {
 	if len(references) > schema.MaxImports || depth > MaxReferenceDepth {
 		return nil, tooManyReferences()
@@ -65,6 +67,8 @@ func (r *resolver) find(from string, reference subjects.Reference) (*subjects.Ve
 		return nil, fmt.Errorf("the reference %q needs a name, a subject and a version", reference.Name)
 	}
 	subject := subjects.Qualify(reference.Subject, from)
+	// Check the permission before the lookup, so that the error does not reveal whether the version
+	// exists.
 	if r.authorize {
 		if err := r.d.Authorize(registry.Read, subject); err != nil {
 			return nil, err
@@ -79,15 +83,16 @@ func (r *resolver) find(from string, reference subjects.Reference) (*subjects.Ve
 	return target, r.d.Job().Spend(stepsPerReference)
 }
 
-// strictness is how a schema is read.
+// strictness selects the checks that apply when a schema is opened and parsed.
 type strictness int
 
 const (
-	// asNew refuses every flaw, and references to deleted versions.
+	// asNew applies all checks, and refuses references to deleted versions.
 	asNew strictness = iota
-	// asImported overlooks what an earlier registry may have accepted.
+	// asImported tolerates defects that another registry may have accepted.
 	asImported
-	// asStored also needs no permission on the references. Their texts must not get into the answer.
+	// asStored is like asImported, but requires no permission on the referenced subjects. The
+	// referenced texts must therefore not appear in the response.
 	asStored
 )
 
@@ -95,10 +100,12 @@ const (
 type opened struct {
 	subjects.Schema
 	parsed *parsing.Schema
-	// usesHidden says that the caller may not read one of the schemas that it refers to.
+	// usesHidden is true if the schema refers to a subject that the client may not read.
 	usesHidden bool
 }
 
+// open resolves the references of s, and charges the request's budget for it. The schema is parsed
+// only when it is first used.
 func (d Decider) open(subject string, s subjects.Schema, how strictness) (o opened, err error) {
 	if err := d.checkTextSize(subject, s); err != nil {
 		return o, err
@@ -116,7 +123,8 @@ func (d Decider) open(subject string, s subjects.Schema, how strictness) (o open
 	return o, schemaError(err)
 }
 
-// canonical opens a schema, and gives it the text that would be stored.
+// canonical is like open, but replaces the text of the schema with the form that the registry would
+// store.
 func (d Decider) canonical(subject string, s subjects.Schema, how strictness, normalize bool) (opened, error) {
 	o, err := d.open(subject, s, how)
 	if err != nil {
@@ -127,27 +135,33 @@ func (d Decider) canonical(subject string, s subjects.Schema, how strictness, no
 	case err != nil:
 		return o, schemaError(err)
 	case isBlank(o.Text):
-		return o, emptySchema() // a Protobuf file with only comments
+		// This happens for a Protobuf file that contains only comments.
+		return o, emptySchema()
 	case !normalize:
 		return o, nil
 	}
 	o.References = normalReferences(o.References)
-	return d.open(subject, o.Schema, how) // so that the schema that is sought and compared is the one that would be stored
+	// Open the normalized text, so that searches and comparisons use exactly the schema that would
+	// be stored.
+	return d.open(subject, o.Schema, how)
 }
 
-// normalReferences sorts by subject and version, and drops repetitions.
+// normalReferences returns the references sorted by subject and version, without duplicates.
 func normalReferences(references []subjects.Reference) []subjects.Reference {
 	return slices.Compact(slices.SortedStableFunc(slices.Values(references), func(a, b subjects.Reference) int {
 		return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
 	}))
 }
 
-// Formatted returns the text of a version in a format. A format that its type does not have costs nothing.
+// Formatted returns the text of a version in the given format. If the schema type does not support
+// the format, it returns the stored text without parsing it.
 func (d Decider) Formatted(v *subjects.Version, format string) (string, error) {
 	var how strictness
 	format = strings.ToLower(format)
 	switch {
 	case v.Type == schema.Avro && format == "resolved":
+		// The resolved text includes the referenced schemas, so the client must be allowed to read
+		// them.
 		how = asImported
 	case v.Type == schema.Protobuf && (format == "serialized" || format == "ignore_extensions"):
 		how = asStored

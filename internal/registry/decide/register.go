@@ -11,16 +11,18 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// Registration asks that a subject have a schema.
+// Registration is a request to register a schema under a subject.
 type Registration struct {
 	Subject string
 	subjects.Schema
-	// ID is the id to import, or nil.
+	// ID is the id that the client has chosen in IMPORT mode, or nil.
 	ID *int32
-	// Version is 0 if any version will do, subjects.Latest if it must be the latest, or else its number.
+	// Version is the version number that the schema must have. 0 accepts any version, and
+	// subjects.Latest requires the schema to be or become the latest version.
 	Version   int32
 	Normalize bool
-	// Force lets an import take a retired id for another schema.
+	// Force allows an import to reuse the id of a permanently deleted schema for a different
+	// schema.
 	Force bool
 
 	AddTags, RemoveTags []schema.Tagged
@@ -33,7 +35,8 @@ func (r Registration) acceptsIDOf(m Match) bool {
 	return m.Version != nil && (r.ID == nil || *r.ID == m.ID)
 }
 
-// Register returns the version that has the schema. The decision has no records if it exists already.
+// Register returns the version of the subject that contains the schema, and the records that create
+// this version. If the version already exists, the decision has no records.
 func (d Decider) Register(r Registration) (m Match, none subjects.Decision, err error) {
 	if err := cmp.Or(checkRules(r.RuleSet), checkSubject(r.Subject)); err != nil {
 		return m, none, err
@@ -53,7 +56,8 @@ func (d Decider) Register(r Registration) (m Match, none subjects.Decision, err 
 	return d.add(r)
 }
 
-// existing finds a live version that satisfies the request as it was sent. That needs no check, and works in every mode.
+// existing returns a live version that already satisfies the registration as it was sent. Such a
+// registration changes nothing, so it needs no compatibility check, and succeeds in every mode.
 func (d Decider) existing(r Registration) (Match, error) {
 	if r.Version == 0 {
 		return d.find(r.Subject, r.Schema, r.Normalize, subjects.Live)
@@ -106,7 +110,10 @@ func (d Decider) checkMode(r Registration) error {
 	case r.ID != nil && mode == subjects.ReadWrite:
 		return Errorf(NotPermitted, "Subject '%s' is not in import mode. Send no id, or set its mode to IMPORT.", r.Subject)
 	case mode.Imports():
-		return d.Authorize(registry.AlterConfigs, registry.Whole) // All subjects of a context share its ids.
+		// An import chooses its id, and all subjects of a context share the ids. Permission on one
+		// subject must not be enough to claim a retired id or to use up the ids of the other
+		// subjects.
+		return d.Authorize(registry.AlterConfigs, registry.Whole)
 	}
 	return d.checkWritable(r.Subject)
 }
@@ -124,7 +131,8 @@ func (d Decider) chooseNumber(r Registration) (int32, error) {
 	return highest.Number + 1, nil
 }
 
-// prepare returns the schema as it would be stored. An import is taken as it is.
+// prepare returns the schema of a registration in the form that would be stored. An imported schema
+// inherits nothing from earlier versions or the config.
 func (d Decider) prepare(r Registration, number int32) (o opened, err error) {
 	s, how := r.Schema, asImported
 	if r.ID == nil {
@@ -168,11 +176,22 @@ func (d Decider) checkSuccessor(r Registration, o opened, number int32) error {
 	return nil
 }
 
+// chooseID returns the id for a new version: the id that its schema already has in the context, or
+// else an id that was never used.
 func (d Decider) chooseID(v *subjects.Version) (int32, error) {
 	context := subjects.ContextOf(v.Subject)
 	if same := cmp.Or(d.State.FirstUseOfGUID(v.Subject, v.GUID), d.State.FirstUseOfGUID(context, v.GUID)); same != nil {
-		return same.ID, nil // checkGUID makes sure that it is the same schema.
+		// Different schemas can have the same guid. The caller rules that out with checkGUID.
+		return same.ID, nil
 	}
+	// An id must never be assigned to a second schema, or consumers would misread older records.
+	// Three things guarantee that highest+1 is unused:
+	//
+	//   - HighestID includes retired ids, so deleting the newest schema does not free its id.
+	//   - If the topic has lost records, the store retires an id at or above the lost ids. An id in
+	//     GlobalContext covers the contexts that were lost entirely.
+	//   - Two brokers may choose the same id from the same state, but the leader appends a batch
+	//     only at the offset where that state ended. The second broker has to decide again.
 	highest := max(d.State.HighestID(context), d.State.HighestID(subjects.GlobalContext))
 	if highest == math.MaxInt32 {
 		return 0, Errorf(NotPermitted, "%s has had the highest possible id. Choose a free one in mode IMPORT, or use another context.", describe(context))
@@ -180,7 +199,8 @@ func (d Decider) chooseID(v *subjects.Version) (int32, error) {
 	return highest + 1, nil
 }
 
-// checkGUID keeps a guid from naming two schemas. All contexts share the guids.
+// checkGUID returns an error if a different schema in any context has the guid of v. The guid is an
+// MD5 hash, so a client could construct a collision to make consumers resolve the wrong schema.
 func (d Decider) checkGUID(v *subjects.Version) error {
 	for context := range d.State.ContextsOfGUID(v.GUID) {
 		other := d.State.FirstUseOfGUID(context, v.GUID)
@@ -191,6 +211,8 @@ func (d Decider) checkGUID(v *subjects.Version) error {
 	return nil
 }
 
+// checkImport checks that the id which the client has chosen does not belong to a different schema,
+// and did not in the past unless force is set.
 func (d Decider) checkImport(v *subjects.Version, force bool) error {
 	context := subjects.ContextOf(v.Subject)
 	owner := d.State.FirstUse(context, v.ID)
@@ -205,10 +227,13 @@ func (d Decider) checkImport(v *subjects.Version, force bool) error {
 	if replaced == nil || replaced.ID == v.ID {
 		return nil
 	}
+	// Overwriting a version with another id destroys the old version, so it needs the same
+	// permission and reference check as a permanent deletion.
 	return cmp.Or(d.Authorize(registry.Delete, v.Subject), d.checkUnreferenced(replaced, subjects.All, ""))
 }
 
-// store also drops the soft-deleted versions that the new one takes the place of.
+// store returns the records that add v. They also remove older soft-deleted versions of the subject
+// that have the same id and are not referenced.
 func (d Decider) store(v *subjects.Version) subjects.Decision {
 	batch := d.State.NewBatch()
 	batch.Put(v)

@@ -8,12 +8,13 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// hasDefaults reports whether a scope shows the defaults while nothing is set for it.
+// hasDefaults reports whether reading an unset config or mode of this scope returns the defaults
+// instead of an error.
 func hasDefaults(scope string) bool {
 	return scope == subjects.DefaultContext || subjects.ContextOf(scope) == subjects.GlobalContext
 }
 
-// OwnConfig returns the config of exactly this scope.
+// OwnConfig returns the config that was set on scope itself, ignoring inherited configs.
 func (d Decider) OwnConfig(scope string) (subjects.Config, error) {
 	c, ok := d.State.OwnConfig(scope)
 	if !ok && !hasDefaults(scope) {
@@ -33,7 +34,9 @@ func (d Decider) SetConfig(scope string, c subjects.Config) (none subjects.Decis
 		return none, nil
 	}
 	if c.Alias != "" && c.Alias != old.Alias {
-		// An alias sends the registrations and deletions of other users to its target, with their permissions.
+		// An alias redirects other users' registrations and deletions to its target, where they run
+		// with those users' permissions. Setting an alias therefore requires permission on the
+		// target too.
 		target := subjects.Qualify(c.Alias, scope)
 		if err := cmp.Or(checkSubject(target), d.Authorize(registry.AlterConfigs, target)); err != nil {
 			return none, err
@@ -44,7 +47,7 @@ func (d Decider) SetConfig(scope string, c subjects.Config) (none subjects.Decis
 	return batch.Decision(), nil
 }
 
-// DeleteConfig returns the config that the scope had.
+// DeleteConfig deletes the config of a subject or context, and returns the old config.
 func (d Decider) DeleteConfig(scope string) (old subjects.Config, none subjects.Decision, err error) {
 	old, err = d.OwnConfig(scope)
 	if err != nil {
@@ -58,7 +61,7 @@ func (d Decider) DeleteConfig(scope string) (old subjects.Config, none subjects.
 	return old, batch.Decision(), nil
 }
 
-// OwnMode returns the mode of exactly this scope.
+// OwnMode returns the mode that was set on scope itself, ignoring inherited modes.
 func (d Decider) OwnMode(scope string) (subjects.Mode, error) {
 	mode, ok := d.State.OwnMode(scope)
 	if !ok && !hasDefaults(scope) {
@@ -67,7 +70,8 @@ func (d Decider) OwnMode(scope string) (subjects.Mode, error) {
 	return cmp.Or(mode, subjects.ReadWrite), nil
 }
 
-// SetMode sets the mode of a scope. Without force, IMPORT needs a scope without live versions, and removes the soft-deleted ones.
+// SetMode sets the mode of a subject or context. Unless force is set, changing to IMPORT requires
+// that the scope has no live versions, and removes its soft-deleted versions.
 func (d Decider) SetMode(scope string, mode subjects.Mode, force bool) (none subjects.Decision, _ error) {
 	if err := checkScope(scope); err != nil {
 		return none, err
@@ -100,7 +104,8 @@ func (d Decider) checkClearable(scope string) error {
 	return nil
 }
 
-// authorizeUnnamed is Authorize for a subject that the request has not named, and whose name the caller perhaps may not see.
+// authorizeUnnamed is like Authorize, but for a subject that the request affects without naming it.
+// The error reveals the subject's name only if the client has Describe permission on it.
 func (d Decider) authorizeUnnamed(op registry.Operation, subject string) error {
 	err := d.Authorize(op, subject)
 	if err != nil && !d.Caller.May(registry.Describe, subject) {
@@ -109,7 +114,8 @@ func (d Decider) authorizeUnnamed(op registry.Operation, subject string) error {
 	return err
 }
 
-// DeleteMode returns the mode that the scope had, if any. With recursive, the subjects of a context lose theirs too.
+// DeleteMode deletes the mode of a subject or context, and returns the old mode, if any. If
+// recursive is set, it also deletes the modes of all subjects in the context.
 func (d Decider) DeleteMode(scope string, recursive bool) (old subjects.Mode, none subjects.Decision, err error) {
 	old, err = d.OwnMode(scope)
 	if err != nil && !recursive {

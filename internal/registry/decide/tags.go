@@ -8,10 +8,10 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// Retagging asks for a new version that differs from an old one in its tags, its metadata or its rules.
+// Retagging is a request to copy a version to a new version with different tags, metadata or rules.
 type Retagging struct {
 	Subject             string
-	Version, NewVersion int32 // NewVersion may be 0
+	Version, NewVersion int32 // a NewVersion of 0 means the next free number
 	Add, Remove         []schema.Tagged
 	Metadata            *subjects.Metadata
 	RuleSet             *subjects.RuleSet
@@ -19,7 +19,7 @@ type Retagging struct {
 	RulesToRemove       []string
 }
 
-// Retag returns the new version.
+// Retag returns the new version that r describes, and the records that create it.
 func (d Decider) Retag(r Retagging) (m Match, none subjects.Decision, err error) {
 	if err := cmp.Or(d.Authorize(registry.Read, r.Subject), checkSubject(r.Subject)); err != nil {
 		return m, none, err
@@ -58,7 +58,9 @@ func (d Decider) rulesAfter(r Retagging) (*subjects.RuleSet, error) {
 func (d Decider) Tags(v *subjects.Version) (tags []schema.Tagged, err error) {
 	how := asStored
 	if v.Type == schema.Avro {
-		how = asImported // Its tags include those of its references.
+		// Avro tags include the tags of referenced schemas, so the client must be allowed to read
+		// these schemas.
+		how = asImported
 	}
 	o, err := d.open(v.Subject, v.Schema, how)
 	if err != nil {

@@ -1,4 +1,5 @@
-// Package formats parses a schema of any type, within the limits on size of package schema.
+// Package formats dispatches to the parser for Avro, JSON Schema or Protobuf, and enforces the size
+// limits of package schema.
 package formats
 
 import (

@@ -1,7 +1,9 @@
-// Package framing reads and writes the bytes by which a record names its schema, as Confluent's serializers do.
+// Package framing reads and writes the bytes that identify the schema of a record, in the wire
+// format of Confluent's serializers.
 //
-// A key or value begins with the byte 0 and the id in four bytes. Or a header of the record has the byte 1 and the guid, and the data is
-// bare. For Protobuf the indexes of the message follow the id or the guid.
+// There are two forms. Either the key or value is prefixed with the byte 0 and a four-byte id, or a
+// record header contains the byte 1 and the guid, and the data has no prefix. For Protobuf, the id
+// or guid is followed by indexes that select a message of the schema.
 package framing
 
 import (
@@ -13,7 +15,8 @@ import (
 	"strings"
 )
 
-// The headers that may name the schema. They come before a prefix of the data.
+// The record headers that may identify the schema. A header takes precedence over a prefix in the
+// data.
 const (
 	KeyHeader   = "__key_schema_id"
 	ValueHeader = "__value_schema_id"
@@ -34,7 +37,7 @@ type Name struct {
 	IsGUID bool
 }
 
-// String is the id as a number, or the guid as a UUID.
+// String formats an id as a decimal number, and a guid as a UUID.
 func (n Name) String() string {
 	if !n.IsGUID {
 		return strconv.Itoa(int(n.ID))
@@ -43,7 +46,7 @@ func (n Name) String() string {
 	return g[:8] + "-" + g[8:12] + "-" + g[12:16] + "-" + g[16:20] + "-" + g[20:]
 }
 
-// ParseName is the reverse of String.
+// ParseName parses a decimal id, or a guid with or without dashes.
 func ParseName(text string) (Name, error) {
 	if guid, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && len(guid) == 16 {
 		return Name{GUID: [16]byte(guid), IsGUID: true}, nil
@@ -55,7 +58,8 @@ func ParseName(text string) (Name, error) {
 	return Name{ID: int32(id)}, nil
 }
 
-// Cut takes the name from the front of a key, a value or a header.
+// Cut decodes the schema id or guid at the start of a key, value or header, and returns the
+// remaining bytes.
 func Cut(b []byte) (name Name, rest []byte, ok bool) {
 	switch {
 	case len(b) >= 5 && b[0] == magicID:
@@ -66,7 +70,7 @@ func Cut(b []byte) (name Name, rest []byte, ok bool) {
 	return Name{}, b, false
 }
 
-// Append is the reverse of Cut.
+// Append appends the magic byte and the id or guid to b.
 func Append(b []byte, name Name) []byte {
 	if name.IsGUID {
 		return append(append(b, magicGUID), name.GUID[:]...)

@@ -2,8 +2,10 @@ package framing
 
 import "encoding/binary"
 
-// CutIndexes takes the path of a Protobuf message from the front of b: its place in the file, then in each enclosing message. The
-// count and the indexes are zigzag varints. A count of 0 stands for the first message.
+// CutIndexes decodes the message indexes at the start of b. They select a Protobuf message: the
+// first index is a position in the file, and each further index selects a nested message. The
+// encoding is a count followed by the indexes, all as zigzag varints. A count of 0 is short for the
+// first message.
 func CutIndexes(b []byte) (indexes []int, rest []byte, err error) {
 	count, b, ok := cutNumber(b, maxIndexes)
 	if !ok {
@@ -32,7 +34,7 @@ func cutNumber(b []byte, limit int64) (n int, rest []byte, ok bool) {
 	return int(value), b[size:], true
 }
 
-// AppendIndexes is the reverse of CutIndexes.
+// AppendIndexes appends message indexes in the encoding that CutIndexes reads.
 func AppendIndexes(b []byte, indexes []int) []byte {
 	if len(indexes) == 1 && indexes[0] == 0 {
 		return append(b, 0)

@@ -1,11 +1,6 @@
-// Package jsontree reads JSON into a tree that keeps the order of keys, and prints it as the Java library Jackson does. The guid of a
-// schema is the MD5 of that text, so every escape and digit counts.
+// Package jsontree parses JSON into a tree that keeps the order of keys, and prints it exactly as
+// the Java library Jackson does. The guid of a schema is an MD5 hash of the printed text, so every
+// escape and digit must match Confluent's registry.
 //
-// Parse refuses a depth above schema.MaxDepth, so callers may walk a tree by recursion.
-//
-//	value.go   the tree
-//	parse.go   objects, arrays, comments and errors
-//	scalar.go  reads strings and numbers
-//	print.go   the compact text
-//	number.go  numbers as Java prints them
+// Parse refuses a depth above schema.MaxDepth, so callers may walk a tree recursively.
 package jsontree

@@ -21,7 +21,7 @@ func (v *Value) appendNumber(out []byte, style Style) []byte {
 	return javafloat.AppendJSON(out, v.Float(), 64)
 }
 
-// appendBigDecimal follows BigDecimal.toString.
+// appendBigDecimal formats a number as Java's BigDecimal.toString does.
 func appendBigDecimal(out []byte, text string) []byte {
 	mantissa, exponent := cutExponent(text)
 	whole, fraction, _ := strings.Cut(mantissa, ".")

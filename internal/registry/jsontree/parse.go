@@ -9,18 +9,20 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Syntax is what Parse accepts beyond RFC 8259.
+// Syntax selects the extensions of RFC 8259 that Parse accepts.
 type Syntax struct {
-	Comments  bool // as in Java
+	Comments  bool // allow Java's line and block comments
 	NonFinite bool // NaN, Infinity and -Infinity are numbers
 	Trailing  bool // whatever follows the first value is ignored
 }
 
-// Parse reads one value in linear time. A repeated key has its first place and its last value. Half of a surrogate pair becomes U+FFFD.
-// An error has the line and the column. The tree shares memory with text.
+// Parse parses one JSON value in linear time. A duplicate key keeps the position of its first
+// occurrence and the value of its last. An unpaired surrogate becomes U+FFFD. Errors include the
+// line and column. The tree shares memory with text.
 func Parse(text string, syntax Syntax) (*Value, error) { return ParseMetered(text, syntax, nil) }
 
-// ParseMetered is Parse for the text of a schema. It counts each value, and stops at the meter's limit.
+// ParseMetered is like Parse, but counts each value on meter, and fails when the meter's limit is
+// exceeded.
 func ParseMetered(text string, syntax Syntax, meter *schema.Meter) (*Value, error) {
 	p := parser{text: text, syntax: syntax, meter: meter}
 	v, err := p.value(0)
@@ -42,7 +44,7 @@ type parser struct {
 	longExponents int
 }
 
-// value reads a value that has depth objects and arrays around it.
+// value parses the next value. depth is the number of enclosing objects and arrays.
 func (p *parser) value(depth int) (*Value, error) {
 	p.skipSpace()
 	switch {

@@ -8,17 +8,18 @@ import (
 	"unicode/utf8"
 )
 
-// Style is how a tree is printed. The zero Style is that of Jackson's default ObjectMapper.
+// Style controls how a tree is printed. The zero Style matches Jackson's default ObjectMapper.
 type Style struct {
-	SortKeys bool // at every depth, by CompareKeys
-	// BigDecimal keeps all digits of a number with a fraction or an exponent: 1.50 and 1E+3. Otherwise it is a double: 1.5 and 1000.0.
+	SortKeys bool // sort the keys of all objects with CompareKeys
+	// BigDecimal prints non-integer numbers like Java's BigDecimal, which keeps all digits: 1.50
+	// and 1E+3. By default they are printed like a double: 1.5 and 1000.0.
 	BigDecimal bool
 }
 
-// Print returns v without white space.
+// Print returns v as JSON without white space.
 func (v *Value) Print(style Style) string { return string(v.Append(nil, style)) }
 
-// Append appends what Print returns.
+// Append is like Print, but appends the JSON to out.
 func (v *Value) Append(out []byte, style Style) []byte {
 	switch v.Kind {
 	case Bool:
@@ -84,7 +85,7 @@ func Sorted(members []Member) []Member {
 	return slices.SortedFunc(slices.Values(members), func(a, b Member) int { return CompareKeys(a.Key, b.Key) })
 }
 
-// CompareKeys orders strings as Java does, by their UTF-16.
+// CompareKeys orders strings as Java does, by their UTF-16 code units.
 func CompareKeys(a, b string) int {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {
@@ -94,8 +95,9 @@ func CompareKeys(a, b string) int {
 	return cmp.Compare(len(a), len(b))
 }
 
-// rankInUTF16 orders the bytes of UTF-8. The two encodings sort alike, except that UTF-16 has U+E000 to U+FFFF after the surrogate
-// pairs. Exactly these characters begin with the bytes EE and EF.
+// rankInUTF16 maps a UTF-8 byte to a rank that sorts in UTF-16 order. The two encodings sort alike,
+// except that UTF-16 puts U+E000 to U+FFFF after the surrogate pairs. Exactly these characters
+// begin with the bytes EE and EF.
 func rankInUTF16(b byte) int {
 	if b == 0xEE || b == 0xEF {
 		return 0x100 + int(b)

@@ -9,11 +9,12 @@ import (
 const (
 	maxNumberLength   = 1000 // Jackson's limit
 	maxExponentDigits = 9    // the exponent of a BigDecimal has 32 bits
-	// maxLongExponents limits numbers such as 5e-324, for which strconv takes a thousand times longer than for others.
+	// maxLongExponents limits how many numbers in a text may have an exponent of three or more
+	// digits. strconv takes a thousand times longer than usual to parse a number such as 5e-324.
 	maxLongExponents = 10_000
 )
 
-// restOfString reads what follows an opening quote.
+// restOfString parses a string whose opening quote has been consumed.
 func (p *parser) restOfString() (string, error) {
 	start := p.at - 1
 	for !p.take(`"`) {

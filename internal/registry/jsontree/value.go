@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Kind is a type of JSON.
+// Kind is the type of a JSON value.
 type Kind uint8
 
-// The kinds.
+// The kinds of JSON values.
 const (
 	Null Kind = iota
 	Bool
@@ -19,20 +19,23 @@ const (
 	Object
 )
 
-// String returns the kind as a sentence names it.
+// String returns the name of the kind for error messages, such as "an array".
 func (k Kind) String() string {
 	return [...]string{"null", "a boolean", "a number", "a string", "an array", "an object"}[k]
 }
 
-// Value is a node of a tree. Several goroutines may read it. A nil Value is one that is absent: Is, IsInteger and Get accept it.
+// Value is a node of a JSON tree. It is safe for concurrent reads. A nil *Value represents an
+// absent value, on which Is, IsInteger and Get may be called.
 type Value struct {
 	Kind    Kind
 	Bool    bool
 	Text    string // the content of a String, or a Number as it was written
 	Items   []*Value
-	Members []Member // only Set and Delete may change the keys
+	Members []Member // the members of an Object; change the keys only with Set and Delete
 
-	positions map[string]int // in Members, once Set has found more than searchedMembers
+	// positions maps each key to its index in Members. It is nil until Set grows the object beyond
+	// searchedMembers.
+	positions map[string]int
 }
 
 // Member is a key of an object with its value.
@@ -41,10 +44,10 @@ type Member struct {
 	Value *Value
 }
 
-// searchedMembers is the size up to which a search in an object is cheaper than a map.
+// searchedMembers is the number of members up to which a linear search is cheaper than a map.
 const searchedMembers = 12
 
-// NewString returns a String.
+// NewString returns a Value of kind String.
 func NewString(s string) *Value { return &Value{Kind: String, Text: s} }
 
 // NewStrings returns an Array of Strings.
@@ -64,7 +67,7 @@ func (v *Value) IsInteger() bool {
 	return v.Is(Number) && strings.TrimLeft(v.Text, "-0123456789") == ""
 }
 
-// Int returns v if it is an integer that fits into so many bits.
+// Int returns the value of v if v is an integer that fits into the given number of bits.
 func (v *Value) Int(bits int) (n int64, ok bool) {
 	if !v.Is(Number) {
 		return 0, false
@@ -90,7 +93,7 @@ func (v *Value) Get(key string) *Value {
 	return nil
 }
 
-// Set gives a key of an object its value. A key that is already there keeps its place.
+// Set sets the value of a key in an object. An existing key keeps its position.
 func (v *Value) Set(key string, value *Value) {
 	if i, ok := v.position(key); ok {
 		v.Members[i].Value = value

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
-// overheadBytes is about what an entry takes besides its value.
+// overheadBytes is the approximate memory that an entry uses in addition to its value.
 const overheadBytes = 200
 
 // Cache drops the entries that were least recently used. It is safe for concurrent use.
@@ -26,7 +26,8 @@ type sized[V any] struct {
 // New returns an empty cache.
 func New[K comparable, V any](maxBytes int) *Cache[K, V] {
 	c := &Cache[K, V]{freeBytes: maxBytes}
-	c.entries, _ = simplelru.NewLRU(math.MaxInt, func(_ K, e sized[V]) { c.freeBytes += e.bytes }) // It fails only for a size below 1.
+	// NewLRU fails only for a size below 1.
+	c.entries, _ = simplelru.NewLRU(math.MaxInt, func(_ K, e sized[V]) { c.freeBytes += e.bytes })
 	return c
 }
 

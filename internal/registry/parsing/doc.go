@@ -1,5 +1,6 @@
-// Package parsing bounds the processors, the memory and the work that requests spend on schemas.
+// Package parsing bounds the processors, memory and work that requests spend on schemas.
 //
-//	pool.go    what all requests share, and the job of one
-//	schema.go  a schema that is parsed only if an answer is not in the cache
+// All requests share a [Pool], which limits concurrency and caches results. Each request has a
+// [Job] with a budget of steps (see schema.Budget). A job is charged the same steps for a schema
+// whether or not the schema is cached, so that all brokers accept and refuse the same schemas.
 package parsing

@@ -16,17 +16,17 @@ const (
 	parsedCacheBytes = 48 << 20
 	textCacheBytes   = 16 << 20
 
-	longestWait = 5 * time.Second // for a processor
+	longestWait = 5 * time.Second // how long a job waits for a free processor
 
 	stepsPerParse      = 50
 	parsedBytesPerStep = 4
 	hashedBytesPerStep = 64
 )
 
-// ErrBusy says that the same request may succeed later.
+// ErrBusy is a temporary error: the same request may succeed later.
 var ErrBusy = errors.New("the registry is busy with parsing and comparing schemas; try again")
 
-// Pool is what all requests share.
+// Pool limits how many schemas are processed concurrently, and caches the results for all requests.
 type Pool struct {
 	parse      func(schema.Type, schema.Source) (schema.Parsed, error)
 	processors chan struct{}
@@ -34,16 +34,17 @@ type Pool struct {
 	texts      *lru.Cache[textKey, priced[string]]
 }
 
-// priced is a result with the steps that parsing its source took.
+// withCost is a cached result, together with the number of steps that parsing its source took.
 type priced[T any] struct {
 	value T
 	steps int
 }
 
-// digest names a source. It is no guid, because users can choose two schemas with the same guid.
+// digest is the SHA-256 hash of a schema source, and serves as its cache key. The guid would be
+// unsafe as a key, because users can construct two schemas with the same guid.
 type digest [sha256.Size]byte
 
-// NewPool returns a pool that keeps at most that many processors busy.
+// NewPool returns a pool that uses at most the given number of processors at a time.
 func NewPool(parse func(schema.Type, schema.Source) (schema.Parsed, error), processors int) *Pool {
 	return &Pool{
 		parse:      parse,
@@ -53,13 +54,14 @@ func NewPool(parse func(schema.Type, schema.Source) (schema.Parsed, error), proc
 	}
 }
 
-// Job is the work of one request, which may be decided several times and pays only once. It is for one goroutine.
+// Job tracks the work of one request. A request may be decided several times, but is charged only
+// once for each parse and comparison. A Job is not safe for concurrent use.
 type Job struct {
 	pool     *Pool
 	ctx      context.Context
 	budget   *schema.Budget
 	spent    int
-	paid     map[digest]int // steps
+	paid     map[digest]int // the steps charged so far for each source
 	failed   map[digest]error
 	compared map[comparisonKey][]string
 }
@@ -72,17 +74,20 @@ func (p *Pool) NewJob(ctx context.Context) *Job {
 	}
 }
 
-// Spend takes steps from the budget.
+// Spend deducts steps from the job's budget. It returns schema.ErrTooCostly if the budget is
+// exhausted.
 func (j *Job) Spend(steps int) error {
 	j.spent += steps
 	j.budget.Spend(steps)
 	return j.budget.Err()
 }
 
-// Spent returns the steps that have gone into everything but comparisons.
+// Spent returns the steps that the job has used so far, excluding comparisons.
 func (j *Job) Spent() int { return j.spent }
 
-// Open pays for a source by its length. If parsing turns out to cost more, its first use pays the rest.
+// Open returns a Schema that is parsed on demand, and charges the job an estimate based on the
+// length of the source. If parsing costs more, the difference is charged when the Schema is first
+// used.
 func (j *Job) Open(t schema.Type, source schema.Source) (*Schema, error) {
 	s := &Schema{job: j, schemaType: t, source: source}
 	hash := sha256.New()
@@ -103,14 +108,16 @@ func (j *Job) Open(t schema.Type, source schema.Source) (*Schema, error) {
 	return s, j.payUpTo(s.digest, stepsPerParse+s.sizeBytes/parsedBytesPerStep)
 }
 
-// payUpTo pays what a source still owes. It does so also if a cache has the result, so that the verdict does not depend on the cache.
+// chargeUpTo raises the total that the job has been charged for a source to steps. It is also
+// called on cache hits, so that the outcome of a request does not depend on the cache.
 func (j *Job) payUpTo(source digest, steps int) error {
 	owed := max(0, steps-j.paid[source])
 	j.paid[source] += owed
 	return j.Spend(owed)
 }
 
-// run calls work on one of the pool's processors. A job takes one for each step, so a long job lets short ones go in between.
+// run waits for a free processor of the pool, and calls work. The processor is released after each
+// call, so short jobs can run between the calls of a long job.
 func (j *Job) run(work func() error) error {
 	ctx, cancel := context.WithTimeout(j.ctx, longestWait)
 	defer cancel()

@@ -6,14 +6,17 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Schema is a source in a Job. Each method may fail with the error of the parser, schema.ErrTooCostly or ErrBusy.
+// Schema is a schema that belongs to a Job, and is parsed only if a result is not cached. Each
+// method may return a parse error, schema.ErrTooCostly or ErrBusy.
 type Schema struct {
 	job        *Job
 	schemaType schema.Type
 	source     schema.Source
 	digest     digest
 	sizeBytes  int
-	parsed     priced[schema.Parsed] // kept, because two large schemas push each other out of the cache
+	// parsed is kept here as well as in the cache, because two large schemas that are compared
+	// could evict each other.
+	parsed priced[schema.Parsed]
 }
 
 type textKey struct {
@@ -26,7 +29,8 @@ type comparisonKey struct {
 	how            schema.Comparison
 }
 
-// Use calls work with the parsed schema, on a processor of the pool. work must not call the job.
+// Use calls work with the parsed schema, while holding a processor of the pool. work must not call
+// methods of the job.
 func (s *Schema) Use(work func(schema.Parsed) error) error {
 	return s.job.run(func() error {
 		parsed, err := s.parse()
@@ -59,7 +63,7 @@ func (s *Schema) load() (priced[schema.Parsed], error) {
 	return result, err
 }
 
-// Text returns the form that is stored.
+// Text returns the schema text in the form that the registry stores.
 func (s *Schema) Text(normalize bool) (string, error) {
 	if normalize {
 		return s.print("normalized", schema.Parsed.Normalized)
@@ -67,7 +71,8 @@ func (s *Schema) Text(normalize bool) (string, error) {
 	return s.print("plain", func(p schema.Parsed) (string, error) { return p.Text(), nil })
 }
 
-// Formatted answers the parameter format. For a format that the type does not have it returns the text as it is.
+// Formatted returns the schema in a format that the query parameter "format" names. If the schema
+// type does not support the format, it returns the source text.
 func (s *Schema) Formatted(format string) (string, error) {
 	return s.print("format="+format, func(p schema.Parsed) (string, error) {
 		text, ok, err := p.Formatted(format)
@@ -94,7 +99,8 @@ func (s *Schema) print(form string, printer func(schema.Parsed) (string, error))
 	return text, err
 }
 
-// Incompatibilities says why s cannot read all data of writer. It fills in the budget.
+// Incompatibilities returns the reasons why s cannot read all data written with writer. It sets
+// how.Budget to the job's budget.
 func (s *Schema) Incompatibilities(writer *Schema, how schema.Comparison) ([]string, error) {
 	how.Budget = s.job.budget
 	key := comparisonKey{s.digest, writer.digest, how}

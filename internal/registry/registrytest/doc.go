@@ -1,9 +1,7 @@
-// Package registrytest has a registry in memory, and scenarios for any registry. It is only for tests.
+// Package registrytest provides an in-memory registry for tests, and scenarios that can run against
+// any registry.
 //
-//	store.go     the topic in memory, and a handler on it
-//	scenario.go  reads and runs the files in testdata
-//	match.go     compares an answer with the expected one
-//
-// testdata/confluent.txt explains the format. It and confluent_edges.txt have recorded answers of Confluent's registry. The answers in the
-// other files are not recorded.
+// A scenario is a sequence of HTTP requests and expected responses; testdata/confluent.txt explains
+// the format. That file and confluent_edges.txt contain responses recorded from Confluent's
+// registry. The responses in the other files are not recorded.
 package registrytest

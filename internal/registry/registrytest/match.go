@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// bindings has the JSON for which <id1>, <guid1> and so on stand.
+// bindings maps placeholders such as <id1> and <guid1> to the JSON values that they have matched.
 type bindings map[string]string
 
 func (b bindings) expand(line string) string {
@@ -18,7 +18,8 @@ func (b bindings) expand(line string) string {
 	return line
 }
 
-// matchBody accepts any body if want is empty. An expected string also matches a body that is its bare text.
+// matchBody reports whether a response body matches the JSON pattern want. An empty pattern matches
+// any body. A JSON string also matches a body that is the same text without quotes.
 func (b bindings) matchBody(want string, body []byte) bool {
 	var wanted, got any
 	if json.Unmarshal([]byte(want), &wanted) != nil {
@@ -65,9 +66,10 @@ func (b bindings) matchString(want string, got any) bool {
 	return want == got
 }
 
-// bind holds that one name always stands for one value, and two names never do.
+// bind matches a placeholder against a value. A placeholder must always match the same value, and
+// two placeholders must not match the same value.
 func (b bindings) bind(name string, got any) bool {
-	encoded, _ := json.Marshal(got) // It was just decoded.
+	encoded, _ := json.Marshal(got) // cannot fail, because got was decoded from JSON
 	if value, ok := b[name]; ok {
 		return value == string(encoded)
 	}

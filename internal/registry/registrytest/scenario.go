@@ -15,8 +15,9 @@ import (
 //go:embed testdata/*.txt
 var files embed.FS
 
-// Run runs all scenarios as subtests, on a registry on which they have not run under this test's name. With several URLs of one registry,
-// each request goes to the next. Some scenarios change the global config and mode for a while.
+// Run runs all scenarios as subtests. Subject names derive from the test's name, so a test can run
+// them only once on each registry. Requests rotate through baseURLs, which must belong to one
+// registry. Some scenarios temporarily change the global config and mode.
 func Run(t *testing.T, baseURLs ...string) {
 	entries, err := files.ReadDir("testdata")
 	if err != nil {
@@ -27,7 +28,7 @@ func Run(t *testing.T, baseURLs ...string) {
 	}
 }
 
-// RunFile is Run for one file, such as confluent.txt.
+// RunFile is like Run, but runs only the scenarios of one file, such as confluent.txt.
 func RunFile(t *testing.T, name string, baseURLs ...string) {
 	text, err := files.ReadFile("testdata/" + name)
 	if err != nil {
@@ -42,8 +43,9 @@ func RunFile(t *testing.T, name string, baseURLs ...string) {
 	}
 }
 
-// Play runs the lines of one scenario. Beyond what confluent.txt says, an expected field with the value "<absent>" must be missing, and a
-// string that begins with ~ must only be contained.
+// Play runs one scenario. It extends the format described in confluent.txt: an expected field with
+// the value "<absent>" must be missing, and an expected string that begins with ~ matches as a
+// substring.
 func Play(t testing.TB, client *http.Client, lines string, baseURLs ...string) {
 	t.Helper()
 	lines = strings.ReplaceAll(lines, "$S", fmt.Sprintf("s%08x", crc32.ChecksumIEEE([]byte(t.Name()))))
@@ -77,7 +79,7 @@ func Play(t testing.TB, client *http.Client, lines string, baseURLs ...string) {
 
 type scenario struct {
 	client *http.Client
-	texts  map[string]string // from "@NAME" to a JSON string
+	texts  map[string]string // maps each defined "@NAME" to its text as a JSON string
 	seen   bindings
 }
 
@@ -123,7 +125,8 @@ func (s *scenario) exchange(baseURL, line, want string) error {
 	return nil
 }
 
-// newRequest reads a method, a path, headers without spaces, and a body.
+// newRequest parses a request line of a scenario: a method, a path, optional headers without
+// spaces, and a body.
 func newRequest(baseURL, line string) (*http.Request, error) {
 	method, line, _ := strings.Cut(line, " ")
 	path, line, _ := strings.Cut(line, " ")

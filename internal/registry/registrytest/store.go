@@ -22,7 +22,7 @@ type Store struct {
 	log     []subjects.Record
 }
 
-// NewStore returns an empty topic.
+// NewStore returns a Store without records.
 func NewStore() *Store { return &Store{machine: subjects.NewMachine()} }
 
 // NewHandler returns an empty registry that is open to everybody.
@@ -44,7 +44,8 @@ func (s *Store) Log() []subjects.Record {
 	return slices.Clone(s.log)
 }
 
-// Append gives the records their offsets and times. It returns the error of the last that was skipped.
+// Append assigns offsets and timestamps to the records, and applies them. If the state machine
+// skips records, Append returns the error for the last skipped record.
 func (s *Store) Append(records ...subjects.Record) (skipped error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

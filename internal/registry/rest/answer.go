@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// The longest pages.
+	// unlimited and maxSchemas are the maximum page sizes of list responses.
 	unlimited  = math.MaxInt32
 	maxSchemas = 1000
 
@@ -27,15 +27,18 @@ const (
 	maxMessageRunes = 32 << 10
 )
 
-// A handler returns one of these, nil for no content, or any other value for its JSON.
+// A handler returns one of these types, nil for 204 No Content, or any other value to be encoded as
+// JSON.
 type (
-	// verbatim is the body itself.
+	// verbatim is a response body that is sent unchanged.
 	verbatim []byte
-	// list is an array that is written while it is read from the state, so that it takes no memory.
+	// list is a JSON array that is streamed from the state, so that the whole response is never in
+	// memory.
 	list iter.Seq[any]
 )
 
-// page applies the parameters offset and limit. A limit outside of 1 to most means most.
+// page returns the part of items that the query parameters "offset" and "limit" select. If the
+// limit is missing or outside 1 to maxItems, maxItems is used.
 func page[T any](c *call, most int, items iter.Seq[T]) (any, error) {
 	offset, badOffset := parseNumber("offset", cmp.Or(c.query.Get("offset"), "0"))
 	limit, badLimit := parseNumber("limit", cmp.Or(c.query.Get("limit"), "0"))
@@ -59,7 +62,8 @@ func page[T any](c *call, most int, items iter.Seq[T]) (any, error) {
 	}), nil
 }
 
-// parseNumber fails with 404, which is what Confluent's framework makes of a parameter of the wrong type.
+// parseNumber parses an integer parameter. A malformed number gives 404, as in Confluent's
+// registry.
 func parseNumber(name, text string) (int32, error) {
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {
@@ -68,7 +72,7 @@ func parseNumber(name, text string) (int32, error) {
 	return int32(n), nil
 }
 
-// pick yields what convert makes of the items that it keeps.
+// filterMap applies convert to each item, and yields the results for which keep is true.
 func pick[T, U any](items iter.Seq[T], convert func(T) (result U, keep bool)) iter.Seq[U] {
 	return func(yield func(U) bool) {
 		for item := range items {
@@ -97,7 +101,7 @@ func (c *call) send(status int, body []byte) {
 	c.w.Header().Set("Content-Type", c.mediaType)
 	c.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	c.w.WriteHeader(status)
-	_, _ = c.w.Write(body) // It fails only if the client has gone.
+	_, _ = c.w.Write(body) // fails only if the client has disconnected
 }
 
 func (c *call) sendList(items list) {

@@ -19,21 +19,24 @@ import (
 
 const answerCacheBytes = 32 << 20
 
-// Store is the topic of the schemas. Its errors wrap those of package registry.
+// Store reads and writes the schemas topic. Its errors wrap the errors of package registry.
 type Store interface {
-	// Current has every write that any broker acknowledged before the call. It waits for a leader until ctx ends.
+	// Current returns a state with every write that any broker acknowledged before the call. It
+	// waits for the topic's leader until ctx ends.
 	Current(ctx context.Context) (*subjects.State, error)
-	// Recent is nearly free. It lacks at most decisions with OnlyNewID. While the leader cannot be reached it is the last known state.
-	// It limits its own wait.
+	// Recent is like Current, but nearly free, and the state may lack decisions marked OnlyNewID.
+	// While the leader is unreachable, it returns the last known state. It applies its own timeout.
 	Recent(ctx context.Context) (*subjects.State, error)
-	// Write calls decide with a current state, and appends its records if the log still ends there. Otherwise it calls decide again.
-	// It returns a state that has the records. An error of decide is returned as it is.
+	// Write calls decide with the current state, and appends the decision's records if nothing else
+	// was appended in the meantime. Otherwise it calls decide again. It returns a state that
+	// includes the records. An error from decide is returned unchanged.
 	Write(ctx context.Context, decide func(*subjects.State) (subjects.Decision, error)) (*subjects.State, error)
 }
 
-// Guard says who has sent a request.
+// Guard authenticates requests.
 type Guard interface {
-	// Admit logs a request in. If ok is false it has answered the request itself.
+	// Admit authenticates a request, and returns its client. If ok is false, Admit has already sent
+	// the error response.
 	Admit(w http.ResponseWriter, r *http.Request) (caller registry.Caller, ok bool)
 }
 
@@ -41,11 +44,13 @@ type Guard interface {
 type Options struct {
 	Store        Store
 	Guard        Guard  // nil lets everybody do everything
-	DefaultLevel string // BACKWARD if empty
+	DefaultLevel string // the default compatibility level; BACKWARD if empty
 	Logger       *slog.Logger
-	// HasACLs says that contexts may have different owners. Then no context answers in the place of the default one.
+	// HasACLs is true if the broker has an authorizer. Contexts may then belong to different users,
+	// which restricts the fallback of lookups from the default context to other contexts.
 	HasACLs bool
-	// These are for /v1/metadata. GroupID is schema-registry if empty.
+	// ClusterID, GroupID and Version are reported under /v1/metadata. GroupID defaults to
+	// "schema-registry".
 	ClusterID, GroupID, Version string
 }
 
@@ -55,9 +60,10 @@ type API struct {
 	routes   []route
 	pool     *parsing.Pool
 	decoding json.Options
-	// answers has the bodies for GET /schemas/ids/N. A Version never changes, so they never become stale.
+	// answers caches the response bodies for GET /schemas/ids/N. A Version is immutable, so an
+	// entry never becomes stale.
 	answers *lru.Cache[*subjects.Version, []byte]
-	// inflated has an element for each request whose compressed body was large.
+	// inflated is a semaphore that limits the concurrent requests with a large decompressed body.
 	inflated chan struct{}
 }
 
@@ -96,7 +102,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.reply(answer)
 }
 
-// everybody is the caller where there is no guard.
+// everybody is a registry.Caller with all permissions. It is used if Options.Guard is nil.
 type everybody struct{}
 
 func (everybody) May(registry.Operation, string) bool    { return true }

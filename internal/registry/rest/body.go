@@ -15,12 +15,15 @@ import (
 )
 
 const (
-	// MaxBodyBytes leaves room for the escapes in the largest schema. It applies before and after gzip.
+	// MaxBodyBytes limits a request body, both before and after decompression. It leaves room for
+	// the JSON escapes in the largest allowed schema.
 	MaxBodyBytes = 4 << 20
-	// MaxBesidesSchemaBytes limits the rest of a body, whose lists take many times their size once they are decoded.
+	// MaxBesidesSchemaBytes limits a request body without its "schema" field. The limit is lower
+	// because decoded lists use many times more memory than their JSON.
 	MaxBesidesSchemaBytes = 256 << 10
 
-	// The server bounds the bytes that arrive. Of the bodies that gzip inflates beyond smallBodyBytes, maxInflated may be in memory.
+	// At most maxInflated bodies that decompress to smallBodyBytes or more may be in memory at a
+	// time. Package service limits only the bytes as they arrive, before decompression.
 	smallBodyBytes = 32 << 10
 	maxInflated    = 8
 )
@@ -118,7 +121,8 @@ func (c *call) decodeJSON(body []byte, into any) error {
 	return decide.Errorf(http.StatusBadRequest, "The value at %.200q in the body has the wrong type, or is out of range.", wrong.JSONPointer)
 }
 
-// lenientDecoding takes "1" for 1, "true" for true and the reverse, as Confluent's registry does.
+// lenientDecoding returns JSON options that accept quoted numbers and booleans, and accept numbers
+// and booleans in place of strings, as Confluent's registry does.
 func lenientDecoding() json.Options {
 	return json.JoinOptions(jsontext.AllowDuplicateNames(true), json.WithUnmarshalers(json.JoinUnmarshalers(
 		json.UnmarshalFromFunc(decodeQuoted[int32]),
@@ -129,7 +133,7 @@ func lenientDecoding() json.Options {
 
 func decodeQuoted[T any](d *jsontext.Decoder, into *T) error {
 	if d.PeekKind() != '"' {
-		return errors.ErrUnsupported // leaves the value to the usual decoding
+		return errors.ErrUnsupported // makes package json use its default decoding
 	}
 	token, err := d.ReadToken()
 	if err != nil {

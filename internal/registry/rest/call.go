@@ -18,11 +18,12 @@ import (
 const (
 	readTimeout  = 5 * time.Second
 	writeTimeout = 15 * time.Second
-	// fallbackDelay is the wait for a current state if the last known one would do. Some clients give up at readTimeout.
+	// fallbackDelay is how long a read waits for the current state before it tries the last known
+	// state. It is shorter than readTimeout, by which time some clients have given up.
 	fallbackDelay = time.Second
 )
 
-// call is one request.
+// call is the state of one HTTP request.
 type call struct {
 	api    *API
 	w      http.ResponseWriter
@@ -31,7 +32,7 @@ type call struct {
 
 	route *route
 	target
-	number    int32 // of {version}, or 0
+	number    int32 // the parsed {version} of the path, or 0
 	query     url.Values
 	mediaType string
 
@@ -39,8 +40,8 @@ type call struct {
 	job         *parsing.Job
 	cleanups    []func()
 
-	details   map[string]string // for the audit log
-	unchanged bool              // a registration has found its schema
+	details   map[string]string // the details of a change, for the audit log
+	unchanged bool              // true if a registration found its schema already registered
 }
 
 func (c *call) serve() (any, error) {
@@ -48,7 +49,8 @@ func (c *call) serve() (any, error) {
 		return nil, err
 	}
 	if c.r.URL.RawQuery != "" {
-		c.query, _ = url.ParseQuery(strings.ReplaceAll(c.r.URL.RawQuery, ";", "%3B")) // A damaged parameter is ignored like an unknown one.
+		// A malformed query parameter is ignored, like an unknown parameter.
+		c.query, _ = url.ParseQuery(strings.ReplaceAll(c.r.URL.RawQuery, ";", "%3B"))
 	}
 	for _, step := range []func() error{c.negotiate, c.authorize, c.parseVersion} {
 		if err := step(); err != nil {
@@ -58,7 +60,7 @@ func (c *call) serve() (any, error) {
 	return c.route.handle(c)
 }
 
-// authorize resolves the alias once, so the subject that is checked is the subject that is used.
+// authorize checks the permission that the route requires on the subject or context of the request.
 func (c *call) authorize() error {
 	if c.route.needs == onlyLogin || c.route.needs == perResult {
 		return nil
@@ -68,6 +70,9 @@ func (c *call) authorize() error {
 		if err != nil {
 			return err
 		}
+		// Resolve an alias only here, and let the handler use the result. If the handler resolved
+		// it again on a newer state, the alias could have changed, and the request would act on a
+		// subject that was never authorized.
 		c.scope = d.State.Resolve(c.scope)
 	}
 	return decide.Decider{Caller: c.caller}.Authorize(c.route.needs, c.scope)
@@ -91,7 +96,7 @@ func (c *call) parseVersion() error {
 
 func (c *call) flag(name string) bool { return strings.EqualFold(c.query.Get(name), "true") }
 
-// filter answers the parameter deleted.
+// filter returns the versions that the query parameter "deleted" selects.
 func (c *call) filter() subjects.Filter {
 	if c.flag("deleted") {
 		return subjects.All
@@ -128,8 +133,9 @@ func (c *call) currentWithin(timeout time.Duration) (decide.Decider, error) {
 	return c.decider(state), err
 }
 
-// currentOrLastKnown lets running applications survive an outage. If there is no current state, it returns the last known one, provided
-// that suffices finds an answer there that no later write can have made wrong.
+// currentOrLastKnown is like current, but falls back to the last known state after fallbackDelay,
+// so that running applications survive an outage. It falls back only if suffices reports that this
+// state has an answer which later writes cannot have made wrong.
 func (c *call) currentOrLastKnown(suffices func(decide.Decider) bool) (decide.Decider, error) {
 	if d, err := c.currentWithin(fallbackDelay); err == nil {
 		return d, nil
@@ -141,7 +147,8 @@ func (c *call) currentOrLastKnown(suffices func(decide.Decider) bool) (decide.De
 	return d, nil
 }
 
-// write stores decisions until one is not partial.
+// write stores the decision that change returns. While the decision is partial, it calls change
+// again on the new state.
 func (c *call) write(change func(decide.Decider) (subjects.Decision, error)) error {
 	ctx, cancel := context.WithTimeout(c.r.Context(), writeTimeout)
 	defer cancel()
@@ -179,7 +186,8 @@ func (c *call) audit(err error) {
 	}
 	switch decide.CodeOf(err) {
 	case decide.InvalidSchema, decide.Incompatible, http.StatusBadRequest:
-		err = fmt.Errorf("error %d", decide.CodeOf(err)) // These messages may quote the schema.
+		// The messages of these errors may quote the schema, which must stay out of the audit log.
+		err = fmt.Errorf("error %d", decide.CodeOf(err))
 	}
 	c.caller.Changed(registry.Change{Action: c.route.action, Subject: c.scope, Details: c.details, Err: err})
 }

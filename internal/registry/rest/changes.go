@@ -20,7 +20,8 @@ func register(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Most registrations come from producers that start, and find their schema. They are reads, and survive an outage as reads do.
+	// Most registrations come from starting producers whose schema is already registered. Serve
+	// them as reads, so that they also succeed during an outage.
 	if recent, err := c.recent(); err == nil && registered(recent, r).Version != nil {
 		d, err := c.currentOrLastKnown(func(decide.Decider) bool { return r.Version != subjects.Latest && r.Text != "" })
 		if err != nil {
@@ -34,7 +35,9 @@ func register(c *call) (any, error) {
 	return c.addVersion(func(d decide.Decider) (decide.Match, subjects.Decision, error) { return d.Register(r) })
 }
 
-// registered returns the answer to a registration that changes nothing. It records no denial, because the write that follows will.
+// registered returns the existing version that satisfies a registration, or a zero Match if the
+// registration would write or fail. It logs no denial, because the write that follows logs the same
+// denial.
 func registered(d decide.Decider, r decide.Registration) decide.Match {
 	if !d.State.Has(r.Subject, subjects.Live) {
 		return decide.Match{}
@@ -47,6 +50,7 @@ func registered(d decide.Decider, r decide.Registration) decide.Match {
 	return m
 }
 
+// silent is a registry.Caller whose Check does not log denials.
 type silent struct{ registry.Caller }
 
 func (s silent) Check(op registry.Operation, subject string) error {
@@ -81,7 +85,8 @@ func retag(c *call) (any, error) {
 	return c.addVersion(func(d decide.Decider) (decide.Match, subjects.Decision, error) { return d.Retag(r) })
 }
 
-// addVersion makes the answer before the write, so that no stored version is answered with an error of its format.
+// addVersion stores the version that add returns. It builds the response before the write, so that
+// a failure to format the schema cannot return an error for a version that was stored.
 func (c *call) addVersion(add func(decide.Decider) (decide.Match, subjects.Decision, error)) (any, error) {
 	var answer schemaAnswer
 	err := c.write(func(d decide.Decider) (subjects.Decision, error) {

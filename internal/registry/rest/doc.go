@@ -1,16 +1,13 @@
-// Package rest serves the REST API of Confluent's Schema Registry 8.3. It reads requests, gets a state that is fresh enough, has package
-// decide answer, and stores the decision.
+// Package rest serves the REST API of Confluent's Schema Registry 8.3. A handler decodes the
+// request, gets a state from the [Store], lets package decide evaluate the request, and stores the
+// resulting records.
 //
-//	api.go       the handler, and what it needs
-//	routes.go    the table of routes, with their permissions
-//	call.go      one request: its parameters, its states and its write
-//	body.go      reads a body
-//	media.go     Content-Type and Accept
-//	answer.go    writes values, lists and errors
-//	messages.go  the JSON of schemas
-//	schemas.go   /schemas
-//	subjects.go  reads of /subjects, and /compatibility
-//	changes.go   changes of /subjects
-//	settings.go  /config, /mode and /contexts
-//	about.go     what the server says about itself
+// Handlers choose among three degrees of freshness. The current state contains every acknowledged
+// write, and costs a round trip to the topic's leader. The recent state is nearly free, but may
+// lack newly registered ids, so it can confirm that an id exists but not that it is missing. The
+// last known state is used during an outage, so that running applications keep finding their
+// schemas.
+//
+// The table in routes lists the permission of every route, which is checked before the handler
+// runs. Handlers marked perResult must check the permission for each result themselves.
 package rest

@@ -45,7 +45,8 @@ func isReadable(contentType string) bool {
 	return isWildcard(name)
 }
 
-// isWildcard also takes the lone star that Java's HttpURLConnection sends.
+// isWildcard reports whether a media range covers all application types. It also accepts the bare
+// "*" that Java's HttpURLConnection sends.
 func isWildcard(name string) bool { return name == "*/*" || name == "application/*" || name == "*" }
 
 func cutMediaType(text string) (name, parameters string) {
@@ -53,7 +54,8 @@ func cutMediaType(text string) (name, parameters string) {
 	return strings.ToLower(strings.TrimSpace(name)), parameters
 }
 
-// quality returns how much a client wants a type. One that it names counts a little more than one that a wildcard covers.
+// quality returns the q value that an Accept header gives to the offered media type. A wildcard
+// match scores slightly lower than an exact match.
 func quality(accept, offer string) (q float64) {
 	for item := range strings.SplitSeq(accept, ",") {
 		name, parameters := cutMediaType(item)

@@ -29,8 +29,8 @@ func (c *call) decodeSchema() (r schemaRequest, err error) {
 	return r, err
 }
 
-// schemaAnswer has the fields of all answers with a schema. Each route leaves out those that Confluent's does, because old clients refuse
-// fields that they do not know.
+// schemaAnswer is the union of the fields of all responses that contain a schema. Each route omits
+// the same fields as Confluent's registry, because old clients fail on unknown fields.
 type schemaAnswer struct {
 	Subject string `json:"subject,omitempty"`
 	Version int32  `json:"version,omitzero"`
@@ -48,7 +48,8 @@ func answerOf(v *subjects.Version) schemaAnswer {
 	return schemaAnswer{Subject: v.Subject, Version: v.Number, ID: &v.ID, GUID: v.GUID.String(), Schema: v.Schema, TimestampMs: &v.TimestampMs, Deleted: &v.Deleted}
 }
 
-// present applies the parameters format, referenceFormat and findTags.
+// present builds the response for a version, applying the query parameters "format",
+// "referenceFormat" and "findTags".
 func (c *call) present(d decide.Decider, v *subjects.Version) (a schemaAnswer, err error) {
 	a = answerOf(v)
 	if c.query.Get("referenceFormat") == "qualified" {
@@ -78,7 +79,7 @@ func (c *call) presentText(d decide.Decider, v *subjects.Version) (any, error) {
 	return verbatim(text), err
 }
 
-// The values of entityType.
+// The values of the JSON field "entityType".
 const (
 	entityRecord = "sr_record"
 	entityField  = "sr_field"

@@ -10,22 +10,24 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// These stand in the table for a permission.
+// Special values of route.needs, for routes whose permission is not checked in advance.
 const (
-	// onlyLogin is for answers that say nothing about subjects.
+	// onlyLogin marks routes that any admitted client may use, because they reveal nothing about
+	// subjects.
 	onlyLogin registry.Operation = -1
-	// perResult is for handlers that show only what the caller may see.
+	// perResult marks routes whose handler checks the client's permission for each result.
 	perResult registry.Operation = -2
 )
 
-// route is a method with a path. In a path, {subject} is replaced by the target of its alias and {scope} is not. A path without either is
-// about its context.
+// route maps a method and a path pattern to a handler. Both {subject} and {scope} match a subject
+// name, but aliases are resolved only for {subject}. A path with neither applies to the request's
+// context.
 type route struct {
 	method string
 	path   []string
-	needs  registry.Operation // on the subject or the context
+	needs  registry.Operation // the required permission on the subject or context
 	handle func(*call) (any, error)
-	action string // names a change in the audit log
+	action string // the name in the audit log; empty for reads
 }
 
 func routes() []route {
@@ -71,7 +73,8 @@ func routes() []route {
 		{"GET", path("/"), onlyLogin, constant(`{}`), ""},
 		{"POST", path("/"), onlyLogin, constant(`{}`), ""},
 		{"GET", path("/schemas/types"), onlyLogin, constant(`["AVRO","JSON","PROTOBUF"]`), ""},
-		{"GET", path("/associations/resources/{namespace}/{name}"), onlyLogin, constant(`[]`), ""}, // New serializers ask this first.
+		// Recent serializers request the associations before they look up a schema.
+		{"GET", path("/associations/resources/{namespace}/{name}"), onlyLogin, constant(`[]`), ""},
 		{"GET", path("/v1/metadata/deployment"), onlyLogin, constant(`{"attributes":[]}`), ""},
 		{"GET", path("/v1/metadata/id"), onlyLogin, getClusterID, ""},
 		{"GET", path("/v1/metadata/version"), onlyLogin, getServerVersion, ""},
@@ -80,16 +83,17 @@ func routes() []route {
 
 func isSlash(c rune) bool { return c == '/' }
 
-// target is what a path names.
+// target contains the parameters extracted from a request path.
 type target struct {
-	scope     string // the subject, or else the context
-	isSubject bool   // the path has {subject}
+	scope     string // the subject, or the context if the path names no subject
+	isSubject bool   // true if the route's pattern contains {subject}
 	inContext bool   // the path begins with /contexts/C
-	id        string // or a guid
+	id        string // a schema id or guid
 	version   string
 }
 
-// findRoute sets the route and the target. The route stays nil for OPTIONS.
+// findRoute matches the request against the routes, and sets c.route and c.target. For an OPTIONS
+// request, c.route stays nil.
 func (c *call) findRoute() error {
 	segments, err := c.cutContext(splitPath(c.r.URL))
 	if err != nil {
@@ -118,14 +122,16 @@ func (c *call) findRoute() error {
 	return decide.Errorf(http.StatusMethodNotAllowed, "This path takes only %s.", strings.Join(allowed, ", "))
 }
 
-// splitPath splits before it unescapes, and does not clean: a subject may have slashes, or be called "..".
+// splitPath returns the unescaped segments of a URL's path. It splits before unescaping, and does
+// not clean the path, because a subject may contain slashes or be named "..".
 func splitPath(u *url.URL) []string {
 	if u.RawPath == "" {
 		return strings.FieldsFunc(u.Path, isSlash)
 	}
 	segments := strings.FieldsFunc(u.RawPath, isSlash)
 	for i, segment := range segments {
-		segments[i], _ = url.PathUnescape(segment) // The server has refused a path with a wrong escape.
+		// This cannot fail, because net/http refuses paths with invalid escapes.
+		segments[i], _ = url.PathUnescape(segment)
 	}
 	return segments
 }

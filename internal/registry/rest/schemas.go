@@ -10,11 +10,13 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// cachedFromBytes is the length of a schema from which encoding its answer costs more than keeping it.
+// cachedFromBytes is the minimum length of a schema whose encoded response is cached. Shorter
+// schemas are cheaper to encode again.
 const cachedFromBytes = 2 << 10
 
-// findByID answers from the recent state if that has the id just where it is sought. Everything else could be changed by a new id that
-// the recent state lacks: a miss, a hit elsewhere, and the highest id.
+// findByID returns a version with the id in the request path. It uses the recent state if that
+// contains the id in the requested subject or context. A miss, a match elsewhere and fetchMaxId
+// need the current state, because a newly registered id could change the result.
 func (c *call) findByID() (d decide.Decider, v *subjects.Version, err error) {
 	id, err := parseNumber("id", c.id)
 	if err != nil {
@@ -53,6 +55,8 @@ func getByID(c *call) (any, error) {
 	if err != nil || !isPlain || len(v.Text) < cachedFromBytes {
 		return a, err
 	}
+	// All clients share this cache. That is safe because findByID has checked that this client may
+	// read v.
 	body, ok := c.api.answers.Get(v)
 	if !ok {
 		body = encode(a)
@@ -81,7 +85,8 @@ func listVersionsOfID(c *call) (any, error) {
 	return listUses(c, func(v *subjects.Version) any { return use{v.Subject, v.Number} })
 }
 
-// listUses shows one version for each subject that has the id.
+// listUses lists the readable subjects that use the requested id. It calls show with one version of
+// each subject.
 func listUses(c *call, show func(*subjects.Version) any) (any, error) {
 	d, found, err := c.findByID()
 	if err != nil {
@@ -96,7 +101,8 @@ func listUses(c *call, show func(*subjects.Version) any) (any, error) {
 	}))
 }
 
-// stateFor returns the recent state if it has the guid, and otherwise the current one.
+// stateFor returns a Decider on the recent state if that state contains the guid, and otherwise on
+// the current state.
 func (c *call) stateFor(guid subjects.GUID) (decide.Decider, error) {
 	d, err := c.recent()
 	if err != nil || d.ExactlyByGUID(guid) != nil {
@@ -130,7 +136,8 @@ func listIDsOfGUID(c *call) (any, error) {
 		Context string `json:"context"`
 		ID      int32  `json:"id"`
 	}
-	guid, _ := subjects.ParseGUID(c.id) // No schema has the zero guid.
+	// A malformed guid parses as the zero guid, which matches no schema.
+	guid, _ := subjects.ParseGUID(c.id)
 	d, err := c.stateFor(guid)
 	if err != nil {
 		return nil, err
@@ -159,7 +166,8 @@ func listSchemas(c *call) (any, error) {
 	}))
 }
 
-// versionsOf applies the parameters deleted and latestOnly to the subjects that the caller may read.
+// versionsOf yields the versions of the named subjects that the client may read, filtered by the
+// query parameters "deleted" and "latestOnly".
 func (c *call) versionsOf(d decide.Decider, names iter.Seq[string]) iter.Seq[*subjects.Version] {
 	names = pick(names, func(subject string) (string, bool) { return subject, c.caller.May(registry.Read, subject) })
 	if c.flag("latestOnly") {

@@ -12,10 +12,12 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// fields is a JSON object, for requests in which null differs from a missing field.
+// fields is a JSON object with undecoded values, for requests in which null differs from a missing
+// field.
 type fields map[string]jsontext.Value
 
-// configUpdate is a config as PUT has it, where the level has another name.
+// configUpdate is the body of PUT /config, where the level is named "compatibility" instead of
+// "compatibilityLevel".
 type configUpdate struct {
 	subjects.Config
 	Compatibility *string `json:"compatibility,omitzero"`
@@ -37,7 +39,9 @@ func (u configUpdate) config() (subjects.Config, error) {
 	}
 	u.Tidy()
 	if u.Policy != "STRICT" && u.Policy != "LENIENT" {
-		u.Policy = "" // as in Confluent's, whose reader of the topic would skip the record
+		// Drop an unknown policy, as Confluent's registry does. That registry would skip a record
+		// with such a policy when it reads the topic.
+		u.Policy = ""
 	}
 	if u.Compatibility != nil && !u.Level.Valid() {
 		return u.Config, decide.Errorf(decide.InvalidLevel,
@@ -76,13 +80,15 @@ func putConfig(c *call) (any, error) {
 		configUpdate
 		Alias *string `json:"alias,omitzero"`
 	}{configUpdate: updateOf(config)}
-	if config.Alias != "" || string(changes["alias"]) == `""` { // The answer confirms that an alias has been removed.
+	// An empty alias in the response confirms that the request has removed the alias.
+	if config.Alias != "" || string(changes["alias"]) == `""` {
 		answer.Alias = &config.Alias
 	}
 	return answer, err
 }
 
-// changed replaces the fields that a request has, each as a whole.
+// changed returns old with the fields in changes replaced. Nested objects are replaced as a whole,
+// not merged.
 func (c *call) changed(old subjects.Config, changes fields) (subjects.Config, error) {
 	var all fields
 	if err := c.decodeJSON(encode(updateOf(old)), &all); err != nil {
@@ -96,7 +102,8 @@ func (c *call) changed(old subjects.Config, changes fields) (subjects.Config, er
 	return update.config()
 }
 
-// noteConfig only names metadata and rules, which may be sensitive.
+// noteConfig records the changed config fields for the audit log. It omits the values of metadata
+// and rules, which may be sensitive.
 func (c *call) noteConfig(changes fields) {
 	for name, value := range changes {
 		switch name {
@@ -133,7 +140,8 @@ func getMode(c *call) (any, error) {
 	return modeAnswer{mode}, err
 }
 
-// putMode answers with the request. The mode null deletes the mode.
+// putMode sets the mode, or deletes it if the request's mode is null. The response echoes the
+// request body.
 func putMode(c *call) (any, error) {
 	body := struct {
 		Mode *string `json:"mode"`
@@ -144,7 +152,8 @@ func putMode(c *call) (any, error) {
 	if body.Mode == nil {
 		c.note("mode", "null")
 		return body, c.write(func(d decide.Decider) (subjects.Decision, error) {
-			_, decision, _ := d.DeleteMode(c.scope, false) // It fails only if there is no mode.
+			// DeleteMode fails only if no mode is set, which is not an error here.
+			_, decision, _ := d.DeleteMode(c.scope, false)
 			return decision, nil
 		})
 	}

@@ -1,7 +1,8 @@
-// Package schema is what the three formats of the registry have in common. The packages avro, protobuf and jsonschema implement it, and
-// package formats chooses among them.
+// Package schema defines the interface and the limits that the three schema formats share. The
+// packages avro, protobuf and jsonschema implement [Parsed], and package formats chooses among
+// them.
 //
-//	schema.go  a schema before and after parsing
-//	limits.go  how large a schema may be, and how much work it may cause
-//	meter.go   counts what parsing costs
+// Schemas are untrusted input that is processed inside a broker, so all work on them is bounded. A
+// [Meter] limits the memory of parsing, in parts, and a [Budget] limits the work of a request, in
+// steps. Neither reads a clock, so all brokers reach the same result.
 package schema

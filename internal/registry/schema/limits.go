@@ -4,14 +4,23 @@ import "errors"
 
 // The limits of a schema. docs/schema-registry.md states them.
 const (
-	MaxBytes        = 1_000_000 // of one text, as it arrives and as it is stored
-	MaxImports      = 1000      // direct and indirect
-	MaxTotalBytes   = 8 << 20   // of a text with all its imports
-	MaxParts        = 300_000   // of a text with all its imports; see Meter
-	MaxDepth        = 200       // of brackets and braces in a text, and of values in a record
-	MaxDecodedBytes = 16 << 20  // of the JSON of one record
-	MaxMessages     = 100       // sentences from one comparison
-	// MaxSteps is the work for all comparisons of one request. A step takes about as long as a lookup in a map.
+	// MaxBytes limits the length of one schema text, both as received and as stored.
+	MaxBytes = 1_000_000
+	// MaxImports limits the number of schemas that a schema refers to, directly or indirectly.
+	MaxImports = 1000
+	// MaxTotalBytes limits the combined length of a schema text and all its imports.
+	MaxTotalBytes = 8 << 20
+	// MaxParts limits the number of parts (see Meter) in a schema text and all its imports.
+	MaxParts = 300_000
+	// MaxDepth limits the nesting of brackets and braces in a schema text, and of values in a
+	// record.
+	MaxDepth = 200
+	// MaxDecodedBytes limits the JSON that one record decodes to.
+	MaxDecodedBytes = 16 << 20
+	// MaxMessages limits the number of incompatibilities that one comparison reports.
+	MaxMessages = 100
+	// MaxSteps limits the work of all comparisons in one request. A step takes about as long as a
+	// map lookup.
 	MaxSteps = 10_000_000
 )
 
@@ -22,7 +31,8 @@ var (
 	ErrTooCostly = errors.New("the schemas are too costly to compare; make their unions and alternatives smaller, or choose a compatibility level that checks less")
 )
 
-// Budget counts work instead of time, so that all brokers give the same verdict. It is for one goroutine.
+// Budget limits the work of a request. It counts steps instead of time, so that all brokers reach
+// the same result. It is not safe for concurrent use.
 type Budget struct {
 	left int
 }
@@ -30,7 +40,7 @@ type Budget struct {
 // NewBudget returns a budget of MaxSteps.
 func NewBudget() *Budget { return &Budget{left: MaxSteps} }
 
-// Spend takes steps from the budget, and reports whether it had them.
+// Spend deducts steps from the budget. It returns false if the budget is exceeded.
 func (b *Budget) Spend(steps int) bool {
 	b.left -= steps
 	return b.left >= 0

@@ -8,20 +8,24 @@ import (
 const (
 	bytesPerPart = 150
 	stepsPerPart = 4
-	// textCopies is how often a parsed schema has its text: as it came, as it is stored, and in its strings.
+	// textCopies is the number of copies of its text that a parsed schema retains: the source, the
+	// stored form, and the strings in its tree.
 	textCopies = 3
-	// partsPerSlowNumber is for numbers such as 5e-324, for which strconv takes a thousand times longer than for others.
+	// partsPerSlowNumber is the extra cost of a number such as 5e-324, which strconv parses a
+	// thousand times more slowly than usual.
 	partsPerSlowNumber = 30
 )
 
-// Meter counts what it costs to parse a text with its imports. Their length does not tell: three bytes can become hundreds in memory.
-// The unit is the part: a value, a word or a node of about bytesPerPart. A Meter is for one goroutine.
+// Meter measures the cost of parsing a schema and its imports. Text length is a poor measure,
+// because three bytes of text can become hundreds in memory. The unit is the part: a value, token
+// or node that uses about bytesPerPart. A Meter is not safe for concurrent use.
 type Meter struct {
 	parts      int
 	otherSteps int
 }
 
-// Add counts parts, and reports whether all are within MaxParts. A nil Meter has no limit.
+// Add counts parts, and reports whether the total is still within MaxParts. A nil Meter has no
+// limit.
 func (m *Meter) Add(parts int) bool {
 	if m == nil {
 		return true
@@ -30,7 +34,8 @@ func (m *Meter) Add(parts int) bool {
 	return m.parts <= MaxParts
 }
 
-// AddIfSlow counts more parts for a number that is very long, or has an exponent of three digits.
+// AddIfSlow counts extra parts if a number is slow to parse, because it is very long or its
+// exponent has three or more digits.
 func (m *Meter) AddIfSlow(number string) {
 	mark := strings.IndexAny(number, "eEpP")
 	if len(number) > 100 || mark >= 0 && len(strings.TrimLeft(number[mark+1:], "+-")) > 2 {
@@ -38,16 +43,19 @@ func (m *Meter) AddIfSlow(number string) {
 	}
 }
 
-// AddSpent counts work that had a budget of its own. Such a budget assumes the worst case, which is about four times the usual one.
+// AddSpent adds a quarter of the steps spent from b, a separate budget that the parser used. Such a
+// budget charges for the worst case, which is about four times the usual cost.
 func (m *Meter) AddSpent(b *Budget) { m.otherSteps += (MaxSteps - max(0, b.left)) / 4 }
 
-// Reset is for a parser that drops its tree, and reads the form that is stored. So a text counts the same before and after it is stored.
+// Reset sets the meter to zero. A parser calls it when it discards its tree to parse the stored
+// form of the text instead, so that a schema costs the same before and after it is stored.
 func (m *Meter) Reset() { *m = Meter{} }
 
-// Steps returns the work in the unit of a Budget.
+// Steps returns the measured cost, converted to the steps of a Budget.
 func (m *Meter) Steps() int { return m.parts*stepsPerPart + m.otherSteps }
 
-// MemoryBytes estimates what the schema keeps that was parsed from a source with a Meter.
+// MemoryBytes estimates the memory that the schema parsed from s retains. s.Meter must have been
+// set for the parse.
 func (s Source) MemoryBytes() int {
 	textBytes := len(s.Text)
 	for _, imported := range s.Imports {
@@ -56,7 +64,7 @@ func (s Source) MemoryBytes() int {
 	return textCopies*textBytes + s.Meter.Steps()*bytesPerPart/stepsPerPart
 }
 
-// Err wraps ErrTooLarge once Add has failed.
+// Err returns an error that wraps ErrTooLarge if MaxParts has been exceeded.
 func (m *Meter) Err() error {
 	if m.Add(0) {
 		return nil

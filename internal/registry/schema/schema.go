@@ -1,28 +1,30 @@
 package schema
 
-// Type is a format, by its name in the REST API.
+// Type is a schema format, as named by "schemaType" in the REST API.
 type Type string
 
-// The formats.
+// The supported schema formats.
 const (
 	Avro     Type = "AVRO"
 	JSON     Type = "JSON"
 	Protobuf Type = "PROTOBUF"
 )
 
-// Source is all that a parser may read. It never opens a file or a URL.
+// Source is the complete input of a parser. Parsers never open a file or a URL.
 type Source struct {
 	Text string
-	// Imports are the schemas that Text refers to, directly or through others. Each name occurs once, after those that it needs.
+	// Imports are the schemas that Text refers to, directly or indirectly. Each import occurs once,
+	// after the imports that it depends on.
 	Imports []Import
-	// Stored says that a registry has accepted the text before, perhaps under laxer rules. The parser then overlooks what it can,
-	// such as a wrong default.
+	// Stored is true if a registry has accepted the text before, perhaps under laxer rules. The
+	// parser then tolerates defects where possible, such as an invalid default.
 	Stored bool
-	// Meter is nil, or a new one that tells the caller what parsing has cost, also if it fails.
+	// Meter, if not nil, receives the cost of parsing, even if parsing fails. It must be unused.
 	Meter *Meter
 }
 
-// Import is a schema under the name by which another refers to it: an Avro full name, an import path or a $ref.
+// Import is a referenced schema. Name is how other schemas refer to it: an Avro full name, a
+// Protobuf import path or a JSON Schema $ref.
 type Import struct {
 	Name string
 	Text string
@@ -31,37 +33,46 @@ type Import struct {
 // Parsed is a valid schema. It is immutable, and safe for concurrent use.
 type Parsed interface {
 	Type() Type
-	// Name is the full name of the record or of the first message, or the title. It may be empty.
+	// Name returns the full name of the Avro record or of the first Protobuf message, or the title
+	// of a JSON Schema. It may be empty.
 	Name() string
-	// Text is the form that the registry stores. Equal schemas have equal texts, and parsing it gives the same Text again.
+	// Text returns the form that the registry stores. Equal schemas have equal texts, and parsing
+	// the result gives the same Text again.
 	Text() string
-	// Normalized is the Text that normalize=true stores.
+	// Normalized is like Text, but returns the form that is stored for a request with
+	// normalize=true.
 	Normalized() (string, error)
-	// Formatted answers the parameter format. ok is false if this type has no such format.
+	// Formatted returns the schema in a format that the query parameter "format" names. ok is false
+	// if this schema type does not support the format.
 	Formatted(format string) (text string, ok bool, err error)
 
-	// Incompatibilities says why this schema cannot read all data of writer, which has the same Type. Each sentence names its field.
-	// The error is ErrTooCostly.
+	// Incompatibilities returns the reasons why this schema cannot read all data written with
+	// writer, which must have the same Type. Each message names the field concerned. The only
+	// possible error is ErrTooCostly.
 	Incompatibilities(writer Parsed, c Comparison) ([]string, error)
 
-	// Tags returns the tags in the text.
+	// Tags returns the records and fields that have tags.
 	Tags() []Tagged
-	// WithTags returns the Text with other tags. An entity that the schema lacks is an error.
+	// WithTags is like Text, but adds and removes tags. It fails if a path names no record or field
+	// of the schema.
 	WithTags(add, remove []Tagged) (string, error)
 
-	// Decode turns the data of a record into one line of JSON, as Confluent's console consumers print it. indexes choose a message of
-	// a Protobuf schema; none is the first.
+	// Decode converts the data of a record to one line of JSON, as Confluent's console consumers
+	// print it. indexes selects a message of a Protobuf schema; if it is empty, the first message
+	// is used.
 	Decode(data []byte, indexes []int) (json []byte, err error)
-	// Encode is the reverse, and refuses a document that does not fit the schema. message names a message of a Protobuf schema; "" is
-	// the first. indexes is nil for the other types.
+	// Encode converts JSON to the data of a record, and fails if the JSON does not match the
+	// schema. message names a message of a Protobuf schema, and defaults to the first. indexes is
+	// nil for the other schema types.
 	Encode(json []byte, message string) (data []byte, indexes []int, err error)
 }
 
-// Comparison is how two schemas are compared.
+// Comparison contains the options for a compatibility check.
 type Comparison struct {
-	// Reader and Writer are the words for the two schemas in the sentences: "new" and "old", or the reverse.
+	// Reader and Writer are the labels of the two schemas in messages: "new" and "old", or the
+	// reverse.
 	Reader, Writer string
-	// Lenient is compatibilityPolicy=LENIENT.
+	// Lenient is true if the config has compatibilityPolicy=LENIENT.
 	Lenient bool
 	Budget  *Budget
 }
@@ -69,6 +80,6 @@ type Comparison struct {
 // Tagged is a record or a field with its tags (confluent:tags).
 type Tagged struct {
 	Path    string // entityPath in the REST API
-	IsField bool   // sr_field, and otherwise sr_record
+	IsField bool   // true for entityType sr_field, false for sr_record
 	Tags    []string
 }

@@ -12,23 +12,26 @@ import (
 )
 
 const (
-	minEntryBytes = 4000 // also the shortest text takes some KB when it is parsed
+	minEntryBytes = 4000 // even the shortest schema uses a few KB once it is parsed
 	ownCacheBytes = 256 << 20
 
-	// A schema does not change, but it can be deleted, or be closed to this user.
+	// schemaLifetime is how long a schema is cached. Schemas never change, but a schema can be
+	// deleted, or the user can lose the permission to read it.
 	schemaLifetime = 5 * time.Minute
-	// Binary data often looks like an id. A search must not ask for it at every record.
+	// failureLifetime is how long a failed lookup is cached. Binary data often looks like a schema
+	// id, and a search through a topic must not query the registry for every such record.
 	failureLifetime = 5 * time.Second
 )
 
-// cacheKey has the subject because an id can mean another schema in another context.
+// cacheKey identifies a cached schema. It includes the subject, because the same id can mean
+// different schemas in different contexts.
 type cacheKey struct {
 	owner   uint64
 	name    framing.Name
 	subject string
 }
 
-// entry is a schema, or why there is none.
+// entry is a cached schema, or the error from fetching or parsing it.
 type entry struct {
 	parsed    schema.Parsed
 	subject   string
@@ -38,7 +41,8 @@ type entry struct {
 	expires   time.Time
 }
 
-// Cache bounds the memory and the parsing of several Serdes together. Each finds only the entries that it has made.
+// Cache is a schema cache that several Serdes share, so that they have one memory limit and parse
+// one schema at a time. Each Serde sees only its own entries.
 type Cache struct {
 	entries *lru.Cache[cacheKey, entry]
 	owners  atomic.Uint64

@@ -12,20 +12,24 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// ErrNoSchema says that a key or value names no schema.
+// ErrNoSchema means that a key or value has no schema id or guid.
 var ErrNoSchema = errors.New("it does not begin with the id of a schema (unknown magic byte), and no header names one")
 
-// Serde is safe for concurrent use. It keeps what its client was allowed to read, so users with different rights must not share one.
+// Serde decodes and encodes records with the schemas of one registry. It is safe for concurrent
+// use. It caches the schemas that its client may read, so users with different permissions must not
+// share a Serde.
 type Serde struct {
 	client *client.Client
 	cache  *Cache
-	owner  uint64 // of its entries in the cache, which outlast it and so must not refer to its login
+	// owner identifies this Serde's entries in the cache. It is a number and not a pointer, because
+	// the entries outlive the Serde and must not keep its credentials in memory.
+	owner uint64
 }
 
 // New returns a Serde with a cache of its own.
 func New(c *client.Client) *Serde { return NewCache(ownCacheBytes).NewSerde(c) }
 
-// Header has the fields of a record's header in Kafka's clients.
+// Header is the underlying type of a record header in Go's Kafka clients.
 type Header = struct {
 	Key   string
 	Value []byte
@@ -33,7 +37,7 @@ type Header = struct {
 
 // Part is the key or the value of a record.
 type Part struct {
-	Subject string // helps to find the context of an id
+	Subject string // selects the context in which the schema id is looked up
 	Data    []byte
 	Header  []byte // the value of the header that names the schema, or nil
 }
@@ -61,13 +65,15 @@ func lastHeader[H ~Header](headers []H, key string) (value []byte) {
 type Decoded struct {
 	JSON []byte
 	Type schema.Type
-	Name framing.Name // as the record has it
-	// Subject and Version are one place of the schema, if the registry names one.
+	Name framing.Name // the schema id or guid found in the record
+	// Subject and Version identify one registration of the schema. They are zero if the registry
+	// does not report them.
 	Subject string
 	Version int
 }
 
-// Decode returns ErrNoSchema for null, and for data without an id. For an unknown id, client.IsNotFound is true of the error.
+// Decode converts a key or value to JSON. It returns ErrNoSchema if the data is null or has no
+// schema id. If the registry does not know the id, the error satisfies client.IsNotFound.
 func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
 	framed := p.Data
 	if p.Header != nil {
@@ -88,7 +94,8 @@ func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
 	return Decoded{json, found.parsed.Type(), name, found.subject, found.version}, err
 }
 
-// decode gets the rest of the data or of the header, after the name.
+// decode converts p to JSON. rest contains the bytes that follow the id or guid, in the header if p
+// has one, and otherwise in the data.
 func decode(parsed schema.Parsed, p Part, rest []byte) (json []byte, err error) {
 	var indexes []int
 	if parsed.Type() == schema.Protobuf {
@@ -111,7 +118,8 @@ func (s *Serde) find(ctx context.Context, key cacheKey) entry {
 	if err == nil {
 		return s.parseOnce(ctx, key, v, source)
 	}
-	if ctx.Err() == nil { // that one caller has given up says nothing to the next
+	// Do not cache a failure caused by this caller's context: the next caller may succeed.
+	if ctx.Err() == nil {
 		s.cache.put(key, entry{err: err})
 	}
 	return entry{err: err}
@@ -119,7 +127,8 @@ func (s *Serde) find(ctx context.Context, key cacheKey) entry {
 
 func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, schema.Source, error) {
 	v, err := s.client.Named(ctx, key.name, key.subject)
-	if client.Code(err) == client.SchemaNotFound { // the registry's message would repeat the name
+	// Replace the registry's message, which contains the id that Decode adds too.
+	if client.Code(err) == client.SchemaNotFound {
 		err = &client.Error{Status: client.Status(err), Code: client.SchemaNotFound, Message: "the registry does not have it"}
 	}
 	if err == nil {
@@ -132,7 +141,9 @@ func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, schema
 	return v, source, err
 }
 
-// parseOnce keeps the result however long it took.
+// parseOnce parses a schema and caches the result, unless another goroutine has done so in the
+// meantime. If the lock is free, it parses even after ctx has ended, so that a slow fetch still
+// benefits the next caller.
 func (s *Serde) parseOnce(ctx context.Context, key cacheKey, v client.Version, source schema.Source) entry {
 	if err := s.cache.takeTurn(ctx); err != nil {
 		return entry{err: err}

@@ -1,11 +1,9 @@
-// Package serde turns the keys and values of records into JSON and back, with the schemas of a registry.
+// Package serde converts the keys and values of records to JSON and back, using the schemas of a
+// registry.
 //
-// To decode, give Serde.Decode a Key or a Value. To encode, get a version from the client (Version, Named, Register or Lookup), and make
-// an Encoder of it.
+// To decode, pass the result of [Key] or [Value] to [Serde.Decode]. To encode, get a version from
+// the client (Version, Named, Register or Lookup), and pass it to [Serde.Encoder].
 //
-//	decode.go      from a record to JSON
-//	encode.go      from JSON to a record
-//	references.go  a schema with all that it refers to
-//	rules.go       the rules of a schema, which are never executed
-//	cache.go       the schemas that records have named, and the names that led to none
+// The rules of a schema, such as field encryption, are never executed. Schemas whose data cannot be
+// read or written correctly without their rules are refused.
 package serde

@@ -10,20 +10,22 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// EncoderOptions are the choices that a schema leaves.
+// EncoderOptions configure an Encoder.
 type EncoderOptions struct {
-	Message  string // the full name of a Protobuf message; "" is the first
-	InHeader bool   // name the schema by its guid in a header, not by its id before the data
+	Message  string // the full name of a Protobuf message; defaults to the first message
+	InHeader bool   // write the guid to a header instead of prefixing the data with the id
 }
 
-// Encoder writes keys or values with one schema. It is safe for concurrent use, and asks the registry nothing more.
+// Encoder encodes keys or values with one schema. It is safe for concurrent use, and sends no
+// requests to the registry.
 type Encoder struct {
 	options EncoderOptions
 	parsed  schema.Parsed
 	name    framing.Name
 }
 
-// Encoder refuses a schema with rules for writers, such as the encryption of fields.
+// Encoder returns an Encoder for v. It refuses a schema with rules that writers must execute, such
+// as field encryption.
 func (s *Serde) Encoder(ctx context.Context, v client.Version, o EncoderOptions) (*Encoder, error) {
 	if err := CheckWritable(v.Schema); err != nil {
 		return nil, err

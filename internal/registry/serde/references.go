@@ -9,7 +9,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Parse fetches what a schema refers to, and parses it. The references are in the context of subject.
+// Parse fetches the references of a schema, and parses the schema. Unqualified references are
+// resolved in the context of subject.
 func (s *Serde) Parse(ctx context.Context, subject string, given client.Schema) (schema.Parsed, error) {
 	source, err := s.resolve(ctx, subject, given)
 	if err != nil {
@@ -28,7 +29,9 @@ func (s *Serde) resolve(ctx context.Context, subject string, given client.Schema
 	return schema.Source{Text: given.Text, Imports: r.imports, Stored: true, Meter: new(schema.Meter)}, err
 }
 
-// resolver fetches each name once, and at most MaxImports of them. So it also ends if a registry answers with a cycle or an endless chain.
+// resolver fetches the references of a schema recursively. It fetches each name once, and stops
+// beyond schema.MaxImports, so it terminates even if a registry returns a cycle or an endless
+// chain.
 type resolver struct {
 	client    *client.Client
 	seen      map[string]bool

@@ -8,10 +8,11 @@ import (
 	"gregor/internal/registry/client"
 )
 
-// ruleSet lacks the migration rules, which only matter to a reader that wants another version than the writer's.
+// ruleSet contains the rules that affect encoding and decoding. It omits migration rules, which
+// matter only to readers that convert data to another schema version.
 type ruleSet struct {
-	Domain   []rule `json:"domainRules"`   // encrypt, mask or check fields
-	Encoding []rule `json:"encodingRules"` // encrypt all of the data
+	Domain   []rule `json:"domainRules"`   // rules that encrypt, mask or check fields
+	Encoding []rule `json:"encodingRules"` // rules that encrypt the whole payload
 }
 
 type rule struct {
@@ -31,7 +32,8 @@ func rulesOf(s client.Schema) (rules ruleSet, err error) {
 	return rules, nil
 }
 
-// CheckWritable refuses a schema whose writers must execute a rule. Without it a record could have in plain text what must be encrypted.
+// CheckWritable returns an error if the schema has a rule that writers must execute. Ignoring such
+// a rule could write data in plain text that must be encrypted.
 func CheckWritable(s client.Schema) error {
 	rules, err := rulesOf(s)
 	for _, r := range slices.Concat(rules.Domain, rules.Encoding) {
@@ -42,7 +44,9 @@ func CheckWritable(s client.Schema) error {
 	return err
 }
 
-// checkReadable refuses a schema whose data is not in its format. Single encrypted fields are shown as they are stored.
+// checkReadable returns an error if the schema has an encoding rule, because its data cannot be
+// decoded without executing the rule. Rules on single fields are allowed; such fields are shown as
+// stored.
 func checkReadable(s client.Schema) error {
 	rules, err := rulesOf(s)
 	for _, r := range rules.Encoding {

@@ -11,17 +11,20 @@ import (
 
 const hostsKey = "schema.registry.allowed.hosts"
 
-// browsers keeps web pages from using the registry with the network, the password or the certificate of their visitor.
+// browserFilter prevents web pages from reaching the registry with their visitor's network access,
+// password or certificate.
 //
-// A browser adds Origin to each request of a page that is not GET or HEAD, whatever its Content-Type. The registry has no pages, so it
-// also refuses what seems to be its own origin: that is DNS rebinding. A GET changes nothing, and a page can read its answer only by
-// rebinding, which the check of Host stops.
+// A browser adds an Origin header to every request other than GET and HEAD, whatever its
+// Content-Type, so checking Origin stops all changes. The registry serves no pages, so a request
+// that seems to come from its own origin results from DNS rebinding, and is refused too. A GET
+// changes nothing, and a page can read the response only through DNS rebinding, which the check of
+// the Host header stops.
 type browsers struct {
-	hosts   []string // that the port answers under; nil: all
+	hosts   []string // the names allowed in the Host header; nil allows all
 	origins []string // hosts whose pages may send requests, such as a user interface with a proxy
 }
 
-// whyRefused returns "" if a request may go on.
+// whyRefused returns the reason to refuse a request, or "" if the request is allowed.
 func (b browsers) whyRefused(r *http.Request) string {
 	switch {
 	case b.hosts != nil && !web.AllowsHost(b.hosts, r):
@@ -37,7 +40,8 @@ func (b browsers) isFromOtherPage(r *http.Request) bool {
 		u, err := url.Parse(origin)
 		return err != nil || u.Host == "" || !slices.ContainsFunc(b.origins, func(host string) bool { return strings.EqualFold(host, u.Hostname()) })
 	}
-	// A page that embeds an address as a script learns whether it exists. A link tells it nothing.
+	// Of the requests from other sites, allow only following a link, which reveals nothing to the
+	// linking page. A page that embeds a URL as a script would learn whether the resource exists.
 	site := r.Header.Get("Sec-Fetch-Site")
 	if site != "cross-site" && site != "same-site" {
 		return false

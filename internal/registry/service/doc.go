@@ -1,8 +1,7 @@
-// Package service is the port of the schema registry on one broker. It puts the API of package rest behind the guard of package access.
+// Package service runs the HTTP server of the schema registry on one broker. It combines the API of
+// package rest with the authentication of package access, refuses requests from web pages, and
+// bounds the memory that slow clients can hold.
 //
-// The caller calls New, Open, Start and Close, in this order. It may stop after each step, and must call Close after Open.
-//
-//	service.go   the settings, the port, and its limits
-//	browsers.go  keeps web pages out
-//	memory.go    bounds what slow clients can hold in memory
+// The caller calls New, Open, Start and Close, in this order. It may stop after any step, but must
+// call Close if it has called Open.
 package service

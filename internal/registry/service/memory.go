@@ -10,16 +10,19 @@ import (
 )
 
 const (
-	// ownBytes of its body and of its answer are what each request may have in memory, whatever the others do.
+	// ownBytes is how much of its body, and of its response, each request may hold in memory
+	// without using the shared budgets.
 	ownBytes = 32 << 10
-	// sharedBytes is the room for what goes beyond that: once for all bodies, and once for all answers.
+	// sharedBytes is the size of the two shared budgets for data beyond ownBytes: one for all
+	// request bodies, and one for all responses.
 	sharedBytes = 64 << 20
 )
 
-// room counts bytes in memory.
+// memoryBudget counts the bytes that requests hold in memory, up to sharedBytes.
 type room struct{ used atomic.Int64 }
 
-// take succeeds for any size if nobody else uses the room, so that there is no answer that can never be sent.
+// take reserves bytes, and reports whether they fit. If the budget is otherwise unused, any size
+// fits, so that even the largest response can eventually be sent.
 func (r *room) take(bytes int) bool {
 	used := r.used.Add(int64(bytes))
 	if used > sharedBytes && used != int64(bytes) {
@@ -31,15 +34,18 @@ func (r *room) take(bytes int) bool {
 
 func (r *room) free(bytes int) { r.used.Add(-int64(bytes)) }
 
-// limitMemory answers 503, which clients retry, to requests whose body or answer finds no room. A body counts as it arrives, so announcing
-// one takes nothing. An answer counts while its client has not read it.
+// limitMemory wraps a handler, and responds with 503, which clients retry, if a request body or
+// response exceeds the memory budget. A body is counted as it arrives, so a large Content-Length
+// alone reserves nothing. A response is counted until the client has read it.
 func limitMemory(next http.Handler) http.Handler {
 	var bodies, answers room
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		e := &exchange{ResponseWriter: w, body: r.Body, bodies: &bodies, answers: &answers, status: http.StatusOK}
 		if r.ContentLength < 0 || r.ContentLength > ownBytes {
 			defer func() { bodies.free(e.takenBytes) }()
-			r = r.WithContext(r.Context()) // a copy, because the server looks at its own body afterwards
+			// Replace the body in a copy of the request, because net/http inspects the original
+			// body after the handler returns.
+			r = r.WithContext(r.Context())
 			r.Body = io.NopCloser(e)
 		}
 		next.ServeHTTP(e, r)
@@ -47,15 +53,15 @@ func limitMemory(next http.Handler) http.Handler {
 	})
 }
 
-// exchange is the body and the answer of one request.
+// exchange wraps the body and the ResponseWriter of one request, to count their memory.
 type exchange struct {
 	http.ResponseWriter
 	body            io.Reader
 	bodies, answers *room
 
 	readBytes  int
-	takenBytes int // of bodies
-	status     int // held back until it is known that the answer has room
+	takenBytes int // the bytes reserved from the bodies budget
+	status     int // the HTTP status, held back until the response is known to fit
 	begun      bool
 	noRoom     bool
 }
@@ -102,7 +108,9 @@ func (e *exchange) finish() {
 	case !e.noRoom:
 		e.begin()
 	case e.begun:
-		panic(http.ErrAbortHandler) // closes the connection, so that the client does not take a part for the whole
+		// Abort the connection, so that the client does not mistake the truncated response for a
+		// complete response.
+		panic(http.ErrAbortHandler)
 	default:
 		clear(e.Header())
 		e.Header().Set("Retry-After", "1")

@@ -21,41 +21,46 @@ import (
 
 const listenerKey = "schema.registry.listener"
 
-// apiVersion is the release of Confluent's registry whose API this one has.
+// apiVersion is the release of Confluent's registry whose API is implemented.
 const apiVersion = "8.3.1"
 
-// The limits of the port. It speaks only HTTP/1, so a connection has one request at a time, and closing it frees all that it holds.
+// The limits of the HTTP server. It supports only HTTP/1, so a connection has one request at a
+// time, and closing the connection frees all its resources.
 const (
 	maxConnections  = 5000
 	maxHeaderBytes  = 16 << 10
 	headerTimeout   = 10 * time.Second
-	transferTimeout = 30 * time.Second // for a request with its body, and for a large answer
-	drainTimeout    = time.Second      // for the running requests at a stop
+	transferTimeout = 30 * time.Second // limits reading a request, and writing a large response
+	drainTimeout    = time.Second      // how long Close waits for running requests
 	requestTimeout  = 2 * time.Minute
-	idleTimeout     = 2 * time.Minute // longer than clients and proxies keep a connection, so that they are the ones who close it
+	// idleTimeout is longer than the idle timeouts of clients and proxies, so that they close an
+	// idle connection before the server does.
+	idleTimeout = 2 * time.Minute
 )
 
-// Options are what the service needs before the other parts start.
+// Options contains the dependencies that are available before the broker has started.
 type Options struct {
 	Live      *config.Live
 	Listeners *listeners.Set
 	Listen    func(ctx context.Context, addr string) (net.Listener, error)
-	// Descriptors is how many connections the process can afford. The registry takes a quarter of them at most.
+	// Descriptors is the number of file descriptors that the process has for connections. The
+	// registry uses at most a quarter of them.
 	Descriptors int
-	Audit       *audit.Log // nil: off
+	Audit       *audit.Log // nil if the audit log is disabled
 	Problems    *health.Board
 	Logger      *slog.Logger
 	Denials     *slog.Logger
 }
 
-// Parts are the parts of a running broker.
+// Parts contains the dependencies that are available only once the broker runs.
 type Parts struct {
 	Store      rest.Store
 	Image      func() *metadata.Image
-	Authorizer *acl.Authorizer // nil: there is none
+	Authorizer *acl.Authorizer // nil if the broker has no authorizer
 }
 
-// Service is the port of the registry. It is nil if the node has none, and then all methods but Start do nothing.
+// Service is the registry's HTTP server. On a node without a registry the *Service is nil, and all
+// methods except Start may be called and do nothing.
 type Service struct {
 	o        Options
 	address  *listeners.HTTPPort
@@ -63,11 +68,12 @@ type Service struct {
 	browsers browsers
 	guard    *access.Guard // nil before Start
 
-	serving sync.RWMutex // each request holds it for reading
+	serving sync.RWMutex // guards api; read-locked during each request, so that Close can wait
 	api     http.Handler // nil before Start and after Close
 }
 
-// New checks the settings. It opens nothing.
+// New validates the settings, and returns a Service whose port is not open yet. It returns nil if
+// this node serves no registry.
 func New(o Options) (*Service, error) {
 	v := o.Live.Load()
 	if v.String(listenerKey) == "" || !v.Roles().Broker {
@@ -134,7 +140,8 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 	s.serving.RLock()
 	defer s.serving.RUnlock()
 	if s.api == nil {
-		access.Refuse(w, http.StatusServiceUnavailable, "The schema registry opens when its broker runs.") // buffered, so Start does not wait for the client
+		// This short response is buffered, so a slow client cannot hold the lock and delay Start.
+		access.Refuse(w, http.StatusServiceUnavailable, "The schema registry opens when its broker runs.")
 		return
 	}
 	s.api.ServeHTTP(w, r)
@@ -148,7 +155,7 @@ func (s *Service) URL() string {
 	return s.address.URL()
 }
 
-// SocketURL is URL with a numeric address.
+// SocketURL is like URL, but contains the numeric address of the socket.
 func (s *Service) SocketURL() string {
 	if s == nil || s.port == nil {
 		return ""
@@ -156,7 +163,7 @@ func (s *Service) SocketURL() string {
 	return s.address.SocketURL()
 }
 
-// Close closes the port, and returns when no request uses the parts of the broker any more.
+// Close closes the port, and waits until no request uses the broker's Parts any more.
 func (s *Service) Close() {
 	if s == nil || s.port == nil {
 		return

@@ -9,11 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// readBytes limits one read, except that its first batch is whole.
+// readBytes limits the size of one read from the leader. The first batch is returned whole even if
+// it is larger.
 const readBytes = 1 << 20
 
-// Leadership is partition 0 of the topic in one leader epoch. A broker refuses requests for another epoch. The zero value says that
-// there is no topic.
+// Leadership identifies the leader and leader epoch of the schemas topic's only partition. Brokers
+// refuse requests for a different epoch. The zero value means that the topic does not exist.
 type Leadership struct {
 	Topic   string
 	TopicID metadata.UUID
@@ -26,16 +27,19 @@ type Leadership struct {
 // Position is how far a log has been read.
 type Position struct {
 	Offset    int64
-	LastEpoch int32 // of the batch before Offset, or replica.NoEpoch
+	LastEpoch int32 // the leader epoch of the batch before Offset, or replica.NoEpoch
 }
 
-// Broker is this broker or another.
+// Broker contains the requests that the store sends to a broker. [Local] implements it for the
+// store's own broker, and [Remote] for other brokers.
 type Broker interface {
-	// ListOffset takes request.Earliest or request.Latest. A new leader answers the latter with
-	// kerr.OffsetNotAvailable until it knows all that was committed before it (KIP-207).
+	// ListOffset returns the offset for request.Earliest or request.Latest. For request.Latest, a
+	// new leader returns kerr.OffsetNotAvailable until its high watermark covers everything that
+	// earlier leaders committed (KIP-207).
 	ListOffset(ctx context.Context, of Leadership, timestamp int64) (int64, error)
-	// Read returns committed batches, of which the last may be cut. It does not wait for new ones. Its errors include request.ErrDiverged
-	// and kerr.OffsetOutOfRange.
+	// Read returns committed batches starting at from, without waiting for new records. The last
+	// batch may be truncated. Possible errors include request.ErrDiverged and
+	// kerr.OffsetOutOfRange.
 	Read(ctx context.Context, of Leadership, from Position) ([]byte, error)
 	Sequence(ctx context.Context, req *sequencer.Request) (*sequencer.Response, error)
 	DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error)

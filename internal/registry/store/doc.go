@@ -1,15 +1,23 @@
-// Package store keeps the state of the registry on one broker. It reads the topic _schemas from its leader into the state machine of
-// package subjects, and has package sequencer append decisions there. Decision 34 has the reasons.
+// Package store maintains the registry's state on one broker. It reads the topic _schemas from the
+// partition's leader into the state machine of package subjects, and appends changes through the
+// leader's sequencer (package broker/sequencer). Decision 34 explains the design.
 //
-// It reads in rounds: it asks the leader where the committed records end, and reads up to there. All callers that wait share the next
-// round. A Store does nothing until it is first asked. The caller must Close it.
+// # Reads
 //
-//	store.go    what the other parts ask, and how new the answer is
-//	rounds.go   the goroutine that runs the rounds
-//	reader.go   from the leader's batches to a state
-//	write.go    from a decision to a committed batch
-//	topic.go    the topic's creation and settings, and other registries on it
-//	broker.go   what the store asks of a broker; local.go: of its own; remote.go: of another
-//	highest_ids.go   saves the highest ids in the metadata, and reserves those that the topic has lost
-//	other_groups.go  finds a registry whose group is not the configured one
+// One goroutine reads in rounds. A round asks the leader for its high watermark, reads up to that
+// offset, and publishes the result as an immutable view. A view therefore contains everything that
+// was committed before its round began. All waiting callers share the next round.
+//
+// # Writes
+//
+// Any broker may write. A write is decided on a view, and the leader appends it only if the log
+// still ends where the view ends, in the same leader epoch. This condition orders all writes, and
+// keeps two brokers from assigning the same id. To avoid repeated conflicts, the leader also lets
+// only one broker at a time prepare an append; this permission is called the turn.
+//
+// Other registry products do not use the sequencer, so the store refuses to write while such a
+// registry is active. If the topic loses records, the store keeps their ids from being assigned
+// again; see highest_ids.go.
+//
+// A Store does nothing until it is first used. The caller must Close it.
 package store

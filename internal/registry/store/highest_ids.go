@@ -14,37 +14,48 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// The topic can lose its last records, in an unclean election or with its only disk, while no broker runs that has read them. So the
-// controllers learn of a new id after its commit and before its client does. Metadata that has a later election then has the id too,
-// and a reader that finds only lower ids knows that the topic has lost some.
+// This file keeps ids from being assigned twice after the schemas topic has lost its newest
+// records, through an unclean election or the loss of its only disk. No running broker may remember
+// the lost ids, so the highest id of each context is also saved in the cluster metadata.
 //
-// The registry must outlast an outage of the controllers. Then only the first write waits for them, and the ids are saved afterwards.
-// Controllers of Apache Kafka and of older releases save none at all. So after an unclean election the registry also skips ids.
+// An id is saved after its record is committed, and before the client receives it. Any metadata
+// image that contains a later election therefore contains the id too, and a reader that finds only
+// lower ids in the topic detects the loss.
+//
+// There are two gaps. During an outage of the controllers, only the first write waits for them, and
+// the ids are saved later. And controllers of Apache Kafka and of older releases save no ids at
+// all. So after an unclean election, the registry also skips a range of ids.
 
 const (
 	saveTimeout    = 2 * time.Second
 	contextsAtOnce = 64
-	// An unclean election skips idsPerElection, and idsPerEpoch for each leader epoch that may have lost records. That is far more than a
-	// restore skips, so neither lands on the ids that followed the other. The limit leaves ids for many such elections.
+	// After an unclean election, the registry skips idsPerElection ids, plus idsPerEpoch for each
+	// leader epoch that may have lost records. A restore from a backup skips far fewer ids, so the
+	// ids assigned after an election and after a restore do not overlap. maxLostEpochs caps the
+	// margin, so that the 31-bit ids last for many such elections.
 	idsPerElection = 1_000_000
 	idsPerEpoch    = 10_000
 	maxLostEpochs  = 1_000
 )
 
-// savedIDs is what a broker has told the controllers. Its metadata may not show that yet, or never if they are of Apache Kafka.
+// savedIDs records the highest ids that this broker has sent to the controller. The metadata image
+// shows them only later, or never if the controller is Apache Kafka.
 type savedIDs struct {
 	byContext map[string]int32
-	failing   bool
+	failing   bool // true if the last attempt to save ids failed
 }
 
-// saveBeforeAnswer is for a write.
+// saveBeforeAnswer saves the highest ids before a write is acknowledged. If the last attempt
+// failed, it leaves the ids to keepSavingIDs, so that a controller outage does not delay every
+// write.
 func (s *Store) saveBeforeAnswer(state *subjects.State) {
 	if !s.saved.Load().failing {
 		s.saveIDs(state)
 	}
 }
 
-// keepSavingIDs saves the ids of other registries, of older releases, and of writes that could not wait.
+// keepSavingIDs periodically saves the ids that no write has saved: ids assigned by other
+// registries, by older releases, or during a controller outage.
 func (s *Store) keepSavingIDs() {
 	for clock.Sleep(s.ctx, idleInterval) {
 		if state := s.view.Load().state; state != nil {
@@ -53,7 +64,9 @@ func (s *Store) keepSavingIDs() {
 	}
 }
 
-// saveIDs may run on several goroutines. If one forgets what another has sent, that is only sent again.
+// saveIDs sends the controller the highest id of each context, where that id is not saved yet.
+// Concurrent calls may overwrite each other's update of s.saved, which only causes ids to be sent
+// again.
 func (s *Store) saveIDs(state *subjects.State) {
 	image := s.o.Image()
 	if !schemausage.IsServed(image, s.o.Topic) {
@@ -62,7 +75,8 @@ func (s *Store) saveIDs(state *subjects.State) {
 	sent := s.saved.Load().byContext
 	news := map[string]int32{}
 	for context, id := range state.HighestIDs() {
-		// A reader would report a loss for a skipped id that the topic does not have yet.
+		// Do not save an id that only marks a skipped range. The topic may have no record of it
+		// yet, so other readers would report it as lost.
 		guid, _ := state.Retired(context, id)
 		if !guid.IsLost() && id > max(sent[context], image.SchemaID(context)) && len(news) < contextsAtOnce {
 			news[context] = id
@@ -89,10 +103,12 @@ func (s *Store) tellController(image *metadata.Image, ids map[string]int32) erro
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// reserveSaved is for a reader that has reached the end of the log. The ids must be from before it has asked where that is, so that
-// the log has them all unless it has lost them.
+// reserveSaved reserves the ids that are saved in the metadata but missing from the log, and
+// reports the loss. The reader must have reached the end of the log. ids must have been read before
+// the leader was asked for that end, so that a missing id is really lost and not just newer.
 func (r *reader) reserveSaved(ids []metadata.SchemaID) {
-	// The slice is the same until an id changes.
+	// Metadata images share this slice until an id changes, so the same address means that these
+	// ids were already checked.
 	if len(ids) == 0 || r.compared == &ids[0] {
 		return
 	}
@@ -106,8 +122,10 @@ func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 	r.state = r.machine.State()
 }
 
-// skipAfterElection skips the ids that an unclean election may have lost, unless the log has a later record: the first write records
-// the skipped ids. The margin grows with the leader epoch, so a second loss does not lead to the same ids as the first.
+// skipAfterElection reserves a range of ids after an unclean election, to cover the ids that the
+// election may have lost. It does nothing if the log has a record from after the election, because
+// the first write records the skipped range. The range grows with the leader epoch, so a second
+// loss does not lead to the same new ids as the first.
 func (r *reader) skipAfterElection() {
 	unclean := r.leadership.uncleanEpoch
 	if unclean <= max(r.position.LastEpoch, r.skippedFor) {

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Local is the store's own [Broker]. It uses no connection: a single broker in a container often cannot reach its advertised address.
+// Local implements [Broker] for the store's own broker. It calls the broker directly, because a
+// single broker in a container often cannot connect to its own advertised address.
 type Local struct {
 	Replicas  *replica.Manager
 	Groups    *group.Service

@@ -16,20 +16,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// aloneHeader is on the first record that this registry writes after checkOtherGroups has found no other one.
+// aloneHeader is a record header that marks the first record written after checkOtherGroups has
+// found no other registry. Readers that see it stop requiring that check.
 const aloneHeader = "gregor.alone"
 
 func saysAlone(r record.Record) bool { return len(r.Headers) == 1 && r.Headers[0].Key == aloneHeader }
 
-// isOfOtherWriter reports whether a record looks like one of another program. Confluent's registry writes a NOOP before its
-// first decision, and Karapace gives each record a header.
+// isOfOtherWriter reports whether a record seems to be written by a program other than gregor's
+// registry. Confluent's registry writes a NOOP record before its first change, and Karapace adds a
+// header to every record.
 func isOfOtherWriter(b record.Batch, r record.Record) bool {
 	return b.HasProducerID() || len(r.Headers) > 0 || bytes.Contains(r.Key, []byte(`"keytype":"NOOP"`))
 }
 
-// checkOtherGroups is checkAlone for a registry whose group is not the configured one. A group does not say which topic it is for, so
-// any registry counts once somebody else has written to this topic. One that starts later writes before it decides, so the search is
-// only repeated after such a record. So once a migration has ended, no other group can stop the writes.
+// checkOtherGroups is like checkAlone, but looks for other registries in all groups, not only in
+// the configured group.
+//
+// A group does not reveal which topic its registry uses, so any registry's group blocks the write.
+// The check therefore runs only if another program has written to this topic since the last
+// aloneHeader. That is enough, because a registry that starts later writes a record before it
+// decides anything. Once a migration has ended, unrelated groups cannot block writes.
 func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
 	if !basis.hasOtherWriter {
 		return nil

@@ -22,36 +22,42 @@ import (
 // maxBatchBytes limits the records of one batch after decompression, for reading and for writing.
 const maxBatchBytes = 64 << 20
 
-// unknownEnd stands for as far as the leader serves.
+// unknownEnd is passed as the end offset to read all records that the leader serves.
 const unknownEnd = math.MaxInt64
 
-// errOvertaken says that compaction has removed records before they were read. A tombstone may have been among them.
+// errOvertaken means that compaction has removed records before the reader got to them. The reader
+// may have missed a tombstone, so it must reload the topic.
 var errOvertaken = errors.New("compaction has overtaken the reader")
 
-// reader applies the topic to a state machine. Only the goroutine of the rounds uses it.
+// reader applies the records of the topic to a state machine. It is owned by the goroutine of
+// Store.run.
 type reader struct {
 	topic    string
 	problems *health.Board
 	log      *slog.Logger
 
-	machine  *subjects.Machine // nil: the topic must be read from its start
+	machine  *subjects.Machine // nil if the topic must be read from its start
 	position Position
-	loading  bool  // the machine has not reached the end of the log yet
-	skipped  int   // records that the machine could not use
-	cause    error // of the first of them
+	loading  bool  // true until the machine first reaches the end of the log
+	skipped  int   // the number of records that the machine could not apply
+	cause    error // why the first skipped record was skipped
 
-	hasOtherWriter bool               // another program has written since this registry last found itself alone
-	skippedFor     int32              // the leader epoch of the last unclean election for which the machine has skipped ids
-	compared       *metadata.SchemaID // the first of the saved ids that the machine has
+	hasOtherWriter bool // true if another program has written since the last aloneHeader
+	// skippedFor is the leader epoch of the last unclean election for which ids were skipped.
+	skippedFor int32
+	// compared points to the first element of the slice that reserveSaved last checked.
+	compared *metadata.SchemaID
 
-	// The last state that has reached the end of the log.
+	// state is the snapshot from the last time the reader reached the end of the log. stateEnd and
+	// leadership are the end offset and the leader at that time.
 	state      *subjects.State
 	stateEnd   int64
 	leadership Leadership
-	hasLostIDs bool // it knows ids that an election has taken from the log
+	hasLostIDs bool // true if state reserves lost ids that must be written to the log
 }
 
-// noTopic makes the state that of a cluster without the topic.
+// noTopic resets the reader to an empty state, because the topic does not exist. Ids seen earlier
+// stay reserved.
 func (r *reader) noTopic() {
 	if r.leadership.exists() {
 		r.reportLoss("the topic was deleted")
@@ -62,11 +68,13 @@ func (r *reader) noTopic() {
 	r.finish(Leadership{})
 }
 
-// catchUp makes the state have all that the leader has committed.
+// catchUp reads all records that the leader has committed. It continues from the current position
+// if possible, and otherwise reloads the topic.
 func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error {
 	end, err := leader.ListOffset(ctx, l, request.Latest)
 	if errors.Is(err, kerr.OffsetNotAvailable) && r.state == nil {
-		// This lasts as long as too few replicas are in sync. What the leader does serve is good for known ids meanwhile.
+		// The leader cannot report its end offset while too few replicas are in sync. Load the
+		// records that it does serve, so that their ids can be resolved in the meantime.
 		return errors.Join(err, r.load(ctx, leader, l, unknownEnd))
 	}
 	if err != nil {
@@ -88,12 +96,15 @@ func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error
 	return r.load(ctx, leader, l, end)
 }
 
-// readOn continues from the position.
+// readOn reads from the current position up to end. It returns request.ErrDiverged if the leader
+// lacks records that were already read.
 func (r *reader) readOn(ctx context.Context, leader Broker, l Leadership, end int64) error {
 	if end < r.position.Offset {
 		return request.ErrDiverged
 	}
-	// A new leader is asked also if its log is no longer than the last one's: it may have other records at the same offsets.
+	// After a leader change, fetch once even if there are no new records. An uncleanly elected
+	// leader may have different records at the same offsets, and only the epoch check of a fetch
+	// detects that.
 	if l != r.leadership && end == r.position.Offset {
 		if _, err := leader.Read(ctx, l, r.position); err != nil {
 			return err
@@ -102,8 +113,9 @@ func (r *reader) readOn(ctx context.Context, leader Broker, l Leadership, end in
 	return r.readTo(ctx, leader, l, end)
 }
 
-// load reads the topic into a new machine. After an error it begins again: it takes gaps for old ones, so it would not notice that
-// a tombstone has expired during a long interruption.
+// load reads the topic from its start into a new machine. After an error it discards the machine,
+// because a load cannot safely be resumed: it accepts gaps in the offsets, so it would not notice
+// that a tombstone had expired during a long interruption.
 func (r *reader) load(ctx context.Context, leader Broker, l Leadership, end int64) error {
 	began := time.Now()
 	start, err := leader.ListOffset(ctx, l, request.Earliest)
@@ -166,6 +178,9 @@ func (r *reader) applyBatches(batches []byte) error {
 		if err != nil {
 			return fmt.Errorf("the batch at offset %d: %w", r.position.Offset, err)
 		}
+		// Compaction leaves gaps, which are expected while loading. Afterwards, a gap may hide the
+		// tombstone of an entry that the machine has already applied, and the entry would never be
+		// deleted on this broker.
 		hasGap := b.BaseOffset() > r.position.Offset || b.NumRecords() <= b.LastOffsetDelta()
 		if hasGap && !r.loading {
 			return errOvertaken
@@ -202,14 +217,16 @@ func (r *reader) skip(offset int64, err error) {
 	}
 }
 
-// finish takes the state of a machine that has reached the end of the log.
+// finish updates r.state after the machine has reached the end of the log.
 func (r *reader) finish(l Leadership) {
 	r.leadership = l
 	if !r.loading && r.stateEnd == r.position.Offset {
 		return
 	}
 	if r.loading && r.state != nil {
-		r.machine.ReserveIDsOf(r.state) // records with these ids may exist, even if the log has lost their schemas
+		// A reloaded log may lack schemas that the previous state had. Produced records may still
+		// contain their ids, so these ids must not be assigned again.
+		r.machine.ReserveIDsOf(r.state)
 	}
 	r.loading = false
 	r.state = r.machine.State()

@@ -11,15 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// How long another broker may take. The first is short, because a new leader is only asked after it.
+// The timeouts for requests to another broker. answerTimeout is short, because the store tries a
+// new leader only after its request to the old leader has timed out.
 const (
 	answerTimeout = 2 * time.Second
 	readTimeout   = 10 * time.Second
 )
 
-// Remote is another [Broker]. All but Sequence are Kafka's requests, so the registry can read from Apache Kafka during a migration.
+// Remote implements [Broker] over the network. All methods except Sequence use standard Kafka
+// requests, so the registry can read from Apache Kafka during a migration.
 type Remote struct {
-	// A connection answers in order, so reads do not share one with requests that wait for a turn or a commit.
+	// Reads and Writes are separate connections. Responses arrive in order, so on a shared
+	// connection a read would be stuck behind a write that waits for its turn or its commit.
 	Reads, Writes kmsg.Requestor
 }
 

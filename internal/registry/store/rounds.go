@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	// idleInterval is the time between rounds that nobody has asked for. They keep the state fit for an outage.
+	// idleInterval is the time between rounds while no caller asks for a round. These rounds keep
+	// the state fresh, in case it has to be served during an outage.
 	idleInterval = time.Second
-	longestGap   = idleInterval * 3 / 2 // between two rounds of a process that runs
-	// The pause after a failed round doubles from the first to the longest.
+	longestGap   = idleInterval * 3 / 2 // a longer gap between rounds suggests that the process was paused
+	// The backoff after a failed round or write doubles from firstPause up to longestPause.
 	firstPause   = 5 * time.Millisecond
 	longestPause = 250 * time.Millisecond
 )
@@ -37,7 +38,8 @@ func (s *Store) run() {
 			s.repeatRound(r)
 		case <-idle.C:
 			s.o.Problems.Track(health.SchemasTopicUnfit, s.o.Topic, s.checkTopic())
-			// To confirm that there is still no topic would take a request to the controller.
+			// Skip idle rounds while the topic does not exist, because each would send a request to
+			// the controller.
 			if s.leadership().exists() || s.view.Load().leadership.exists() {
 				s.repeatRound(r)
 			}
@@ -45,7 +47,7 @@ func (s *Store) run() {
 	}
 }
 
-// repeatRound returns when a round has succeeded, or the store is closed.
+// repeatRound retries a round until it succeeds or the store is closed.
 func (s *Store) repeatRound(r *reader) {
 	since := time.Now()
 	s.silence.Store(&silence{since: since})
@@ -63,21 +65,32 @@ func (s *Store) repeatRound(r *reader) {
 	}
 }
 
+// round reads the topic up to the leader's high watermark, and publishes the result as a new view.
 func (s *Store) round(r *reader) error {
+	// Take the round's number and start time before contacting the leader. nextView and the lease
+	// rely on the view containing everything that was committed before this point.
 	v := &view{round: s.rounds.Add(1), began: time.Now(), replaced: make(chan struct{})}
 	s.awaitMetadataAfterPause()
 	v.leadership = s.leadership()
+	// Read the saved ids before the log. An id is saved only after its record is committed, so the
+	// log must contain all these ids unless it has lost records. In the opposite order, a
+	// concurrent registration would look like a loss.
 	savedIDs := s.o.Image().SchemaIDs()
 	if err := s.catchUp(r, v.leadership); err != nil {
 		if s.view.Load().state == nil && r.state != nil {
-			s.publish(&view{state: r.state, replaced: v.replaced}) // of no round, so it is only the last known state
+			// Publish the partly loaded state with round number 0. It can serve as the last known
+			// state, but never satisfies nextView.
+			s.publish(&view{state: r.state, replaced: v.replaced})
 		}
 		return err
 	}
-	// A former leader still answers, without the ids that its successor has given.
+	// If the leader changed during the round, the former leader may have answered. It lacks the ids
+	// that its successor has assigned, which must not be reported as lost.
 	if v.leadership != s.leadership() {
 		savedIDs = nil
 	}
+	// Reserve lost ids before publishing the view, so that no write is decided on a state in which
+	// they are free.
 	r.reserveSaved(savedIDs)
 	r.skipAfterElection()
 	v.hasOtherWriter = r.hasOtherWriter
@@ -94,9 +107,10 @@ func (s *Store) round(r *reader) error {
 
 func (s *Store) publish(v *view) { close(s.view.Swap(v).replaced) }
 
-// awaitMetadataAfterPause is for a leader whose rounds have not run for a while, so its process may have been paused. Another broker
-// may lead by now, and have schemas that this one would call unknown. If the controller does not answer, the round goes on, because
-// the registry must outlast an outage of the controllers.
+// awaitMetadataAfterPause refreshes the metadata if this broker leads the topic and has run no
+// round for a while. The process may have been paused, and a new leader may have schemas that this
+// broker would report as unknown. If the controller does not answer, the round continues anyway,
+// because the registry must keep working during a controller outage.
 func (s *Store) awaitMetadataAfterPause() {
 	l := s.view.Load().leadership
 	if l.exists() && l.Leader == s.o.NodeID && time.Since(s.lastRound) > longestGap {

@@ -16,12 +16,15 @@ import (
 )
 
 const (
-	// lease is how long Recent uses a state without asking the leader, from the beginning of its round. A write that Recent must not
-	// miss is acknowledged this long after its commit. So when a client has the answer, every state without the write has expired.
+	// lease is how long Recent may use a view without asking the leader, measured from the start of
+	// the view's round. A write that Recent must not miss is acknowledged only this long after its
+	// commit. So by the time the client has the response, every view without the write has expired.
 	lease = 20 * time.Millisecond
-	// outage is how long the leader may be silent before Recent stops waiting for it.
+	// outageTimeout is how long rounds may go without success before Recent stops waiting, and
+	// returns the last known state.
 	outage = time.Second
-	// firstLoad is how long Recent waits if there is no state yet. So its callers need no timer on their fast path.
+	// firstLoadTimeout is how long Recent waits for the first state. Recent applies it itself, so
+	// that callers need no timer on their fast path.
 	firstLoad = 5 * time.Second
 )
 
@@ -31,23 +34,24 @@ var errClosed = fmt.Errorf("%w: this broker is stopping", registry.ErrNoLeader)
 type Options struct {
 	NodeID            int32
 	Topic             string
-	ReplicationFactor int16    // of a new topic
-	Group             string   // in which other registries elect their writer
-	UnrelatedGroups   []string // of registries that use other topics
+	ReplicationFactor int16    // used only if the store creates the topic
+	Group             string   // the group in which other registry products elect their writer
+	UnrelatedGroups   []string // the groups of registries that use other topics
 
 	Image func() *metadata.Image
 	// AwaitMetadata returns when the controller has confirmed that Image is current.
 	AwaitMetadata func(context.Context) error
 	Broker        func(id int32) Broker
-	// Create and Allocate pass a request of the broker itself to the active controller.
+	// Create and Allocate send CreateTopics and AllocateProducerIds requests to the active
+	// controller, with the broker's own identity.
 	Create, Allocate request.Controller
-	// CleanupPolicy returns the policy in force for the topic.
+	// CleanupPolicy returns the effective cleanup.policy of the topic.
 	CleanupPolicy func() ([]string, error)
 	Problems      *health.Board
 	Logger        *slog.Logger
 }
 
-// Store is safe for concurrent use.
+// Store reads and writes the schemas topic for one broker. It is safe for concurrent use.
 type Store struct {
 	o       Options
 	ctx     context.Context
@@ -55,31 +59,34 @@ type Store struct {
 	start   sync.Once
 	running sync.WaitGroup
 
-	wanted    chan struct{} // has a value if somebody waits for a round that has not begun
-	rounds    atomic.Uint64 // that have begun
+	wanted    chan struct{} // signals that a caller is waiting for a new round
+	rounds    atomic.Uint64 // the number of rounds started so far
 	view      atomic.Pointer[view]
-	silence   atomic.Pointer[silence] // nil after a round has succeeded, until the next begins
-	lastRound time.Time               // when it began; only the goroutine of the rounds uses it
+	silence   atomic.Pointer[silence] // nil from a successful round until the next round starts
+	lastRound time.Time               // when the last round started; used only by the goroutine of run
 
-	writing chan struct{} // has a value while a write of this broker has the turn, or waits for it
+	// writing is held by the one write of this broker that has requested or holds the leader's
+	// turn.
+	writing chan struct{}
 	saved   atomic.Pointer[savedIDs]
 }
 
-// view is the result of a round: a state with all that was committed when the round began. It is immutable.
+// view is the immutable result of a round. Its state contains everything that was committed when
+// the round began.
 type view struct {
 	state          *subjects.State // nil before the first round
 	leadership     Leadership
-	end            int64 // the state has the records below this offset
-	hasOtherWriter bool  // see reader
+	end            int64 // state reflects all records below this offset
+	hasOtherWriter bool  // a copy of reader.hasOtherWriter
 	round          uint64
 	began          time.Time
 	replaced       chan struct{} // closed when there is a newer view
 }
 
-// silence is a time in which rounds have begun, and none has succeeded.
+// pendingRound describes a round that has not succeeded yet, including its retries.
 type silence struct {
 	since time.Time
-	cause error // nil while the first of them runs
+	cause error // the error of the last attempt; nil during the first attempt
 }
 
 // New returns a Store that has not started.
@@ -91,7 +98,7 @@ func New(o Options) *Store {
 	return s
 }
 
-// Start begins to read the topic, unless it has begun. It does not wait.
+// Start begins to read the topic in the background. Further calls do nothing.
 func (s *Store) Start() {
 	s.start.Do(func() {
 		s.running.Go(s.run)
@@ -99,10 +106,10 @@ func (s *Store) Start() {
 	})
 }
 
-// Close ends all calls, and waits for the reading.
+// Close cancels all running calls, and waits for the store's goroutines to exit.
 func (s *Store) Close() {
 	s.stop()
-	s.start.Do(func() {}) // it must not start later
+	s.start.Do(func() {}) // prevents a later Start from starting goroutines
 	s.running.Wait()
 }
 
@@ -112,7 +119,8 @@ func (s *Store) Known() *subjects.State {
 	return s.view.Load().state
 }
 
-// Counts returns the size of the last state, if there is one. It does not start the store.
+// Counts returns the sizes of the last state that was read. loaded is false if no state has been
+// read yet. Counts does not start the store.
 func (s *Store) Counts() (counts subjects.Counts, loaded bool) {
 	state := s.view.Load().state
 	if state == nil {
@@ -127,7 +135,8 @@ func (s *Store) Current(ctx context.Context) (*subjects.State, error) {
 	return v.state, err
 }
 
-// Recent is Current, except that the state may lack decisions with OnlyNewID. In an outage it is the last known state.
+// Recent is like Current, but usually does not wait, and the state may lack decisions marked
+// OnlyNewID. While the leader is unreachable, it returns the last known state.
 func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	v := s.view.Load()
 	if v.state == nil {
@@ -137,7 +146,8 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	}
 	age := time.Since(v.began)
 	if age >= lease/2 {
-		s.wantRound() // under load the next view is there before this one expires
+		// Refresh early, so that under load the next view is ready before this view expires.
+		s.wantRound()
 	}
 	if age < lease {
 		return v.state, nil
@@ -149,12 +159,14 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	if patience > 0 {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
-		_, _ = s.nextView(ctx) // if it fails, the outage has begun
+		_, _ = s.nextView(ctx) // on failure, fall back to the last known state
 	}
 	return s.view.Load().state, nil
 }
 
-// nextView waits for a round that begins after the call. One that is running may have asked the leader too early.
+// nextView waits for the view of a round that starts after the call. A round that is already
+// running is not enough: it may have read the end offset before a write that was acknowledged just
+// before this call.
 func (s *Store) nextView(ctx context.Context) (view, error) {
 	begun := s.rounds.Load()
 	s.Start()

@@ -21,8 +21,10 @@ import (
 
 const controllerTimeout = 5 * time.Second
 
-// NewTopic returns the topic as the registry creates it. Producers use an id as soon as they have it, so a schema must be at least as
-// safe as any record: it is on the disks before it is acknowledged, whatever the defaults of the cluster are.
+// NewTopic returns the definition with which the registry creates its topic. Producers use an id as
+// soon as they receive it, so a schema must be at least as durable as any record that refers to it.
+// The topic therefore syncs every write before acknowledging it, regardless of the cluster's
+// defaults.
 func NewTopic(name string, replicationFactor int16) kmsg.CreateTopicsRequestTopic {
 	minInSync := "1"
 	if replicationFactor >= 3 {
@@ -48,8 +50,9 @@ func (s *Store) leadership() Leadership {
 	return Leadership{Topic: topic.Name, TopicID: topic.ID, Leader: p.Leader, Epoch: p.LeaderEpoch, uncleanEpoch: p.UncleanEpoch()}
 }
 
-// confirmNoTopic asks the controller. Another broker may have created the topic and acknowledged a schema, while the metadata is
-// still on its way here.
+// confirmNoTopic verifies that the topic does not exist, with a validate-only CreateTopics request
+// to the controller. The local metadata is not enough: it may lag while another broker has already
+// created the topic and acknowledged a schema.
 func (s *Store) confirmNoTopic(ctx context.Context) error {
 	req := request.NewCreateTopic(NewTopic(s.o.Topic, 1), controllerTimeout)
 	req.ValidateOnly = true
@@ -79,7 +82,8 @@ func explainCreateDenial(err error) error {
 	return err
 }
 
-// checkTopic says why a schema would not be safe in the topic, which somebody else may have created.
+// checkTopic returns an error if schemas would not be safe in the topic, which may have been
+// created or altered with unsuitable settings.
 func (s *Store) checkTopic() error {
 	if err := schemausage.CheckOnlyRegistry(s.o.Image(), s.o.Topic); err != nil {
 		return err
@@ -103,11 +107,14 @@ func (s *Store) checkTopic() error {
 	return nil
 }
 
-// checkAlone refuses while the group of Confluent's registry or of Karapace has members.
+// checkAlone returns an error if another registry, such as Confluent's or Karapace, has members in
+// the configured group.
 //
-// It must come after the round that a decision is based on, and before the append. Such a registry joins the group, writes a NOOP
-// and reads up to it, and only then decides. If it joins after this check, its NOOP either comes after our batch, which it then reads,
-// or before, and then the leader refuses our batch.
+// The check must run after the round that a decision is based on, and before the append. Such a
+// registry joins the group, writes a NOOP record, reads up to that record, and only then assigns
+// ids. Suppose that it joins just after this check. If its NOOP lands after our batch, it reads our
+// batch before it decides. If its NOOP lands first, the log has grown, and the leader refuses our
+// batch. In neither case is an id assigned twice.
 func (s *Store) checkAlone(ctx context.Context) error {
 	members, err := s.groupMembers(ctx)
 	if err != nil {

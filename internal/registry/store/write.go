@@ -21,27 +21,31 @@ import (
 )
 
 const (
-	// longestDecision is how long other writers wait for a decision that is made again in its turn.
+	// longestDecision is how long a write may hold the turn while it decides again. After that, it
+	// releases the turn to the other writers.
 	longestDecision = 250 * time.Millisecond
-	// A batch above compressAbove is compressed, to fit a topic with Kafka's default limit.
+	// Batches larger than compressAbove are compressed, so that they fit into a topic with Kafka's
+	// default max.message.bytes.
 	compressAbove = 512 << 10
-	// recordOverhead is more than a record takes besides its key and value.
+	// recordOverhead is an upper bound for the bytes of a record other than its key and value.
 	recordOverhead = 32
 )
 
 var errOtherWriters = errors.New("other writers have come first")
 
-// write is one call of Write.
+// write is the state of one call of Store.Write.
 type write struct {
 	s        *Store
 	decide   func(*subjects.State) (subjects.Decision, error)
 	basis    view
-	decision subjects.Decision // for basis
-	inTurn   bool              // the leader keeps the turn for it
+	decision subjects.Decision // the result of decide for basis.state
+	inTurn   bool              // true while the leader reserves the turn for this write
 }
 
-// Write calls decide with the current state, and appends the records if the log still ends there. Otherwise it calls decide again.
-// It returns a state that has the records. Only after [registry.ErrTimeout] is it unknown whether they were stored.
+// Write calls decide with the current state, and appends the decision's records if nothing else was
+// appended in the meantime. Otherwise it calls decide again. It returns a state that includes the
+// records. If the error is [registry.ErrTimeout], the records may have been stored; after any other
+// error they were not.
 func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subjects.Decision, error)) (*subjects.State, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -53,6 +57,9 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	if w.isEmpty() {
 		return w.basis.state, nil
 	}
+	// Wait until every broker's lease on an older view has expired. Otherwise the client could
+	// delete a schema here, and still find it on another broker. A new id needs no wait, because a
+	// broker reads the current state before it reports an id as missing.
 	if !w.decision.OnlyNewID {
 		time.Sleep(lease)
 	}
@@ -60,12 +67,16 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	if err != nil {
 		return nil, fmt.Errorf("%w: the change is stored, but cannot be read back: %v", registry.ErrTimeout, err)
 	}
+	// Save a new id in the metadata before the client can put it into records. If the topic loses
+	// this write later, the id is still not assigned again.
 	s.saveBeforeAnswer(state)
 	return state, nil
 }
 
-// recordLostIDs tells the other brokers of the ids that only this one still knows. A cluster that only validates never writes: the
-// topic belongs to another registry.
+// recordLostIDs writes the ids that this broker has reserved in memory to the topic, so that other
+// brokers do not assign them. It retries until it succeeds or the store is closed. It writes
+// nothing if the cluster only validates records, because the topic then belongs to another
+// registry.
 func (s *Store) recordLostIDs() {
 	for schemausage.IsServed(s.o.Image(), s.o.Topic) {
 		state, err := s.Write(s.ctx, func(state *subjects.State) (subjects.Decision, error) {
@@ -78,7 +89,8 @@ func (s *Store) recordLostIDs() {
 	}
 }
 
-// repeat makes attempts while their errors are passing ones, which say that nothing was appended.
+// repeat retries the write while it fails with a transient error. Such an error guarantees that
+// nothing was appended.
 func (w *write) repeat(ctx context.Context) error {
 	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
 	for {
@@ -92,7 +104,8 @@ func (w *write) repeat(ctx context.Context) error {
 	}
 }
 
-// attempt decides before it takes the turn. So most requests, which change nothing, wait for no writer, and no writer waits while
+// attempt makes one attempt to decide and append. It decides once before it requests the turn. So
+// the many requests that change nothing never wait for a writer, and the turn is not held while
 // schemas are parsed and compared for the first time.
 func (w *write) attempt(ctx context.Context) error {
 	if err := w.update(ctx); err != nil || w.isEmpty() {
@@ -112,9 +125,12 @@ func (w *write) attempt(ctx context.Context) error {
 		return err
 	}
 	defer endTurn()
+	// Other brokers may have appended while this write waited for the turn, so read the log again.
 	if err := w.updateInTurn(ctx, endTurn); err != nil || w.isEmpty() {
 		return err
 	}
+	// The two checks for other registries must come after the last read and before the append; see
+	// checkAlone.
 	if err := w.s.checkAlone(ctx); err != nil {
 		return err
 	}
@@ -126,7 +142,7 @@ func (w *write) attempt(ctx context.Context) error {
 
 func (w *write) isEmpty() bool { return len(w.decision.Records) == 0 }
 
-// update makes the decision that of the current state.
+// update reads the current state, and decides again if the state has changed.
 func (w *write) update(ctx context.Context) error {
 	v, err := w.s.nextView(ctx)
 	if err != nil {
@@ -143,7 +159,8 @@ func (w *write) baseOn(v view) (err error) {
 	return err
 }
 
-// updateInTurn is update, but gives the turn up if the decision takes long.
+// updateInTurn is like update, but releases the turn and returns a transient error if deciding
+// takes longer than longestDecision.
 func (w *write) updateInTurn(ctx context.Context, endTurn func()) error {
 	v, err := w.s.nextView(ctx)
 	if err != nil {
@@ -160,18 +177,22 @@ func (w *write) updateInTurn(ctx context.Context, endTurn func()) error {
 	return err
 }
 
-// awaitTurn waits for the other writes of this broker, and then for those of other brokers. endTurn may be called more than once.
+// awaitTurn waits until this write may append: first for the other writes of this broker, and then
+// at the leader for the writes of other brokers. endTurn releases the turn, and may be called more
+// than once.
 func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	select {
 	case w.s.writing <- struct{}{}:
 	case <-ctx.Done():
 		return nil, request.Transient(errOtherWriters)
 	}
-	// These requests do not end with the client's: the leader would keep a turn for nobody.
+	// The sequencer requests below use the store's context, not ctx. If a disconnecting client
+	// canceled them, the leader could be left reserving a turn that nobody uses.
 	l := w.basis.leadership
 	endTurn = sync.OnceFunc(func() {
 		if w.inTurn {
-			_, _ = w.s.sequence(w.s.ctx, l, sequencer.Pass, 0, nil) // otherwise the turn lapses
+			// If this request fails, the turn expires at the leader.
+			_, _ = w.s.sequence(w.s.ctx, l, sequencer.Pass, 0, nil)
 		}
 		<-w.s.writing
 	})
@@ -200,10 +221,15 @@ func (w *write) append(ctx context.Context) error {
 		return request.Transient(ctx.Err())
 	}
 	w.inTurn = false
+	// The leader appends the batch only if its leader epoch and its log end offset are the same as
+	// in w.basis. So the decision has seen every earlier record, and of two writes based on the
+	// same view, at most one succeeds. Safety rests on this condition alone. The turn only avoids
+	// retries, and may expire at any time.
 	inDoubt, err := w.s.sequence(ctx, w.basis.leadership, sequencer.Append, w.basis.end, batch)
 	switch {
 	case inDoubt:
-		// It is not decided again: deleting the latest version twice would delete two.
+		// The batch may have been appended, so the error must not be transient. A retry would
+		// decide again on top of its own change: deleting "latest" would delete two versions.
 		return fmt.Errorf("%w, so the change may or may not be stored: %v", registry.ErrTimeout, err)
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
 		return fmt.Errorf("%w: %v; raise that setting of topic %s", registry.ErrRecordTooLarge, err, w.s.o.Topic)
@@ -211,7 +237,8 @@ func (w *write) append(ctx context.Context) error {
 	return err
 }
 
-// sequence sends a request to the leader. inDoubt says that it may have had its effect in spite of the error.
+// sequence sends a request to the leader's sequencer. inDoubt is true if the request may have taken
+// effect despite the error.
 func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step, offset int64, batch []byte) (inDoubt bool, err error) {
 	head := sequencer.Head{Step: step, BrokerID: s.o.NodeID, TopicID: l.TopicID, LeaderEpoch: l.Epoch, Offset: offset}
 	resp, err := s.o.Broker(l.Leader).Sequence(ctx, &sequencer.Request{Head: head, Batch: batch})
@@ -228,7 +255,8 @@ func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step,
 	return resp.MayBeStored, request.Answer(resp.ErrorCode, &resp.ErrorMessage)
 }
 
-// batchOf puts a decision into one batch, so that it is stored whole or not at all. The first record gets the headers.
+// batchOf puts the records of a decision into one batch, so that they are stored atomically. The
+// headers are added to the first record.
 func batchOf(records []subjects.Record, now time.Time, headers ...record.Header) (record.Batch, error) {
 	size := 0
 	for _, r := range records {

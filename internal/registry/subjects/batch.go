@@ -6,39 +6,47 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// fullBatchBytes is where a long change is cut, well below the usual max.message.bytes.
+// fullBatchBytes is the size at which a large change is split into several batches. It is well
+// below the usual max.message.bytes.
 const fullBatchBytes = 256 << 10
 
-// Decision is what a request appends to the topic, as one batch.
+// Decision contains the records that a request appends to the topic, as one atomic batch.
 type Decision struct {
 	Records []Record
-	// OnlyNewID says that the records change no answer about an id or a guid that existed before.
+	// OnlyNewID is true if the records only introduce a new id, and do not affect lookups of any
+	// existing id or guid.
 	OnlyNewID bool
-	// Partial says that the request is not done. It must be decided again when the records are applied.
+	// Partial is true if these records do not complete the request. The caller must decide again
+	// after they are applied.
 	Partial bool
 }
 
-// Batch collects the records for changes of one State. It keeps the invariants of the topic; which changes are allowed is up to the caller.
+// Batch collects the records for changes to one State. It maintains the package's invariants, but
+// the caller must check whether a change is allowed.
 type Batch struct {
 	state     *State
 	records   []Record
 	sizeBytes int
 	// changesOld is the opposite of Decision.OnlyNewID.
 	changesOld bool
-	// released counts the versions of each id that the batch drops, less those that it adds.
+	// released counts, for each id, the versions that the batch removes minus the versions that it
+	// adds.
 	released map[contextID]int
 }
 
 // NewBatch returns an empty batch.
 func (s *State) NewBatch() *Batch { return &Batch{state: s, released: map[contextID]int{}} }
 
-// Full reports whether a long change should stop here, with PartialDecision.
+// Full reports whether the batch has reached its size limit. The caller should then stop, and
+// return a PartialDecision.
 func (b *Batch) Full() bool { return b.sizeBytes >= fullBatchBytes }
 
-// Decision returns the records, unless the topic needs repairs. Then it returns those, as a partial decision.
+// Decision returns the collected records. If the topic needs repairs, it returns the repair records
+// instead, as a partial decision.
 //
-// The repairs must come first. For example, a record was skipped because it gave id 7 to a second schema. If the first schema were now
-// soft-deleted, its record would move behind the skipped one, and after compaction id 7 would mean the second schema.
+// The repairs must come first. Suppose that a record was skipped because it assigned id 7 to a
+// second schema. Soft-deleting the first schema rewrites its record after the skipped record. After
+// compaction, a new reader would see the second schema first, and resolve id 7 to it.
 func (b *Batch) Decision() Decision {
 	if len(b.records) == 0 {
 		return Decision{}
@@ -49,15 +57,16 @@ func (b *Batch) Decision() Decision {
 	return Decision{Records: b.records, OnlyNewID: !b.changesOld}
 }
 
-// PartialDecision is Decision for a change that is not complete.
+// PartialDecision is like Decision, but marks the change as incomplete.
 func (b *Batch) PartialDecision() Decision {
 	d := b.Decision()
 	d.Partial = true
 	return d
 }
 
-// Repairs returns records that make the log say what the state says, however it is compacted. Ids are retired before the tombstones
-// that would make the log forget them.
+// Repairs returns records that make a replay of the log yield this state, however the log is
+// compacted. It returns about one batch at most, so further repairs may remain. The records that
+// retire ids precede the tombstones, which could otherwise erase the last trace of an id.
 func (s *State) Repairs() []Record {
 	b := s.NewBatch()
 	for id := range s.unrecorded.ascend(contextID{}) {
@@ -66,7 +75,9 @@ func (s *State) Repairs() []Record {
 			return b.records
 		}
 	}
-	// All tombstones come first. A reader for whom compaction has left only a wrong record must drop that, or it would skip the right one.
+	// Write all tombstones before all values. If compaction has left a reader with only the wrong
+	// schema for an id, the reader must delete that schema first, or it would skip the right record
+	// as a conflict.
 	values := s.NewBatch()
 	for e := range s.unsettled.ascend(entry{}) {
 		value := s.valueOf(e)
@@ -91,8 +102,9 @@ func (s *State) valueOf(e entry) []byte {
 	return []byte(s.settings.get(e).raw)
 }
 
-// write sets an entry under its standard key, or deletes it if value is nil. All its other keys get tombstones, and get them first,
-// because a tombstone under any key deletes the entry.
+// write sets an entry under its standard key, or deletes it if value is nil. It also writes
+// tombstones for the entry's other keys. They must come first, because a tombstone under any key
+// deletes the entry.
 func (b *Batch) write(e entry, value []byte) {
 	standard := e.appendKey(nil)
 	for _, key := range b.state.keys.get(e) {
@@ -111,7 +123,8 @@ func (b *Batch) add(key, value []byte) {
 	b.sizeBytes += len(key) + len(value)
 }
 
-// Put adds or replaces a version. It must come before Remove of a version with the same id.
+// Put adds or replaces a version. If the batch also removes a version with the same id, call Put
+// first, or Remove would retire the id.
 func (b *Batch) Put(v *Version) {
 	id := v.contextID()
 	if id.context != DefaultContext && b.state.own(kindContext, id.context) == nil {
@@ -129,13 +142,15 @@ func (b *Batch) Put(v *Version) {
 	}
 }
 
-// Remove deletes a version for good.
+// Remove deletes a version permanently.
 func (b *Batch) Remove(v *Version) {
+	// Retire the id in the same batch as the tombstone. Otherwise compaction could erase every
+	// trace of the highest id, and a restarted broker would assign it to another schema.
 	b.release(v)
 	b.write(v.entry(), nil)
 }
 
-// release retires the id of v if the batch leaves it without a version.
+// release notes that v is removed or replaced, and retires its id if no other version uses the id.
 func (b *Batch) release(v *Version) {
 	id := v.contextID()
 	b.released[id]++
@@ -149,15 +164,17 @@ func (b *Batch) release(v *Version) {
 	b.retire(id, v.GUID)
 }
 
-// retire writes under a key of its own for each id, so that compaction keeps them all.
+// retire adds a record that retires an id. Each id has its own key, so compaction keeps all these
+// records.
 func (b *Batch) retire(id contextID, guid GUID) {
 	retired := &retiredValue{ContextName(id.context), id.id, guid.String()}
 	subject := fmt.Sprintf("%s__retired_id/%s/%d", GlobalContext, retired.Context, retired.ID)
 	b.write(entry{kind: kindDeleteSubject, scope: subject}, encode(deleteSubjectValue{subject, new(int32(1)), retired}))
 }
 
-// SoftDeleteSubject marks all versions of a subject as deleted. The record also covers those that are deleted already, because
-// compaction will drop the record that deleted them.
+// SoftDeleteSubject marks all versions of a subject as deleted. Its record also covers the versions
+// that are already deleted, because it replaces the previous DELETE_SUBJECT record during
+// compaction.
 func (b *Batch) SoftDeleteSubject(subject string) {
 	highest := b.state.Highest(subject, All)
 	key := entry{kind: kindDeleteSubject, scope: subject}.appendKey(nil)
@@ -165,7 +182,8 @@ func (b *Batch) SoftDeleteSubject(subject string) {
 	b.changesOld = true
 }
 
-// ForgetSubject deletes what is left of a subject after Remove of all its versions.
+// ForgetSubject deletes the config, the mode and the DELETE_SUBJECT record of a subject whose
+// versions have all been removed.
 func (b *Batch) ForgetSubject(subject string) {
 	b.write(entry{kind: kindDeleteSubject, scope: subject}, nil)
 	if !IsContext(subject) {
@@ -174,13 +192,13 @@ func (b *Batch) ForgetSubject(subject string) {
 	}
 }
 
-// SetConfig replaces the config of a scope.
+// SetConfig replaces the config of a subject or context.
 func (b *Batch) SetConfig(scope string, c Config) {
 	e := entry{kind: kindConfig, scope: scope}
 	b.write(e, encode(configValue{scope, c, b.unknownFields(e)}))
 }
 
-// SetMode replaces the mode of a scope.
+// SetMode replaces the mode of a subject or context.
 func (b *Batch) SetMode(scope string, m Mode) {
 	e := entry{kind: kindMode, scope: scope}
 	b.write(e, encode(modeValue{scope, m, b.unknownFields(e)}))
@@ -193,13 +211,13 @@ func (b *Batch) unknownFields(e entry) jsontext.Value {
 	return nil
 }
 
-// DeleteConfig deletes the config of a scope, if it has one.
+// DeleteConfig deletes the config of a subject or context, if one is set.
 func (b *Batch) DeleteConfig(scope string) { b.deleteSetting(kindConfig, scope) }
 
-// DeleteMode deletes the mode of a scope, if it has one.
+// DeleteMode deletes the mode of a subject or context, if one is set.
 func (b *Batch) DeleteMode(scope string) { b.deleteSetting(kindMode, scope) }
 
-// DeleteContext takes an empty context from the list. Its ids stay retired.
+// DeleteContext removes an empty context from the list of contexts. Its ids stay retired.
 func (b *Batch) DeleteContext(context string) { b.deleteSetting(kindContext, context) }
 
 func (b *Batch) deleteSetting(kind, scope string) {

@@ -2,7 +2,7 @@ package subjects
 
 import "strings"
 
-// Config is the configuration of a scope.
+// Config is the configuration of a subject or context.
 type Config struct {
 	Alias              string    `json:"alias,omitempty"`
 	AliasForDeks       string    `json:"aliasForDeks,omitempty"`
@@ -19,7 +19,7 @@ type Config struct {
 	OverrideRuleSet    *RuleSet  `json:"overrideRuleSet,omitzero"`
 }
 
-// Tidy brings a freshly decoded config into its stored form.
+// Tidy converts a freshly decoded config to the canonical form in which it is stored.
 func (c *Config) Tidy() {
 	c.Level = Level(strings.ToUpper(string(c.Level)))
 	c.Policy = strings.ToUpper(c.Policy)
@@ -32,7 +32,7 @@ func (c *Config) Tidy() {
 // Level is a compatibility level, in upper case.
 type Level string
 
-// Valid reports whether the level exists.
+// Valid reports whether l is a known compatibility level.
 func (l Level) Valid() bool { return l == "NONE" || l.Backward() || l.Forward() }
 
 // Backward reports whether a new schema must read old data.
@@ -41,15 +41,17 @@ func (l Level) Backward() bool { return l.direction() == "BACKWARD" || l.directi
 // Forward reports whether old schemas must read new data.
 func (l Level) Forward() bool { return l.direction() == "FORWARD" || l.direction() == "FULL" }
 
-// Transitive reports whether all versions count, and not only the latest.
+// Transitive reports whether a new schema is checked against all earlier versions instead of only
+// the latest.
 func (l Level) Transitive() bool { return l.direction() != string(l) }
 
 func (l Level) direction() string { return strings.TrimSuffix(string(l), "_TRANSITIVE") }
 
-// Mode says which changes a scope allows.
+// Mode determines which changes a subject or context allows.
 type Mode string
 
-// The modes. As in Confluent's 8.3, ReadOnlyOverride acts as ReadOnly, and Forward as Import.
+// The modes. As in Confluent's registry 8.3, ReadOnlyOverride behaves like ReadOnly, and Forward
+// like Import.
 const (
 	ReadWrite        Mode = "READWRITE"
 	ReadOnly         Mode = "READONLY"
@@ -58,11 +60,11 @@ const (
 	Forward          Mode = "FORWARD"
 )
 
-// Valid reports whether the mode exists.
+// Valid reports whether m is a known mode.
 func (m Mode) Valid() bool { return m == ReadWrite || m.IsReadOnly() || m.Imports() }
 
-// IsReadOnly reports whether only the mode itself may change.
+// IsReadOnly reports whether the mode forbids all changes except to the mode itself.
 func (m Mode) IsReadOnly() bool { return m == ReadOnly || m == ReadOnlyOverride }
 
-// Imports reports whether clients choose the ids.
+// Imports reports whether clients choose the ids of new schemas in this mode.
 func (m Mode) Imports() bool { return m == Import || m == Forward }

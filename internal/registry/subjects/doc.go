@@ -1,21 +1,23 @@
-// Package subjects is the state machine over the topic _schemas. It reads the records of Confluent's registry, Karapace and Redpanda, and
-// writes those of Confluent's. It parses no schema; package decide does.
+// Package subjects is the state machine of the topic _schemas. A [Machine] applies records and
+// produces immutable [State] snapshots, and a [Batch] turns changes into records. The package reads
+// the record formats of Confluent's registry, Karapace and Redpanda, and writes Confluent's. It
+// does not parse schemas.
 //
-// Two things hold after every Decision. The log gives the same State however it is compacted. And every id that was ever seen is either in
-// use or retired by a record, so that it is never given to another schema. There is one exception. If another writer gives an id to a
-// second schema, and the log is compacted before the next Decision, a new reader may choose the other of the two.
+// # Vocabulary
 //
-//	names.go     subjects and contexts
-//	schema.go    what an id stands for, and its guid
-//	metadata.go, rules.go, config.go  what users attach to schemas and subjects
-//	key.go, value.go  the bytes of records
-//	unquote.go   the fast way through the text of a schema
-//	machine.go   applies records, and remembers their keys
-//	index.go     adds and removes versions, and retires ids
-//	state.go     a snapshot, with its configs and modes
-//	versions.go  questions by subject
-//	ids.go       questions by id, guid and reference
-//	lost_ids.go  keeps the ids of lost schemas from being given again
-//	batch.go     turns changes into records
-//	table.go     the sorted map that all of this is made of
+// A scope is a subject or a context. A version is live unless it is soft-deleted. An id is retired
+// if it must not be assigned again although no version uses it. An entry is what a record key
+// identifies, such as one version or one config. Registries spell the key of an entry differently,
+// and Confluent's spelling is called the standard key. An entry is unsettled if compaction could
+// change its value for a new reader.
+//
+// # Invariants
+//
+// After every [Decision], replaying the log gives the same State however the log is compacted. And
+// every id that was ever seen is either in use or retired by a record, so it is never assigned to
+// another schema. If other writers have broken these invariants, the next Decision restores them
+// first; see [State.Repairs].
+//
+// There is one exception. If another writer assigns an id to a second schema, and the log is
+// compacted before the next Decision, a new reader may resolve the id to the second schema.
 package subjects

@@ -22,7 +22,8 @@ func (c contextID) less(other contextID) bool {
 	return c.id < other.id
 }
 
-// rank orders the versions that one schema has in one subject: the live ones first, and the newest first.
+// rank orders the versions of a subject that have the same schema: live before soft-deleted, and
+// then newest first.
 type rank uint32
 
 func (v *Version) rank() rank {
@@ -33,7 +34,8 @@ func (v *Version) rank() rank {
 	return r
 }
 
-// idKey sorts by context, id, subject and rank. With a context as its subject it comes before all uses of the id.
+// idKey is the key of State.byID. It sorts by context, id, subject and rank. A key whose subject is
+// just a context sorts before all versions with that id in the context.
 type idKey struct {
 	subject string
 	id      int32
@@ -55,10 +57,10 @@ func (k idKey) less(other idKey) bool {
 	return k.rank < other.rank
 }
 
-// guidKey sorts by guid, context, subject and rank.
+// guidKey is the key of State.byGUID. It sorts by guid, context, subject and rank.
 type guidKey struct {
 	high, low uint64
-	use       idKey // without the id
+	use       idKey // the subject and rank; use.id is always 0
 }
 
 func (g GUID) key(scope string, r rank) guidKey {
@@ -95,7 +97,8 @@ func (k referenceKey) less(other referenceKey) bool {
 
 func (v *Version) isIn(scope string) bool { return v.Subject == scope || ContextOf(v.Subject) == scope }
 
-// Uses yields the versions in a scope that have an id, by subject. Within a subject the live ones come first, and the newest first.
+// Uses yields the versions in a subject or context that have the given id, sorted by subject.
+// Within a subject, live versions come first, each group newest first.
 func (s *State) Uses(scope string, id int32) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		for _, v := range s.byID.ascend(idKey{subject: scope, id: id}) {
@@ -106,7 +109,7 @@ func (s *State) Uses(scope string, id int32) iter.Seq[*Version] {
 	}
 }
 
-// FirstUse returns the first of Uses, or nil.
+// FirstUse returns the first version that Uses would yield, or nil.
 func (s *State) FirstUse(scope string, id int32) *Version {
 	v := s.byID.ceiling(idKey{subject: scope, id: id})
 	if v == nil || v.ID != id || !v.isIn(scope) {
@@ -115,7 +118,7 @@ func (s *State) FirstUse(scope string, id int32) *Version {
 	return v
 }
 
-// UsesOfGUID is Uses for a guid.
+// UsesOfGUID is like Uses, but looks up a guid.
 func (s *State) UsesOfGUID(scope string, guid GUID) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		for _, v := range s.byGUID.ascend(guid.key(scope, 0)) {
@@ -126,7 +129,7 @@ func (s *State) UsesOfGUID(scope string, guid GUID) iter.Seq[*Version] {
 	}
 }
 
-// FirstUseOfGUID returns the first of UsesOfGUID, or nil.
+// FirstUseOfGUID returns the first version that UsesOfGUID would yield, or nil.
 func (s *State) FirstUseOfGUID(scope string, guid GUID) *Version {
 	v := s.byGUID.ceiling(guid.key(scope, 0))
 	if v == nil || v.GUID != guid || !v.isIn(scope) {
@@ -135,7 +138,8 @@ func (s *State) FirstUseOfGUID(scope string, guid GUID) *Version {
 	return v
 }
 
-// ContextsOfGUID yields the contexts that have a guid, the default context first.
+// ContextsOfGUID yields the contexts that contain a schema with the guid, starting with the default
+// context.
 func (s *State) ContextsOfGUID(guid GUID) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		v := s.byGUID.ceiling(guid.key(DefaultContext, 0))
@@ -145,11 +149,13 @@ func (s *State) ContextsOfGUID(guid GUID) iter.Seq[string] {
 	}
 }
 
-// endOf returns a name after all subjects of a context. Subjects are valid UTF-8, which never has the byte 0xFF.
+// endOf returns a name that sorts after all subjects of a context. Subjects are valid UTF-8, which
+// never contains the byte 0xFF.
 func endOf(context string) string { return context + "\xff" }
 
-// Registered reports whether an id or a guid is a version of the subject, or of the one for which it is an alias. Soft-deleted versions
-// count, because consumers can still resolve them. It does not allocate.
+// Registered reports whether the subject, or its target if it is an alias, has a version with the
+// given id or guid. Soft-deleted versions count, because consumers can still resolve them. It does
+// not allocate.
 func (s *State) Registered(subject string, name framing.Name) bool {
 	subject = s.Resolve(subject)
 	if name.IsGUID {
@@ -158,7 +164,7 @@ func (s *State) Registered(subject string, name framing.Name) bool {
 	return inSubject(s.FirstUse(subject, name.ID), subject) != nil
 }
 
-// Referrers yields the versions that refer directly to target, by context and id.
+// Referrers yields the versions that refer directly to target, sorted by context and id.
 func (s *State) Referrers(target *Version, f Filter) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		for key, v := range s.referrers.ascend(referenceKey{target: target.place()}) {
@@ -169,7 +175,8 @@ func (s *State) Referrers(target *Version, f Filter) iter.Seq[*Version] {
 	}
 }
 
-// Retired returns the guid that an id had when it lost its last version. An import may have put the id to use again since.
+// Retired reports whether an id has been retired, and returns the guid of the schema that it
+// belonged to. An import may have reused the id since.
 func (s *State) Retired(context string, id int32) (GUID, bool) {
 	if guid := s.retired.get(contextID{context, id}); guid != nil {
 		return *guid, true
@@ -177,7 +184,7 @@ func (s *State) Retired(context string, id int32) (GUID, bool) {
 	return GUID{}, false
 }
 
-// HighestID returns the highest id that a context has ever had, or 0.
+// HighestID returns the highest id that is in use or retired in a context, or 0.
 func (s *State) HighestID(context string) (highest int32) {
 	if v := s.byID.floor(idKey{subject: endOf(context), id: math.MaxInt32}); v != nil && v.isIn(context) {
 		highest = v.ID

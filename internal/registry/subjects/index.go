@@ -1,8 +1,10 @@
 package subjects
 
-// Only a Machine calls the methods in this file, and only on its own State.
+// The methods in this file modify a State. Only a Machine calls them, on its private State and
+// never on a snapshot.
 
-// put adds or replaces a version, unless that would change what its id means.
+// put adds or replaces a version. It returns errIDInUse if the id already belongs to a different
+// schema: the first schema keeps the id, because records may already refer to it.
 func (s *State) put(v *Version) error {
 	id := v.contextID()
 	owner := s.FirstUse(id.context, id.id)
@@ -12,7 +14,7 @@ func (s *State) put(v *Version) error {
 	case !owner.mayShareID(v):
 		return errIDInUse
 	case owner.Text == v.Text:
-		v.Text = owner.Text // One copy serves all subjects.
+		v.Text = owner.Text // share one copy of the text among all versions with this id
 	}
 	old := s.Version(v.Subject, v.Number, All)
 	switch {
@@ -22,7 +24,8 @@ func (s *State) put(v *Version) error {
 	default:
 		s.remove(old)
 		if len(s.keys.get(v.entry())) > 1 {
-			s.unsettled.set(v.entry(), true) // Another key may still claim the old id.
+			// A record under another key of this version may still contain the old id.
+			s.unsettled.set(v.entry(), true)
 		}
 	}
 	s.link(v)
@@ -33,7 +36,7 @@ func (s *State) put(v *Version) error {
 	return nil
 }
 
-// remove drops a version, if it is not nil, and retires its id with the last use.
+// remove deletes v, which may be nil, and retires its id if no other version uses the id.
 func (s *State) remove(v *Version) {
 	if v == nil {
 		return
@@ -50,7 +53,8 @@ func (s *State) remove(v *Version) {
 	}
 }
 
-// reserve retires an id unless it is known.
+// reserve retires an id in memory, unless the id is in use or already retired. Repairs later writes
+// it to the log.
 func (s *State) reserve(id contextID, guid GUID) {
 	if s.FirstUse(id.context, id.id) == nil && s.retired.get(id) == nil {
 		s.retired.set(id, new(guid))

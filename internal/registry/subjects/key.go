@@ -9,7 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// The key types. There must never be one of our own: Confluent's registry would not start on the topic again.
+// The values of "keytype" in record keys. Never add a type that Confluent's registry does not know:
+// that registry could no longer start on this topic.
 const (
 	kindSchema        = "SCHEMA"
 	kindConfig        = "CONFIG"
@@ -22,7 +23,8 @@ const (
 
 const tenant = "default"
 
-// entry is what a key means. Different registries spell one entry in different ways, but compaction compares bytes.
+// entry is the decoded meaning of a record key. Registries encode the same entry as different
+// bytes, which compaction treats as different keys.
 type entry struct {
 	kind    string
 	scope   string
@@ -72,7 +74,8 @@ func (k *keyFields) entry() (entry, error) {
 	return e, nil
 }
 
-// appendKey appends the standard key, which is Confluent's byte for byte.
+// appendKey appends the standard key of the entry, which is byte for byte the key that Confluent's
+// registry writes.
 func (e entry) appendKey(b []byte) []byte {
 	b = appendAll(b, `{"keytype":"`, e.kind, `"`)
 	switch {
@@ -89,7 +92,8 @@ func (e entry) appendKey(b []byte) []byte {
 	return append(b, `,"magic":1}`...)
 }
 
-// appendQuoted escapes as Jackson does when it writes bytes.
+// appendQuoted appends text as a JSON string, with the same escapes as the UTF-8 generator of
+// Java's Jackson library.
 func appendQuoted(b []byte, text string) []byte {
 	const special, letters = "\"\\\b\t\n\f\r", `"\btnfr`
 	b = append(b, '"')

@@ -6,11 +6,13 @@ import (
 	"slices"
 )
 
-// lostGUID retires an id that may have been given to a schema which the log has lost. New ids are higher, so one such id also protects
-// those below it. In GlobalContext it does so for all contexts.
+// lostGUID is the placeholder guid of a retired id whose schema the log may have lost. New ids are
+// higher than all retired ids, so retiring one id also protects all lower ids. An id retired in
+// GlobalContext protects all contexts.
 var lostGUID = GUID{15: 1}
 
-// IsLost reports whether the guid of a retired id says that nobody knows its schema, which an import may bring back.
+// IsLost reports whether g is the placeholder for a retired id whose schema is unknown. An import
+// may restore a schema under such an id.
 func (g GUID) IsLost() bool { return g == lostGUID }
 
 // HighestIDs returns HighestID for each context that has ever had an id.
@@ -34,8 +36,9 @@ func (s *State) retiredContextFrom(first string) (context string, found bool) {
 	return "", false
 }
 
-// WithMargin returns the ids that a registry may have reached, by context, if it has given up to margin ids after the highest known
-// ones. The id of GlobalContext stands for the contexts that nobody knows.
+// WithMargin returns the highest id that each context may have reached if up to margin ids were
+// assigned after the ids in highest. The result for GlobalContext covers the contexts that are
+// missing from highest.
 func WithMargin(highest map[string]int32, margin int64) map[string]int32 {
 	reached := map[string]int32{DefaultContext: 0, GlobalContext: 0}
 	maps.Copy(reached, highest)
@@ -45,7 +48,7 @@ func WithMargin(highest map[string]int32, margin int64) map[string]int32 {
 	return reached
 }
 
-// SkipIDs returns the records after which new ids are above some that may be in use, by context.
+// SkipIDs returns records that make all future ids of each context higher than used[context].
 func (s *State) SkipIDs(used map[string]int32) []Record {
 	b := s.NewBatch()
 	for _, context := range slices.Sorted(maps.Keys(used)) {
@@ -56,7 +59,8 @@ func (s *State) SkipIDs(used map[string]int32) []Record {
 	return b.records
 }
 
-// ReserveUpTo keeps the ids of a context from being given up to one that has been. It reports whether the machine did not know that.
+// ReserveUpTo makes sure that future ids in a context are higher than id. It returns true if id was
+// above the highest id that the machine knew.
 func (m *Machine) ReserveUpTo(context string, id int32) (wasLost bool) {
 	if id <= m.state.HighestID(context) {
 		return false

@@ -16,18 +16,18 @@ type Record struct {
 
 var errIDInUse = errors.New("its id belongs to another schema")
 
-// Machine applies records. It is for one goroutine.
+// Machine builds a State by applying the records of the topic. It is not safe for concurrent use.
 type Machine struct {
 	state    *State
-	snapshot *State // nil after a change
+	snapshot *State // the cached result of State; nil if state has changed since
 
-	// These are reused for each record.
+	// The following buffers are reused for each record, to avoid allocations.
 	key         keyFields
 	decoder     schemaDecoder
 	standardKey []byte
 }
 
-// NewMachine returns the machine of an empty topic.
+// NewMachine returns a Machine with an empty state.
 func NewMachine() *Machine { return &Machine{state: newState()} }
 
 // State returns an immutable snapshot, in constant time.
@@ -38,7 +38,8 @@ func (m *Machine) State() *State {
 	return m.snapshot
 }
 
-// ReserveIDsOf retires the ids that old knew and this machine does not. It is for a log that has lost records.
+// ReserveIDsOf retires every id that old contains and this machine does not. Call it after
+// reloading a log that may have lost records.
 func (m *Machine) ReserveIDsOf(old *State) {
 	m.snapshot = nil
 	for _, v := range old.byID.ascend(idKey{}) {
@@ -49,7 +50,8 @@ func (m *Machine) ReserveIDsOf(old *State) {
 	}
 }
 
-// Apply applies the next record, and keeps no reference to its bytes. An error says why it was skipped.
+// Apply applies the next record, and keeps no reference to its bytes. If it skips the record as
+// invalid, it returns the reason; the machine remains usable.
 func (m *Machine) Apply(r Record) error {
 	m.snapshot = nil
 	err := m.apply(r)
@@ -61,8 +63,9 @@ func (m *Machine) Apply(r Record) error {
 	return err
 }
 
-// reserveID keeps the id of a schema that is not applied from being given to another. The record of an application that has written to
-// the wrong topic may have a field "id" too, and must not use up the ids.
+// reserveID retires the id in a skipped schema record, so that the id is not assigned to another
+// schema. It ignores records that do not look like a schema: an application that writes to this
+// topic by mistake may have an "id" field too, which must not use up the ids.
 func (m *Machine) reserveID(r Record) {
 	isSchema := m.key.Kind == kindSchema || m.key.Kind == "" && bytes.Contains(r.Value, []byte(`"subject"`)) && bytes.Contains(r.Value, []byte(`"schema"`))
 	if id, ok := salvageID(r.Value); ok && isSchema {
@@ -83,11 +86,13 @@ func (m *Machine) apply(r Record) error {
 		m.applyTombstone(e, hasOtherKeys)
 		return nil
 	}
-	// Redpanda's keys have the offset that their writer expected. Its tombstones repeat old keys, so they always count.
+	// Redpanda puts the offset that the writer expected into the key, and a record is valid only at
+	// that offset. Tombstones repeat old keys, so they are applied above without this check.
 	switch seq := m.key.Seq; {
 	case seq != nil && *seq > r.Offset:
 		return fmt.Errorf("it had offset %d in Redpanda; copy the topic with its offsets, or register the schemas in mode IMPORT", *seq)
-	case seq != nil && *seq < r.Offset: // The writer has lost a race, and written again.
+	// The Redpanda node lost a race with another writer, and has retried in a later record.
+	case seq != nil && *seq < r.Offset:
 		m.reserveID(r)
 		return nil
 	}
@@ -101,8 +106,9 @@ func (m *Machine) apply(r Record) error {
 	return nil
 }
 
-// unsettle notes what a skipped record endangers. Compaction would put it in the place of the good record with its key, or before the
-// rightful owner of its id. A skipped record that endangers nothing stays in the log.
+// unsettle marks an entry for repair if a skipped record could change it through compaction.
+// Compaction could replace the entry's valid record with the skipped record, or make the skipped
+// record the first with its id. Harmless skipped records are left in the log.
 func (m *Machine) unsettle(e entry, why error) {
 	if m.state.has(e) || errors.Is(why, errIDInUse) {
 		m.state.unsettled.set(e, true)
@@ -112,7 +118,9 @@ func (m *Machine) unsettle(e entry, why error) {
 	}
 }
 
-// unsettleAbove notes the versions that only an earlier DELETE_SUBJECT record has deleted, now that compaction may drop it.
+// unsettleAbove marks for repair the versions above number that are deleted only by an earlier
+// DELETE_SUBJECT record. Compaction may now drop that record, which would bring these versions
+// back.
 func (m *Machine) unsettleAbove(subject string, number int32) {
 	for v := range m.state.NewestFirst(subject, Deleted) {
 		if v.Number <= number {
@@ -132,7 +140,8 @@ func (m *Machine) decodeKey(key []byte) (entry, error) {
 	return m.key.entry()
 }
 
-// rememberKey maintains State.keys, and reports whether the entry has a value under another key than that of r.
+// rememberKey updates State.keys for r, and reports whether the entry also has a value under a
+// different key.
 func (m *Machine) rememberKey(e entry, r Record) (hasOtherKeys bool) {
 	m.standardKey = e.appendKey(m.standardKey[:0])
 	keys := m.state.keys.get(e)
@@ -147,7 +156,9 @@ func (m *Machine) rememberKey(e entry, r Record) (hasOtherKeys bool) {
 	}
 	hasOtherKeys = len(keys) > 0
 	if r.Value != nil {
-		keys = append(keys, string(r.Key)) // Snapshots may share the array, but never look beyond their length.
+		// Appending is safe although snapshots may share the array, because they never read beyond
+		// their own length.
+		keys = append(keys, string(r.Key))
 	}
 	if len(keys) == 0 {
 		m.state.keys.delete(e)
@@ -206,7 +217,8 @@ func (m *Machine) deleteSubject(subject string, b []byte) error {
 	case value.Retired != nil:
 		return m.retire(value.Retired)
 	case m.key.Seq != nil:
-		upTo = math.MaxInt32 // Redpanda means all versions, and may name none.
+		// Redpanda's record deletes all versions, and may omit the version number.
+		upTo = math.MaxInt32
 	case value.Version == nil:
 		return errors.New("it lacks the version")
 	default:
@@ -237,8 +249,9 @@ func (m *Machine) retire(value *retiredValue) error {
 	return nil
 }
 
-// clearScope drops the soft-deleted versions. Older registries wrote no tombstones for them, so they would return as soon as a
-// DELETE_SUBJECT or CLEAR_SUBJECT record is compacted away.
+// clearScope applies a CLEAR_SUBJECT record, which removes the soft-deleted versions of a scope. It
+// marks them for repair, because older registries wrote no tombstones for them: they would reappear
+// once compaction drops a DELETE_SUBJECT or CLEAR_SUBJECT record.
 func (m *Machine) clearScope(scope string, b []byte) error {
 	if err := decode(b, &struct{}{}); err != nil {
 		return err

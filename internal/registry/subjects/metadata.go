@@ -7,14 +7,16 @@ import (
 	"unicode/utf16"
 )
 
-// Metadata is what users say about a schema. Its methods accept nil, which is not the same as empty metadata.
+// Metadata contains the tags and properties that users attach to a schema. Its exported methods
+// accept a nil receiver. Nil and empty metadata give a schema different guids.
 type Metadata struct {
 	Tags       map[string][]string `json:"tags,omitempty"`
 	Properties map[string]string   `json:"properties,omitempty"`
 	Sensitive  []string            `json:"sensitive,omitempty"`
 }
 
-// Tidy sorts the sets, and makes what is empty nil.
+// Tidy converts m to canonical form: it sorts and deduplicates the lists, and replaces empty
+// collections with nil.
 func (m *Metadata) Tidy() {
 	if m == nil {
 		return
@@ -27,7 +29,7 @@ func (m *Metadata) Tidy() {
 	m.Sensitive = sortedSet(m.Sensitive)
 }
 
-// Property returns one property.
+// Property returns the value of a property, and whether it is set.
 func (m *Metadata) Property(name string) (value string, ok bool) {
 	if m != nil {
 		value, ok = m.Properties[name]
@@ -35,7 +37,8 @@ func (m *Metadata) Property(name string) (value string, ok bool) {
 	return value, ok
 }
 
-// EqualButFor compares all but one property, and takes nil for empty.
+// EqualButFor reports whether m and other are equal except for the given property. It treats nil as
+// empty metadata.
 func (m *Metadata) EqualButFor(property string, other *Metadata) bool {
 	var empty Metadata
 	a, b := cmp.Or(m, &empty), cmp.Or(other, &empty)
@@ -52,7 +55,7 @@ func (m *Metadata) propertiesAreIn(other *Metadata, except string) bool {
 	return true
 }
 
-// Merge returns the union. Where both have a key, over wins.
+// Merge returns the union of m and over. If both contain a key, the value from over is used.
 func (m *Metadata) Merge(over *Metadata) *Metadata {
 	if m == nil || over == nil {
 		return cmp.Or(m, over)
@@ -64,7 +67,8 @@ func (m *Metadata) Merge(over *Metadata) *Metadata {
 	}
 }
 
-// isEncrypted reports whether Confluent's registry has encrypted the sensitive properties. They cannot be compared then.
+// isEncrypted reports whether Confluent's registry has encrypted the sensitive properties.
+// Encrypted metadata cannot be compared with the metadata in a request.
 func (m *Metadata) isEncrypted() bool {
 	_, ok := m.Property("__enc__")
 	return ok

@@ -2,21 +2,23 @@ package subjects
 
 import "strings"
 
-// A context is written as what stands before the names of its subjects, such as ":.test:". A scope is a subject or a context.
+// A context is represented by the prefix of its subjects' names, such as ":.test:". A scope is a
+// subject or a context.
 const (
 	DefaultContext = ""
-	// GlobalContext has the config and the mode for all contexts that have none. It has no schemas.
+	// GlobalContext holds the fallback config and mode for all contexts. It contains no schemas.
 	GlobalContext = ":.__GLOBAL:"
-	// AnyContext begins a prefix that applies in every context.
+	// AnyContext is a wildcard at the start of a subject prefix, which matches every context.
 	AnyContext = ":*:"
 )
 
 const (
 	contextStart     = ":."
-	afterAllContexts = ":/" // the first string after those that begin with contextStart
+	afterAllContexts = ":/" // sorts right after all names that begin with contextStart
 )
 
-// Canonical returns the one form in which a scope is stored. All other functions expect this form.
+// Canonical returns the form in which the name of a subject or context is stored. All other
+// functions of this package expect that form.
 func Canonical(scope string) string {
 	for strings.HasPrefix(scope, ":.:") {
 		scope = scope[len(":.:"):]
@@ -30,7 +32,7 @@ func Canonical(scope string) string {
 	return scope
 }
 
-// ContextOf returns the context of a scope.
+// ContextOf returns the context of a subject. If scope is a context, it returns scope.
 func ContextOf(scope string) string {
 	if !strings.HasPrefix(scope, contextStart) {
 		return DefaultContext
@@ -38,10 +40,11 @@ func ContextOf(scope string) string {
 	return scope[:strings.IndexByte(scope[1:], ':')+2]
 }
 
-// IsContext reports whether a scope is a whole context.
+// IsContext reports whether scope names a context and not a subject.
 func IsContext(scope string) bool { return ContextOf(scope) == scope }
 
-// ContextName returns the name that lists show: ".test", or "." for the default context.
+// ContextName returns the name of a context as the API shows it: ".test" for ":.test:", and "." for
+// the default context.
 func ContextName(context string) string {
 	if context == DefaultContext {
 		return "."
@@ -49,13 +52,15 @@ func ContextName(context string) string {
 	return strings.Trim(context, ":")
 }
 
-// ContextNamed is the reverse of ContextName. The dot may be missing, and the colons may be there.
+// ContextNamed is the inverse of ContextName. It accepts "test", ".test" and ":.test:". ok is false
+// if the name contains any other colon.
 func ContextNamed(name string) (context string, ok bool) {
 	name = strings.TrimSuffix(strings.TrimPrefix(name, ":"), ":")
 	return Canonical(contextStart + strings.TrimPrefix(name, ".")), !strings.Contains(name, ":")
 }
 
-// Qualify returns the canonical form of a name that occurs in a scope. It is in the context of that scope unless it names its own.
+// Qualify returns the canonical form of a subject name. A name without a context prefix gets the
+// context of scope.
 func Qualify(name, scope string) string {
 	if strings.HasPrefix(name, contextStart) || strings.HasPrefix(name, AnyContext) {
 		return Canonical(name)
@@ -63,7 +68,8 @@ func Qualify(name, scope string) string {
 	return ContextOf(scope) + name
 }
 
-// HasPrefix reports whether the parameter subjectPrefix selects a subject.
+// HasPrefix reports whether a subject matches the query parameter "subjectPrefix". A prefix matches
+// only within its own context, unless it begins with AnyContext.
 func HasPrefix(subject, prefix string) bool {
 	context := ContextOf(subject)
 	if name, ok := strings.CutPrefix(prefix, AnyContext); ok {

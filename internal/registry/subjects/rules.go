@@ -11,7 +11,8 @@ import (
 
 const maxRuleNameBytes = 256
 
-// RuleSet has the rules that clients run on records. The registry only stores them. Its methods accept nil.
+// RuleSet contains the rules that clients execute on records. The registry only stores them. Its
+// exported methods accept a nil receiver.
 type RuleSet struct {
 	Migration []Rule `json:"migrationRules,omitempty"`
 	Domain    []Rule `json:"domainRules,omitempty"`
@@ -34,7 +35,8 @@ type Rule struct {
 	Disabled  bool              `json:"disabled"`
 }
 
-// Tidy fills in the defaults, sorts the sets, and makes what is empty nil.
+// Tidy converts s to canonical form: it fills in defaults, sorts the tags, and replaces empty
+// collections with nil.
 func (s *RuleSet) Tidy() {
 	if s == nil {
 		return
@@ -55,12 +57,13 @@ func (s *RuleSet) Tidy() {
 func (s *RuleSet) phases() [3]*[]Rule { return [3]*[]Rule{&s.Migration, &s.Domain, &s.Encoding} }
 func (s *RuleSet) all() []Rule        { return slices.Concat(s.Migration, s.Domain, s.Encoding) }
 
-// HasType reports whether a rule has that type.
+// HasType reports whether s contains a rule of the given type.
 func (s *RuleSet) HasType(ruleType string) bool {
 	return s != nil && slices.ContainsFunc(s.all(), func(r Rule) bool { return r.Type == ruleType })
 }
 
-// Merge returns the rules of s that over does not name, followed by those of over.
+// Merge returns the rules of s followed by the rules of over. A rule in over replaces a rule of the
+// same name and phase in s.
 func (s *RuleSet) Merge(over *RuleSet) *RuleSet {
 	if s == nil || over == nil {
 		return cmp.Or(s, over)
@@ -100,7 +103,7 @@ func rulesWithout(rules []Rule, names []string) (rest []Rule) {
 	return rest
 }
 
-// Validate refuses what clients, or Confluent's reader of the topic, would not understand.
+// Validate returns an error for rules that clients or Confluent's registry could not read.
 func (s *RuleSet) Validate() error {
 	if s == nil {
 		return nil

@@ -17,7 +17,8 @@ import (
 // Latest stands for the highest version of a subject that is not deleted.
 const Latest = -1
 
-// Schema is all that an id stands for. Its JSON is that of the REST API.
+// Schema is the content that a schema id identifies. Its JSON encoding is the form used in the REST
+// API.
 type Schema struct {
 	Type schema.Type `json:"schemaType"`
 	Attachments
@@ -31,14 +32,16 @@ type Attachments struct {
 	RuleSet    *RuleSet    `json:"ruleSet,omitzero"`
 }
 
-// Reference names a version that a schema needs. Subject is as the user wrote it; see Qualify.
+// Reference points to a version that a schema imports. Subject is stored as the user wrote it, and
+// must be passed to Qualify before a lookup.
 type Reference struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject"`
 	Version int32  `json:"version"`
 }
 
-// Version is a schema in a subject. Those of a State must not be changed.
+// Version is a schema registered under a subject. A Version that belongs to a State must not be
+// modified.
 type Version struct {
 	Subject string
 	Number  int32
@@ -47,12 +50,16 @@ type Version struct {
 	Schema
 	TimestampMs int64
 	Deleted     bool
-	// deletedWithSubject says that its own record still calls it live.
+	// deletedWithSubject is true if a DELETE_SUBJECT record deleted this version, and the version's
+	// own record still has deleted=false.
 	deletedWithSubject bool
-	// Fingerprint is no part of the state. Whoever parses the text may note a hash of the result here, so that nobody has to again.
+	// Fingerprint caches a hash of the parsed schema, so that searches need not parse it again. It
+	// is 0 until package decide sets it, and is not part of the replicated state.
 	Fingerprint atomic.Uint32
 
-	others string // a JSON object with the attachments and unknown fields as they were read, or empty
+	// others is a JSON object with the attachments and unknown fields of the version's record, or
+	// empty. It preserves them when the record is rewritten.
+	others string
 }
 
 // SoftDeleted returns a copy that is marked as deleted.
@@ -60,7 +67,8 @@ func (v *Version) SoftDeleted() *Version {
 	return &Version{Subject: v.Subject, Number: v.Number, ID: v.ID, GUID: v.GUID, Schema: v.Schema, TimestampMs: v.TimestampMs, Deleted: true, others: v.others}
 }
 
-// GUID names a schema in all contexts and registries.
+// GUID is a hash of a schema's content. Unlike an id, it is the same in all contexts and
+// registries.
 type GUID [16]byte
 
 // ParseGUID reads a UUID, with or without its dashes.
@@ -77,7 +85,9 @@ func (g GUID) String() string {
 	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:]
 }
 
-// Sum computes the guid. Different schemas can have the same one: it is an MD5, it leaves out the type, and nothing separates its parts.
+// Sum computes the guid of the schema as Confluent's registry does. Different schemas can have the
+// same guid, because it is an MD5 hash that omits the schema type and concatenates the parts
+// without separators.
 func (s *Schema) Sum() GUID {
 	var room [2048]byte
 	b := append(room[:0], s.Text...)
@@ -94,7 +104,8 @@ func (s *Schema) Sum() GUID {
 	return md5.Sum(b)
 }
 
-// Is reports whether v, which has the guid of s, really is s.
+// Is reports whether v contains the schema s. Callers use it after a lookup by guid, to rule out a
+// hash collision.
 func (v *Version) Is(s *Schema) bool {
 	return v.Text == s.Text && v.equalButForText(s)
 }
@@ -104,7 +115,8 @@ func (v *Version) equalButForText(s *Schema) bool {
 		(v.Metadata.isEncrypted() || reflect.DeepEqual(v.Metadata, s.Metadata))
 }
 
-// mayShareID reports whether two versions have the same schema. Other registries may store one id in several layouts.
+// mayShareID reports whether two versions have the same schema apart from formatting. Other
+// registries may store differently formatted texts under one id.
 func (v *Version) mayShareID(other *Version) bool {
 	return v.equalButForText(&other.Schema) && (v.Text == other.Text || withoutLayout(v.Text) == withoutLayout(other.Text))
 }
@@ -117,7 +129,7 @@ func withoutLayout(text string) string {
 	return strings.Join(strings.Fields(text), " ")
 }
 
-// Tidy brings freshly decoded attachments into the one form that is hashed and compared.
+// Tidy converts freshly decoded attachments to the canonical form that is hashed and compared.
 func (a *Attachments) Tidy() {
 	a.Metadata.Tidy()
 	a.RuleSet.Tidy()

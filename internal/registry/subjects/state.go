@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// State is the registry after some record. It is immutable, and safe for concurrent use.
+// State is a snapshot of the registry's contents. It is immutable, and safe for concurrent use.
 type State struct {
 	live, deleted table[place, *Version]
 	byID          table[idKey, *Version]
@@ -16,13 +16,17 @@ type State struct {
 	referrers     table[referenceKey, *Version]
 	settings      table[entry, *setting]
 
-	// retired has the ids that have lost their last version. The guid is zero if the id is known only from a damaged record.
+	// retired maps each id that must not be assigned again to the guid of its last schema. The guid
+	// is zero if the id is known only from a skipped record.
 	retired table[contextID, *GUID]
-	// unrecorded are the retired ids that no record retires yet.
+	// unrecorded contains the ids that are retired only in memory, and still need a record in the
+	// log.
 	unrecorded table[contextID, bool]
-	// keys has all keys under which the log has a value of an entry. Entries that only ever had their standard key are left out.
+	// keys lists, for each entry, all record keys under which the log contains a value. It omits
+	// entries that were only ever written under their standard key.
 	keys table[entry, []string]
-	// unsettled are the entries that compaction could change, because of what others have written.
+	// unsettled contains the entries that must be rewritten, because records of other writers would
+	// let compaction change their value.
 	unsettled table[entry, bool]
 
 	counts Counts
@@ -30,9 +34,9 @@ type State struct {
 
 // Counts are the sizes of a State.
 type Counts struct {
-	Subjects, Versions int // without the soft-deleted ones
-	Schemas            int // ids that resolve
-	Skipped            int // damaged and unknown records
+	Subjects, Versions int // live subjects and versions, excluding soft-deleted versions
+	Schemas            int // the number of ids in use
+	Skipped            int // the number of damaged or unknown records
 }
 
 func newState() *State {
@@ -66,7 +70,7 @@ func (s *State) clone() *State {
 	}
 }
 
-// Counts takes constant time.
+// Counts returns the sizes of the state, in constant time.
 func (s *State) Counts() Counts {
 	counts := s.counts
 	counts.Versions = s.live.len()
@@ -96,7 +100,8 @@ func (s *State) OwnConfig(scope string) (Config, bool) {
 	return Config{}, false
 }
 
-// Config returns the config of the scope, or else of its context, or else the global one. Their fields are not mixed.
+// Config returns the effective config of a scope: its own, or else its context's, or else the
+// global config. Fields from different levels are not merged.
 func (s *State) Config(scope string) Config {
 	if nearest := s.nearest(kindConfig, scope); nearest != nil {
 		return nearest.config
@@ -112,7 +117,8 @@ func (s *State) OwnMode(scope string) (Mode, bool) {
 	return "", false
 }
 
-// Mode returns the mode of the scope, or else of its context, or else the global one.
+// Mode returns the effective mode of a scope: its own, or else its context's, or else the global
+// mode.
 func (s *State) Mode(scope string) Mode {
 	if nearest := s.nearest(kindMode, scope); nearest != nil {
 		return nearest.mode
@@ -120,7 +126,8 @@ func (s *State) Mode(scope string) Mode {
 	return ReadWrite
 }
 
-// Resolve returns the subject for which an alias stands, and any other subject as it is. It follows only one alias.
+// Resolve returns the target of subject if subject is an alias, and otherwise subject itself. It
+// does not follow chains of aliases.
 func (s *State) Resolve(subject string) string {
 	if own := s.own(kindConfig, subject); own != nil && own.alias != "" {
 		return own.alias
@@ -128,12 +135,12 @@ func (s *State) Resolve(subject string) string {
 	return subject
 }
 
-// SubjectsWithConfig yields the subjects with a prefix that have a config of their own.
+// SubjectsWithConfig yields the subjects that match prefix and have their own config.
 func (s *State) SubjectsWithConfig(prefix string) iter.Seq[string] {
 	return s.subjectsWith(kindConfig, prefix)
 }
 
-// SubjectsWithMode yields the subjects with a prefix that have a mode of their own.
+// SubjectsWithMode yields the subjects that match prefix and have their own mode.
 func (s *State) SubjectsWithMode(prefix string) iter.Seq[string] {
 	return s.subjectsWith(kindMode, prefix)
 }
@@ -155,7 +162,8 @@ func (s *State) subjectsWith(kind, prefix string) iter.Seq[string] {
 	}
 }
 
-// Contexts returns the default context and those that have a record or a schema, in the order of their names.
+// Contexts returns the default context and all contexts with a CONTEXT record or a schema, sorted
+// by name.
 func (s *State) Contexts() []string {
 	contexts := []string{DefaultContext}
 	for {

@@ -26,7 +26,8 @@ func (t table[K, V]) len() int           { return t.tree.Len() }
 func (t table[K, V]) set(key K, value V) { t.tree.ReplaceOrInsert(row[K, V]{value, key}) }
 func (t table[K, V]) delete(key K)       { t.tree.Delete(row[K, V]{key: key}) }
 
-// get returns the zero value if the key is absent, as do ceiling and floor if there is no such row.
+// get returns the value for key. Like ceiling and floor, it returns the zero value if there is no
+// such row.
 func (t table[K, V]) get(key K) V {
 	found, _ := t.tree.Get(row[K, V]{key: key})
 	return found.value
@@ -50,14 +51,15 @@ func (t table[K, V]) floor(key K) (value V) {
 	return value
 }
 
-// ascend yields the rows from key on. The table must not change meanwhile.
+// ascend yields the rows at or after key, in ascending order. The table must not be modified during
+// the iteration.
 func (t table[K, V]) ascend(key K) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		t.tree.AscendGreaterOrEqual(row[K, V]{key: key}, func(r row[K, V]) bool { return yield(r.key, r.value) })
 	}
 }
 
-// descend is ascend in the other direction.
+// descend is like ascend, but yields the rows at or before key, in descending order.
 func (t table[K, V]) descend(key K) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		t.tree.DescendLessOrEqual(row[K, V]{key: key}, func(r row[K, V]) bool { return yield(r.key, r.value) })

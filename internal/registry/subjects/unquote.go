@@ -7,14 +7,16 @@ import (
 
 // schemaDecoder decodes the values of SCHEMA records, and reuses its buffers.
 //
-// Most of such a value is the text of the schema, in which every fifth byte is an escape. The JSON library spends half of the time of a load
-// on that. So the usual text is cut out and unquoted here, and the library gets the rest, and everything that is unusual.
+// Most of such a value is the schema text, in which every fifth byte is an escape. With the JSON
+// library, unquoting it takes half the time of loading the topic. So a fast path cuts out and
+// unquotes the text, and passes only the remaining fields to the library. Unusual values go to the
+// library whole.
 type schemaDecoder struct {
 	value      schemaValue
 	text, rest []byte
 }
 
-// decode returns a value that is valid until the next call.
+// decode decodes a record value. The result is valid until the next call.
 func (d *schemaDecoder) decode(b []byte) (*schemaValue, error) {
 	d.value = schemaValue{}
 	if !d.cutText(b) {
@@ -31,7 +33,8 @@ func (d *schemaDecoder) cutText(b []byte) bool {
 		return false
 	}
 	after, ok := d.unquote(quoted)
-	// With this ending the field is one of the outermost object, and the last of its name.
+	// Only this exact suffix proves that the "schema" field belongs to the outermost object, and is
+	// not overridden by a duplicate.
 	if !ok || string(after) != `,"deleted":false}` && string(after) != `,"deleted":true}` {
 		return false
 	}
@@ -39,7 +42,8 @@ func (d *schemaDecoder) cutText(b []byte) bool {
 	return true
 }
 
-// unquote reads up to the closing quote. It gives up at a rare escape.
+// unquote decodes a JSON string into d.text, and returns the bytes after the closing quote. ok is
+// false if the string is invalid, or has an escape other than \n, \" and \\.
 func (d *schemaDecoder) unquote(b []byte) (after []byte, ok bool) {
 	text := d.text[:0]
 	for i := 0; i < len(b)-1; i++ {

@@ -38,10 +38,12 @@ type contextValue struct {
 	Context string `json:"context"`
 }
 
-// deleteSubjectValue soft-deletes the versions up to Version, or retires an id.
+// deleteSubjectValue is the value of a DELETE_SUBJECT record. It soft-deletes the versions up to
+// Version, or retires an id if Retired is set.
 //
-// A record that retires an id names a subject in GlobalContext, which can have no versions. Confluent's reader ignores the unknown
-// field, finds no version 1 to delete, and shows such a record in no answer.
+// Retiring ids this way keeps the topic readable by Confluent's registry. The record names a
+// subject in GlobalContext, which cannot have versions, so that registry ignores the unknown field,
+// finds nothing to delete, and never shows the subject.
 type deleteSubjectValue struct {
 	Subject string        `json:"subject"`
 	Version *int32        `json:"version"`
@@ -80,7 +82,7 @@ func (d *schemaDecoder) decodeVersion(e entry, r Record) (*Version, error) {
 	if v.others != "" {
 		var others struct {
 			Attachments
-			MD5 []byte `json:"md5"` // the guid from before the metadata was encrypted
+			MD5 []byte `json:"md5"` // the guid, as computed before the metadata was encrypted
 		}
 		if err := decode(value.Others, &others); err != nil {
 			return nil, err
@@ -106,19 +108,19 @@ func encodeVersion(v *Version) []byte {
 	return encode(value)
 }
 
-// salvageID returns the id in a damaged value, if it comes before the JSON breaks off.
+// salvageID extracts the schema id from a damaged record value, if the id precedes the damage.
 func salvageID(b []byte) (id int32, ok bool) {
 	var value struct {
 		ID int32 `json:"id"`
 	}
-	_ = decode(b, &value) // It keeps what it has read before an error.
+	_ = decode(b, &value) // fields decoded before an error stay set
 	return value.ID, value.ID > 0
 }
 
 // setting is the value of a CONFIG, MODE or CONTEXT record.
 type setting struct {
 	raw    string
-	others jsontext.Value // the unknown fields
+	others jsontext.Value // unknown JSON fields, preserved when the setting is rewritten
 	config Config
 	alias  string // the canonical form of config.Alias
 	mode   Mode

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// Filter chooses versions by whether they are soft-deleted.
+// Filter selects versions by whether they are soft-deleted.
 type Filter int
 
-// The filters.
+// The filters select the versions that are not deleted, the soft-deleted versions, or both.
 const (
 	Live Filter = iota
 	Deleted
 	All
 )
 
-// Admits reports whether the filter chooses v.
+// Admits reports whether v matches the filter.
 func (f Filter) Admits(v *Version) bool { return f == All || v.Deleted == (f == Deleted) }
 
 type place struct {
@@ -34,7 +34,7 @@ func (p place) less(other place) bool {
 	return p.version < other.version
 }
 
-// after returns the first string that follows a subject.
+// after returns the smallest string that sorts after subject.
 func after(subject string) string { return subject + "\x00" }
 
 // ceiling returns the first version at or after p, in any subject.
@@ -74,7 +74,7 @@ func inSubject(v *Version, subject string) *Version {
 	return v
 }
 
-// Has reports whether a subject has such a version.
+// Has reports whether a subject has a version that matches f.
 func (s *State) Has(subject string, f Filter) bool { return s.Highest(subject, f) != nil }
 
 // Highest returns the version with the highest number, or nil.
@@ -82,7 +82,8 @@ func (s *State) Highest(subject string, f Filter) *Version {
 	return s.floor(place{subject, math.MaxInt32}, f)
 }
 
-// Version returns a version by its number, or nil. Latest is never a deleted one.
+// Version returns the version of a subject with the given number, or nil. For Latest it returns the
+// highest live version, regardless of f.
 func (s *State) Version(subject string, number int32, f Filter) *Version {
 	if number == Latest {
 		return s.Highest(subject, Live)
@@ -94,7 +95,8 @@ func (s *State) Version(subject string, number int32, f Filter) *Version {
 	return v
 }
 
-// Versions yields the versions of a subject, the oldest first. It seeks anew for each, so that a Machine may change them meanwhile.
+// Versions yields the versions of a subject, oldest first. It looks up each version separately, so
+// a Machine may modify the state during the iteration.
 func (s *State) Versions(subject string, f Filter) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		v := s.ceiling(place{subject, 0}, f)
@@ -104,7 +106,7 @@ func (s *State) Versions(subject string, f Filter) iter.Seq[*Version] {
 	}
 }
 
-// NewestFirst yields the versions of a subject in the other order.
+// NewestFirst is like Versions, but yields the newest version first.
 func (s *State) NewestFirst(subject string, f Filter) iter.Seq[*Version] {
 	if f == Live {
 		return s.liveNewestFirst(subject)
@@ -117,7 +119,8 @@ func (s *State) NewestFirst(subject string, f Filter) iter.Seq[*Version] {
 	}
 }
 
-// liveNewestFirst does without seeking, because every registration walks these versions.
+// liveNewestFirst is the fast path of NewestFirst, which every registration uses. It walks the tree
+// once instead of looking up each version.
 func (s *State) liveNewestFirst(subject string) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		for p, v := range s.live.descend(place{subject, math.MaxInt32}) {
@@ -128,7 +131,8 @@ func (s *State) liveNewestFirst(subject string) iter.Seq[*Version] {
 	}
 }
 
-// Subjects yields the subjects that have the prefix (see HasPrefix) and such a version, sorted.
+// Subjects yields, in sorted order, the subjects that match prefix (see HasPrefix) and have a
+// version that matches f.
 func (s *State) Subjects(prefix string, f Filter) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, start := range s.expand(prefix) {
@@ -136,7 +140,9 @@ func (s *State) Subjects(prefix string, f Filter) iter.Seq[string] {
 			for v != nil && strings.HasPrefix(v.Subject, start) {
 				next := after(v.Subject)
 				if prefix != AnyContext && ContextOf(v.Subject) != ContextOf(start) {
-					next = afterAllContexts // The other contexts sort into the middle of the default one.
+					// Skip the subjects of other contexts, whose names sort between the subjects of
+					// the default context.
+					next = afterAllContexts
 				} else if !yield(v.Subject) {
 					return
 				}
@@ -146,7 +152,8 @@ func (s *State) Subjects(prefix string, f Filter) iter.Seq[string] {
 	}
 }
 
-// expand returns the strings with which the subjects of a prefix begin.
+// expand converts a subject prefix that may begin with AnyContext to a sorted list of literal
+// prefixes.
 func (s *State) expand(prefix string) []string {
 	name, isWildcard := strings.CutPrefix(prefix, AnyContext)
 	if !isWildcard || name == "" {
@@ -160,7 +167,8 @@ func (s *State) expand(prefix string) []string {
 	return starts
 }
 
-// VersionsInScope yields the versions that a change to IMPORT concerns. For the default and the global context these are all.
+// VersionsInScope yields the versions that are affected when scope changes to IMPORT mode. For the
+// default and the global context, it yields the versions of all contexts.
 func (s *State) VersionsInScope(scope string, f Filter) iter.Seq[*Version] {
 	if !IsContext(scope) {
 		return s.Versions(scope, f)
@@ -171,7 +179,7 @@ func (s *State) VersionsInScope(scope string, f Filter) iter.Seq[*Version] {
 	return s.VersionsOfEach(s.Subjects(scope, f), f)
 }
 
-// VersionsOfEach yields the Versions of one subject after the other.
+// VersionsOfEach yields the versions of each of the subjects in turn.
 func (s *State) VersionsOfEach(subjects iter.Seq[string], f Filter) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		for subject := range subjects {

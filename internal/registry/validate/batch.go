@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	maxRefused = 100 // records of a batch after which the others are not looked at
-	// The limits of isBare: the data of one record, and the JSON of all records of a batch.
+	maxRefused = 100 // checking a batch stops after this many refused records
+	// maxBareBytes limits the data that isBare decodes for one record, and maxDecodedBytes limits
+	// the JSON that it produces for one batch.
 	maxBareBytes    = 4 << 20
 	maxDecodedBytes = 256 << 20
 )
@@ -27,30 +28,30 @@ var sideNames = [...]struct{ field, header string }{
 	valueSide: {"value", framing.ValueHeader},
 }
 
-// batchCheck goes through the fields of one batch.
+// batchCheck is the state of validating one batch, field by field.
 type batchCheck struct {
 	lookup
 	sides        [2]side
-	index        int32 // of the current record
+	index        int32 // the index of the current record in the batch
 	refused      []record.RecordError
 	decodedBytes int
 }
 
-// side is the keys or the values of a batch.
+// side is the validation state for either the keys or the values of a batch.
 type side struct {
 	rule metadata.SubjectRule
 	last accepted
 	field
-	data []byte // a copy of the current field, if it has a prefixErr
+	data []byte // a copy of the current key or value, made only if prefixErr is set
 }
 
-// field is what the current record says about its key or its value.
+// field is the validation state for the key or the value of the current record.
 type field struct {
-	isChecked bool // it is not null, and the topic validates it
+	isChecked bool // true if the field is not null, and the topic validates it
 	hasPrefix bool
 	prefixErr error
-	inHeader  bool              // the next value of a header names its schema
-	header    *subjects.Version // that the last such header names
+	inHeader  bool              // true if the current header is this field's schema header
+	header    *subjects.Version // the version that the last schema header identifies
 	headerErr error
 }
 
@@ -89,8 +90,9 @@ func (c *batchCheck) visitData(s *side, data []byte) {
 	}
 }
 
-// visitHeader lets the last header of that name count, as Confluent's Java deserializers do. Kafka Streams passes on the header of its
-// input, and its serializer adds another.
+// visitHeader checks the value of a schema header. If the header is repeated, the last value wins,
+// as in Confluent's Java deserializers. That happens with Kafka Streams, which forwards the header
+// of its input before its serializer adds a new header.
 func (c *batchCheck) visitHeader(s *side, value []byte) {
 	if s.isChecked && s.inHeader {
 		s.header, s.headerErr = c.find(s.rule, &s.last, value)
@@ -123,15 +125,17 @@ func (c *batchCheck) judge(side int) string {
 	return ""
 }
 
-// isBare reports whether data only seems to begin with an id.
+// isBare reports whether the data has no schema prefix, although its first bytes look like one.
 //
-// Older readers ignore the header, so a good header must not excuse a wrong prefix. Bare JSON and Protobuf never begin with the byte 0
-// or 1. Bare Avro often does, for example with a null, so it passes if all of it can be read with the schema of the header.
+// Older consumers ignore the schema header, so a valid header must not excuse an invalid prefix.
+// JSON and Protobuf data never begins with the magic bytes 0 or 1. Avro data often does, for
+// example with a null, so it is accepted if the header's schema can decode all of it.
 func (c *batchCheck) isBare(s *side) bool {
 	if s.header == nil || s.header.Type != schema.Avro {
 		return false
 	}
-	if len(c.refused) > 0 { // the batch fails anyway, and decoding that fails may be costly
+	// The batch is refused anyway, so skip the decoding, which can be expensive when it fails.
+	if len(c.refused) > 0 {
 		return true
 	}
 	p := c.parsed.of(c.state, s.header)

@@ -9,14 +9,16 @@ import (
 )
 
 const (
-	// catchUpTimeout is how long a producer's connection waits for the leader of the schemas.
+	// catchUpTimeout is how long a produce request waits for the leader of the schemas topic.
 	catchUpTimeout = 5 * time.Second
-	// The pauses after a round limit what clients with wrong ids can make a broker ask of that leader.
+	// The pauses between catch-ups limit the load that clients with invalid ids can put on the
+	// leader of the schemas topic.
 	pauseAfterSuccess = 10 * time.Millisecond
 	pauseAfterFailure = 100 * time.Millisecond
 )
 
-// rounds lets all callers share the catch-ups with the registry. It has a goroutine only while there is one to do.
+// rounds merges concurrent requests to catch up with the schemas topic into shared rounds. Its
+// goroutine runs only while a round is needed.
 type rounds struct {
 	catchUp func(context.Context) error
 	ctx     context.Context
@@ -24,9 +26,9 @@ type rounds struct {
 	running sync.WaitGroup
 
 	mu        sync.Mutex
-	next      *round // has not begun; nil: nobody waits for one
+	next      *round // the round that new callers wait for; nil if nobody is waiting
 	isRunning bool
-	failure   error // of the last round
+	failure   error // the error of the last round, or nil
 }
 
 type round struct {
@@ -39,9 +41,10 @@ func newRounds(catchUp func(context.Context) error) *rounds {
 	return &rounds{catchUp: catchUp, ctx: ctx, cancel: cancel}
 }
 
-// await waits for a round that begins after the call: the answer to a running one may be older than the caller's schema. After a
-// failure it does not wait, because the caller's connection has records for other topics too. Rounds go on until one succeeds, so that
-// failure is never stale.
+// await waits for a round that starts after the call, because a running round may miss a schema
+// that was just registered. If the last round failed, await returns that error immediately, so that
+// it does not stall records for other topics on the producer's connection. The error does not
+// become stale, because rounds continue until one succeeds.
 func (r *rounds) await(ctx context.Context) error {
 	next, err := r.join()
 	if err != nil {
@@ -92,7 +95,8 @@ func (r *rounds) run() {
 	}
 }
 
-// begin returns nil for a round that nobody waits for.
+// begin takes the round that callers are waiting for. current is nil for a retry that has no
+// waiters. If isNeeded is false, the goroutine must exit.
 func (r *rounds) begin() (current *round, isNeeded bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,7 +125,8 @@ func (r *round) finish(err error) {
 
 func (r *rounds) close() {
 	r.mu.Lock()
-	r.cancel() // under the lock, so that join starts no goroutine after it
+	// Cancel under the lock, so that join cannot start a goroutine once Wait has begun.
+	r.cancel()
 	r.mu.Unlock()
 	r.running.Wait()
 }

@@ -17,13 +17,15 @@ const (
 	maxParsedBytes = 128 << 20
 )
 
-// parsed is a schema, or why it cannot be parsed.
+// parsed is a parsed schema, or the error from parsing it.
 type parsed struct {
 	schema schema.Parsed
 	err    error
 }
 
-// recordName returns the name that the strategies use. data follows the id, and for Protobuf its front chooses a message.
+// recordName returns the record name that the subject name strategies use. data contains the bytes
+// after the schema id. For Protobuf, they begin with the message indexes, and rest is what follows
+// the indexes.
 func (p parsed) recordName(data []byte) (name string, rest []byte, err error) {
 	switch {
 	case p.err != nil:
@@ -41,11 +43,12 @@ func (p parsed) recordName(data []byte) (name string, rest []byte, err error) {
 	return name, rest, err
 }
 
-// parsedSchemas has the versions that were parsed last.
+// parsedSchemas is an LRU cache of parsed schemas.
 type parsedSchemas struct {
 	recent *lru.Cache[*subjects.Version, parsed]
 	parse  func(schema.Type, schema.Source) (schema.Parsed, error)
-	// turn is held while a schema is parsed. That can take a second and 100 MB, and each connection can ask for it with a few bytes.
+	// parsing is held while a schema is parsed. One parse can take a second and 100 MB, and any
+	// producer can trigger a parse with a few bytes.
 	turn chan struct{}
 }
 
@@ -53,7 +56,7 @@ func newParsedSchemas() *parsedSchemas {
 	return &parsedSchemas{recent: lru.New[*subjects.Version, parsed](maxParsedBytes), parse: formats.Parse, turn: make(chan struct{}, 1)}
 }
 
-// of waits for others only if the version is not in the cache.
+// of returns the parsed schema of v. It waits for other parses only if v is not cached.
 func (c *parsedSchemas) of(state *subjects.State, v *subjects.Version) parsed {
 	if p, ok := c.recent.Get(v); ok {
 		return p
@@ -66,7 +69,8 @@ func (c *parsedSchemas) of(state *subjects.State, v *subjects.Version) parsed {
 	}
 	source := schema.Source{Text: v.Text, Stored: true, Meter: new(schema.Meter)}
 	if err := addImports(&source, state, v, map[string]bool{}); err != nil {
-		return parsed{err: err} // not kept, because a missing reference may still be imported
+		// Do not cache this error, because the missing reference may be imported later.
+		return parsed{err: err}
 	}
 	p.schema, p.err = c.parse(v.Type, source)
 	c.recent.Add(v, p, max(source.MemoryBytes(), maxParsedBytes/maxParsed))

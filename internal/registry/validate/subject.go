@@ -10,13 +10,15 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// The errors here continue a sentence that begins with a field of a record.
+// The error messages in this file have no grammatical subject. The caller prefixes them with "The
+// key", "The value" or the header's name.
 var errNoName = errors.New("does not begin with the id or guid of a schema")
 
-// unregistered is formatted only if its record is refused.
+// unregistered is the error for a schema id or guid that is not registered under the required
+// subject. Its message is built only if the record is refused.
 type unregistered struct {
 	name    framing.Name
-	subject string // "": it depends on the schema
+	subject string // empty if the subject would be derived from the unknown schema
 }
 
 func (u unregistered) Error() string {
@@ -35,20 +37,21 @@ func describe(name framing.Name) string {
 
 // lookup finds the schemas of one batch.
 type lookup struct {
-	state     *subjects.State // nil: not loaded yet
+	state     *subjects.State // nil if the schemas topic has not been loaded yet
 	parsed    *parsedSchemas
 	topic     string
 	hasMissed bool
 }
 
-// accepted is the last prefix that was found. Most batches have only one.
+// accepted caches the last valid schema prefix. In most batches, all records have the same prefix.
 type accepted struct {
 	prefix  [32]byte
 	size    int
 	version *subjects.Version
 }
 
-// find returns the version that the front of a key, a value or a header names, if its subject is the right one.
+// find returns the version that the id or guid at the start of front identifies. It returns an
+// error unless that schema is registered under the subject that rule requires.
 func (l *lookup) find(rule metadata.SubjectRule, last *accepted, front []byte) (*subjects.Version, error) {
 	if last.version != nil && bytes.HasPrefix(front, last.prefix[:last.size]) {
 		return last.version, nil
@@ -72,7 +75,8 @@ func (l *lookup) find(rule metadata.SubjectRule, last *accepted, front []byte) (
 	return version, nil
 }
 
-// subjectOf returns the subject that a strategy gives a schema. rest is the part of data on which it does not depend.
+// subjectOf returns the subject under which a schema must be registered, according to the topic's
+// subject name strategy. rest is the part of data that was not needed to determine the subject.
 func (l *lookup) subjectOf(rule metadata.SubjectRule, name framing.Name, data []byte) (subject string, rest []byte, err error) {
 	switch rule.Strategy {
 	case metadata.ByTopicName:

@@ -10,15 +10,17 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// Store is the registry as this broker has read it.
+// Store provides this broker's copy of the registry's state.
 type Store interface {
-	// Known never waits. It is nil before the first load, and never older than a state that Current has returned.
+	// Known returns the last state that was read, or nil before the first load. It never waits, and
+	// the state is at least as new as any that Current has returned.
 	Known() *subjects.State
-	// Current has every write that any broker has acknowledged before the call.
+	// Current returns a state with every write that any broker acknowledged before the call.
 	Current(ctx context.Context) (*subjects.State, error)
 }
 
-// OtherRegistry is the Store of a broker whose settings name another registry. It can never be read.
+// OtherRegistry is the Store of a broker that is configured to validate against an external
+// registry. That is not supported, so every read fails.
 type OtherRegistry struct{}
 
 // Known implements Store.
@@ -29,7 +31,8 @@ func (OtherRegistry) Current(context.Context) (*subjects.State, error) {
 	return nil, errors.New("this broker has " + schemausage.OtherRegistryKey + ", but can validate only against the schemas of its own cluster; remove that setting")
 }
 
-// Validator is safe for concurrent use. It does not touch its Store before the first Check.
+// Validator checks the schema ids of produced batches. It is safe for concurrent use, and does not
+// use its Store before the first Check.
 type Validator struct {
 	store  Store
 	rounds *rounds
@@ -44,8 +47,9 @@ func New(store Store) *Validator {
 	})}
 }
 
-// Check judges a batch by the schemas that this broker knows. The error is a *record.RecordErrors, unless the batch cannot be read.
-// final is false if a schema that it does not know yet could change the result.
+// Check validates a batch against the schemas that this broker has read so far. The error is a
+// *record.RecordErrors, unless the batch is malformed. final is false if the result could change
+// after CatchUp.
 func (v *Validator) Check(rules *metadata.Validation, batch record.Batch) (final bool, err error) {
 	c := batchCheck{
 		lookup: lookup{state: v.store.Known(), parsed: v.parsed, topic: rules.Topic},
@@ -60,9 +64,9 @@ func (v *Validator) Check(rules *metadata.Validation, batch record.Batch) (final
 	return !c.hasMissed, &record.RecordErrors{Records: c.refused, Total: len(c.refused)}
 }
 
-// CatchUp waits until Check knows every schema that was registered before the call. While the registry is known to be unreadable, it
-// fails at once.
+// CatchUp waits until this broker has read every schema that was registered before the call. It
+// fails immediately while the schemas topic is known to be unreadable.
 func (v *Validator) CatchUp(ctx context.Context) error { return v.rounds.await(ctx) }
 
-// Close ends all waiting.
+// Close cancels the running calls of CatchUp, and waits for the background goroutine.
 func (v *Validator) Close() { v.rounds.close() }
