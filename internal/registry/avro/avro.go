@@ -10,13 +10,15 @@ import (
 
 type parsed struct {
 	root *node
-	// imported has the top type of each import. The text refers to these by name. If it uses a type that is nested in an import, it
-	// repeats the definition, as Confluent's text does.
+	// imported contains the top-level type of each import. The printed text refers to these types
+	// by name. For a type that is nested in an import, it repeats the definition, as Confluent's
+	// registry does.
 	imported []*node
 	text     string
 }
 
-// Parse reads a schema. The text may use all named types of the imports, whatever the imports are called.
+// Parse parses an Avro schema. The schema may use every named type that its imports define,
+// regardless of the names of the imports.
 func Parse(source schema.Source) (schema.Parsed, error) {
 	p := parser{named: map[name]*node{}, allowConflicts: source.Stored, meter: cmp.Or(source.Meter, new(schema.Meter))}
 	s := &parsed{}
@@ -56,8 +58,9 @@ func (s *parsed) Normalized() (string, error) {
 	return p.text(s.root)
 }
 
-// Formatted knows "resolved", which has all types inline, and "comparable", which also sorts all whose order has no meaning. Unlike the
-// normal form it keeps every doc and default as it is, so it tells whether two texts are the same schema.
+// Formatted supports two formats. "resolved" inlines all referenced types. "comparable" also sorts
+// everything whose order has no meaning. Unlike Normalized, it keeps all docs and defaults
+// unchanged, so equal results mean equal schemas.
 func (s *parsed) Formatted(format string) (string, bool, error) {
 	p := newPrinter(nil)
 	switch strings.ToLower(format) {

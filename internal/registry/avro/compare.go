@@ -9,11 +9,13 @@ import (
 )
 
 const (
-	// maxComparedDepth keeps the stack small. Two cycles of m and n records lead through m times n different pairs.
+	// maxComparedDepth bounds the recursion of a comparison. Comparing a cycle of m records with a
+	// cycle of n records can recurse through m*n different pairs.
 	maxComparedDepth = 10 * schema.MaxDepth
-	// stepsPerPair is the price of remembering a pair, so that the budget limits memory too.
+	// stepsPerPair is charged for each pair of types that a comparison remembers, so that the
+	// budget also limits memory.
 	stepsPerPair = 10
-	shownNames   = 10 // of a list in a sentence
+	shownNames   = 10 // the maximum number of names that one message lists
 )
 
 func (s *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) ([]string, error) {
@@ -27,14 +29,16 @@ func (s *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 
 type pair struct{ reader, writer *node }
 
-// comparison applies Avro's rules of schema resolution.
+// comparison checks whether a reader schema can read a writer schema, by Avro's rules of schema
+// resolution.
 //
-// A pair of named types is compared once, and from then on assumed to be compatible. That ends cycles, and is sound as long as the
-// messages of that one time stay: if the assumption is wrong, they make the whole verdict "incompatible". Only attempt takes messages
-// back, and with them it takes back all assumptions of that time.
+// Each pair of named types is compared once, and assumed to be compatible when it occurs again.
+// This terminates cycles. It is sound as long as the messages from the first comparison are kept:
+// if the assumption is wrong, those messages make the whole result incompatible. Only attempt
+// discards messages, and it also discards the assumptions made along with them.
 type comparison struct {
 	schema.Comparison
-	path           []string // the names of the fields around the current type
+	path           []string // the names of the fields that lead to the current type
 	messages       []string
 	assumed        map[pair]bool
 	assumedInOrder []pair
@@ -63,13 +67,14 @@ func (c *comparison) compare(reader, writer *node, depth int) {
 	}
 }
 
-// reads relies on the order of the kinds: int, long, float, double.
+// reads reports whether a reader of kind k can read data of the written kind, including Avro's
+// promotions. It relies on the constants being ordered int, long, float, double.
 func (k kind) reads(written kind) bool {
 	return k == written || k.isNumber() && written.isNumber() && k > written || k.isByteString() && written.isByteString()
 }
 
-// compareUnion looks for any branch that reads writer. The branch of the same name is tried first, so a large union is searched only for
-// the types that have changed.
+// compareUnion checks that some branch of the reader's union can read writer. It tries the branch
+// with the same name first, so a large union is searched only for types that have changed.
 func (c *comparison) compareUnion(union, writer *node, depth int) {
 	var reasons []string
 	reads := func(branch *node) bool {
@@ -95,7 +100,8 @@ func (c *comparison) compareUnion(union, writer *node, depth int) {
 		c.Reader, writer, c.Writer)
 }
 
-// attempt compares two types. If they are incompatible, it returns the messages and leaves no trace.
+// attempt compares two types tentatively. If they are incompatible, it returns the messages, and
+// rolls back c.messages and c.assumed.
 func (c *comparison) attempt(reader, writer *node, depth int) []string {
 	messageCount, assumedCount := len(c.messages), len(c.assumedInOrder)
 	c.compare(reader, writer, depth)
@@ -136,7 +142,8 @@ func (c *comparison) compareNamed(reader, writer *node, depth int) {
 	}
 }
 
-// namesMatch ignores the namespace of a name, but not that of an alias.
+// namesMatch reports whether the reader's name or one of its aliases matches the writer's name.
+// Names are compared without their namespace, and aliases with it.
 func (c *comparison) namesMatch(reader, writer *node) bool {
 	if !reader.kind.isNamed() || reader.name.simple == writer.name.simple {
 		return true
@@ -176,12 +183,14 @@ func (c *comparison) compareField(f *field, writer *node, depth int) {
 	}
 }
 
-// proceed pays for some steps, and reports whether they are still worth taking.
+// proceed charges steps to the budget, and reports whether the comparison should continue. It stops
+// when the budget or the message limit is exhausted.
 func (c *comparison) proceed(steps int) bool {
 	return c.Budget.Spend(steps) && len(c.messages) < schema.MaxMessages
 }
 
-// report adds a sentence about the current field. errorType is Confluent's, which people search for.
+// report adds an incompatibility message about the current field. errorType is the constant that
+// Confluent's registry uses, so that users can search for it.
 func (c *comparison) report(errorType, predicate string, args ...any) {
 	if !c.proceed(stepsPerPair) {
 		return

@@ -13,8 +13,9 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Decode prints Avro's JSON encoding. As with Confluent, there are two exceptions at the top level: bytes have no length before them,
-// and the value of a union is not wrapped.
+// Decode converts Avro data to Avro's JSON encoding. As in Confluent's serializers, the top-level
+// value has two exceptions: bytes have no length prefix, and a union's value is not wrapped in an
+// object.
 func (s *parsed) Decode(data []byte, _ []int) ([]byte, error) {
 	d := decoder{rest: data}
 	switch s.root.kind {
@@ -34,17 +35,18 @@ func (s *parsed) Decode(data []byte, _ []int) ([]byte, error) {
 	return d.out, nil
 }
 
-// decoder keeps its first error, and reads no further value after it.
+// decoder converts Avro data to JSON. It stops reading at its first error.
 //
-// A null or an empty record takes no data, so the length of the data does not limit the work. The length of the output does, because
-// every value adds to it.
+// A null or an empty record occupies no input bytes, so the input length does not bound the work.
+// The limit on the output does, because every value produces output.
 type decoder struct {
 	rest []byte
 	out  []byte
 	err  error
 }
 
-// value reads a value that is inside depth objects and arrays of the output.
+// value decodes one value of type n. depth is the number of enclosing objects and arrays in the
+// output.
 func (d *decoder) value(n *node, depth int) {
 	if !d.hasRoom(0) {
 		return
@@ -122,7 +124,7 @@ func (d *decoder) blockCount() uint64 {
 	if count >= 0 {
 		return uint64(count)
 	}
-	d.long() // the size of the block, for readers that skip it
+	d.long() // a negative count is followed by the block's byte size, which is not needed
 	return -uint64(count)
 }
 
@@ -140,7 +142,7 @@ func (d *decoder) member(key string, typ *node, depth int) {
 	d.out = append(d.out, ',')
 }
 
-// close also removes the comma after the last element.
+// close ends an object or array, and removes the comma after its last element.
 func (d *decoder) close(bracket byte) {
 	if last := len(d.out) - 1; d.out[last] == ',' {
 		d.out = d.out[:last]
@@ -168,7 +170,8 @@ func (d *decoder) string() {
 	d.out = jsontree.AppendString(d.out, string(d.take(d.long())))
 }
 
-// bytes prints each byte as the character with its number.
+// bytes writes size input bytes as a JSON string, with each byte as the code point of the same
+// value.
 func (d *decoder) bytes(size int64) {
 	var text []byte
 	for _, b := range d.take(size) {
@@ -177,7 +180,7 @@ func (d *decoder) bytes(size int64) {
 	d.out = jsontree.AppendString(d.out, string(text))
 }
 
-// choose reads the index of a symbol or a branch of n.
+// choose reads an index, and returns the enum symbol or union branch at that index.
 func choose[T any](d *decoder, n *node, choices []T) (chosen T) {
 	i := d.long()
 	if i < 0 || i >= int64(len(choices)) {
@@ -218,7 +221,8 @@ func (d *decoder) take(size int64) []byte {
 	return taken
 }
 
-// hasRoom reports whether there is no error, and the output may grow by so many bytes.
+// hasRoom reports whether decoding has not failed and the output may grow by the given number of
+// bytes. If the output would be too large, it sets d.err.
 func (d *decoder) hasRoom(bytes uint64) bool {
 	if d.err == nil && uint64(len(d.out))+bytes > schema.MaxDecodedBytes {
 		d.fail("the JSON would be larger than %s", words.Size(schema.MaxDecodedBytes))

@@ -13,13 +13,15 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// bytesPerStep is how much text is read or written in one step of a schema.Budget.
+// bytesPerStep is the number of bytes read or written for which one step of a schema.Budget is
+// charged.
 const bytesPerStep = 8
 
-// nameBytesPerStep is how much of a name is sought or compared in one step.
+// nameBytesPerStep is like bytesPerStep, but for looking up and comparing names.
 const nameBytesPerStep = 32
 
-// unquoteNumber reads a default in quotes of a float or a double as the number. It returns any other default as it is.
+// unquoteNumber converts a quoted default of a float or double field, such as "1.5", to a number.
+// It returns any other default unchanged.
 func unquoteNumber(typ *node, v *jsontree.Value) *jsontree.Value {
 	if !typ.kind.isFloating() || !v.Is(jsontree.String) {
 		return v
@@ -42,7 +44,8 @@ func namesNonFinite(text string) bool {
 	return text == "NaN" || text == "Infinity" || text == "-Infinity"
 }
 
-// takes reports whether JSON of this kind can be a value of k, which is not a union.
+// accepts reports whether a JSON value of the given kind can represent an Avro value of kind k,
+// which must not be a union.
 func (k kind) takes(json jsontree.Kind) bool {
 	switch k {
 	case kindNull:
@@ -77,8 +80,10 @@ func checkDefaults(records []*node, meter *schema.Meter) error {
 	return nil
 }
 
-// defaultChecker has Java's rules, which are laxer than those for data: any string is a symbol or a fixed, and a record may have
-// unknown fields. A field that is left out has its own default, so a short default may be endless or of exponential size.
+// defaultChecker validates field defaults by the rules of the Java library, which are laxer than
+// for data: any string is a valid enum symbol or fixed value, and a record may have unknown fields.
+// It needs a budget because an omitted field takes its own default, so a short default can expand
+// infinitely or exponentially.
 type defaultChecker struct {
 	budget    *schema.Budget
 	exhausted bool

@@ -1,21 +1,10 @@
-// Package avro is the format AVRO of the registry. It accepts, prints and compares schemas as Apache Avro 1.12 for Java does, because
-// Confluent's ids and verdicts rest on that library.
+// Package avro implements the registry's schema type AVRO. It accepts, prints and compares schemas
+// exactly as Apache Avro 1.12 for Java does, because Confluent's ids and compatibility results
+// depend on that library. "Java" in the comments refers to that library.
 //
-// Named types make a schema a graph, which may have cycles and may be far deeper than its text. So every walk has a limit of its own on
-// depth, and either visits a named type once or counts its work.
+// Named types turn a schema into a graph, which may have cycles and may be far deeper than its
+// text. Every recursive walk of the graph therefore has its own depth limit, and either visits each
+// named type once or charges its work to a schema.Budget.
 //
-//	avro.go       Parse, and the texts of a schema
-//	node.go       the graph of types
-//	name.go       names and namespaces
-//	parse.go      from JSON to the graph
-//	named.go      definitions of named types, and references to them
-//	field.go      the fields of records
-//	defaults.go   which defaults are valid
-//	print.go      from the graph to JSON
-//	normalize.go  what normalize=true changes, and what a lookup overlooks
-//	compare.go    whether one schema reads the data of another
-//	tags.go       confluent:tags
-//	decode.go     from data to JSON
-//	encode.go     from JSON to data
-//	misfit.go     errors that name a field
+// Start reading at [Parse] and the type node.
 package avro

@@ -15,14 +15,17 @@ import (
 )
 
 const (
-	stepsPerMisfit = 10 // a branch that was tried in vain
-	// strconv takes a thousand times longer for some numbers, such as 5e-324. They have an exponent, or very many digits.
+	stepsPerMisfit = 10 // the cost of trying a union branch that does not match
+	// stepsPerSlowNumber is charged for a number that has an exponent or is longer than
+	// longestQuickNumber. strconv parses some of these, such as 5e-324, a thousand times more
+	// slowly than usual.
 	stepsPerSlowNumber = 200
 	longestQuickNumber = 30
 )
 
-// Encode reads Avro's JSON encoding. Beyond that, a field with a default may be left out, and the value of a union needs no wrapper if
-// it fits only one branch.
+// Encode converts Avro's JSON encoding to Avro data. It accepts two extensions: a field with a
+// default may be omitted, and a union's value needs no wrapper object if it matches only one
+// branch.
 func (s *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
 	if len(json) > schema.MaxDecodedBytes {
 		return nil, nil, fmt.Errorf("the document is larger than %s", words.Size(schema.MaxDecodedBytes))
@@ -31,28 +34,33 @@ func (s *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	e := encoder{out: []byte{}, budget: schema.NewBudget()} // nil would be a tombstone
+	// out must not be nil even if nothing is written, because a nil value is a tombstone.
+	e := encoder{out: []byte{}, budget: schema.NewBudget()}
 	if err := e.value(s.root, document, place{}); err != nil {
 		return nil, nil, fmt.Errorf("the document does not fit the Avro schema: %w", err)
 	}
-	if s.root.kind == kindBytes { // see Decode
+	// Top-level bytes have no length prefix; see Decode.
+	if s.root.kind == kindBytes {
 		_, lengthBytes := binary.Varint(e.out)
 		return e.out[lengthBytes:], nil, nil
 	}
 	return e.out, nil, nil
 }
 
-// encoder counts its work, because defaults and the search for branches can both make it exponential.
+// encoder converts JSON to Avro data. It has a budget, because expanding defaults and trying union
+// branches can both take exponential time.
 type encoder struct {
 	out       []byte
 	budget    *schema.Budget
 	exhausted bool
 }
 
-// place is where a value is in the document.
+// place describes the position of a value in the JSON document.
 type place struct {
-	depth     int
-	inDefault bool // unions have no wrapper there, and the first branch that fits counts
+	depth int
+	// inDefault is true inside a field's default, where union values have no wrapper and the first
+	// matching branch is used.
+	inDefault bool
 }
 
 func (at place) inside() place { return place{at.depth + 1, at.inDefault} }
@@ -113,7 +121,8 @@ func (e *encoder) union(n *node, v *jsontree.Value, at place) error {
 	return e.unwrapped(n, v, at)
 }
 
-// unwrapped writes v as the one branch that it fits.
+// unwrapped encodes a union value that has no wrapper object. Outside of defaults, the value must
+// match exactly one branch.
 func (e *encoder) unwrapped(union *node, v *jsontree.Value, at place) error {
 	e.budget.Spend(len(union.branches))
 	var found *node
@@ -201,7 +210,8 @@ func (e *encoder) boolean(b bool) {
 	}
 }
 
-// integer also takes a whole number that is written as 1.0 or 1e3, as far as a double is exact.
+// integer encodes an int or long. It also accepts whole numbers written like 1.0 or 1e3, within the
+// range where a double is exact.
 func (e *encoder) integer(k kind, v *jsontree.Value) error {
 	n, ok := v.Int(64)
 	if !ok {
@@ -222,7 +232,9 @@ func (e *encoder) floating(k kind, text string) error {
 		return misfitf("%.100s is too large for a %s", text, k)
 	}
 	if math.IsNaN(f) {
-		f = math.Float64frombits(0x7FF8 << 48) // Java's NaN, so that equal keys have equal bytes
+		// Use Java's bit pattern for NaN, so that a record key has the same bytes as from a Java
+		// producer.
+		f = math.Float64frombits(0x7FF8 << 48)
 	}
 	if k == kindFloat {
 		e.out = binary.LittleEndian.AppendUint32(e.out, math.Float32bits(float32(f)))

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// misfit says why data or a document does not fit the schema. Its text is made only on demand, because the search for the branch of a
-// union drops most of them.
+// mismatch is the error for data or JSON that does not match the schema. Its message is formatted
+// lazily, because the search for a union's branch discards most of these errors.
 type misfit struct {
 	format string
 	args   []any
-	fields []string // the innermost first
+	fields []string // the names of the enclosing fields, innermost first
 }
 
 func misfitf(format string, args ...any) error { return &misfit{format: format, args: args} }
@@ -26,7 +26,7 @@ func (m *misfit) Error() string {
 	return "in " + fieldAt(path) + ": " + text
 }
 
-// inField adds to a misfit the field that it is in.
+// inField adds f to the field path of err, if err is a mismatch.
 func inField(f *field, err error) error {
 	if m, ok := err.(*misfit); ok {
 		m.fields = append(m.fields, f.name)
@@ -34,7 +34,7 @@ func inField(f *field, err error) error {
 	return err
 }
 
-// fieldAt names a field in a sentence.
+// fieldAt formats a path of field names for a message, and abbreviates a long path.
 func fieldAt(path []string) string {
 	if len(path) > shownNames {
 		return "the field '" + path[0] + "..." + strings.Join(path[len(path)-shownNames+1:], ".") + "'"

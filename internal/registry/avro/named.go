@@ -9,10 +9,11 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
-// maxFixedBytes is the length of Java's longest array.
+// maxFixedBytes limits the size of a fixed type to the maximum length of a Java array.
 const maxFixedBytes = math.MaxInt32 - 8
 
-// reference returns the type that a name means. For an unknown name it returns the node that a later definition fills.
+// reference returns the type with the given name. For a name that is not defined yet, it returns a
+// placeholder node that the definition fills in later.
 func (p *parser) reference(text, space string) *node {
 	if k := kindOf(text); k.isPrimitive() {
 		return unnamed(k)
@@ -21,7 +22,8 @@ func (p *parser) reference(text, space string) *node {
 	if n.kind != kindUndefined {
 		return n
 	}
-	// Java then tries the name without a namespace; since 1.12, only among the definitions that have ended.
+	// Fall back to the name without a namespace, as the Java library does. Since Avro 1.12, that
+	// fallback finds only completed definitions.
 	if plain := p.named[name{simple: text}]; plain != nil && plain.kind != kindUndefined && (p.stored || !plain.isOpen()) {
 		return plain
 	}
@@ -29,7 +31,7 @@ func (p *parser) reference(text, space string) *node {
 	return n
 }
 
-// isOpen reports whether the parser is inside the definition of a record.
+// isOpen reports whether n is a record whose definition is still being parsed.
 func (n *node) isOpen() bool { return len(n.fields) > 0 && n.fields[len(n.fields)-1] == nil }
 
 func (p *parser) nodeFor(full name) *node {
@@ -94,11 +96,14 @@ func (p *parser) fillAliases(n *node, v *jsontree.Value) error {
 		if err := p.checkIdentifier("alias", alias.simple); err != nil {
 			return err
 		}
-		// Java prints ".A" as "A". So in the stored text, which later versions are compared with, it is in the type's namespace.
+		// The Java library prints the alias ".A" as "A", which moves it into the type's namespace
+		// in the stored text. Do the same here, because later versions are compared with the stored
+		// text.
 		if alias.space == "" {
 			alias.space = n.name.space
 		}
-		p.meter.Add(len(alias.space) / nameBytesPerStep) // Sorting writes out the full names.
+		// Charge for the namespace, because sorting the aliases builds their full names.
+		p.meter.Add(len(alias.space) / nameBytesPerStep)
 		n.aliases = append(n.aliases, alias)
 	}
 	return nil
@@ -122,7 +127,8 @@ func (p *parser) fillEnum(n *node, v *jsontree.Value) (err error) {
 	return nil
 }
 
-// place records the position of a field or a symbol.
+// place records the position of a record field or enum symbol. It refuses duplicate and invalid
+// names.
 func (p *parser) place(n *node, what, text string, position int) error {
 	if _, repeated := n.positions[text]; repeated {
 		return fmt.Errorf("the %s %q occurs twice", what, text)
@@ -131,7 +137,8 @@ func (p *parser) place(n *node, what, text string, position int) error {
 	return p.checkIdentifier(what, text)
 }
 
-// sameDefinition ignores docs, aliases and the default of an enum, as Java does.
+// sameDefinition reports whether two definitions describe the same type. Like the Java library, it
+// ignores docs, aliases and an enum's default.
 func sameDefinition(a, b *node) bool {
 	return a.kind == b.kind &&
 		!a.isOpen() &&
@@ -143,7 +150,8 @@ func sameDefinition(a, b *node) bool {
 		sameType(a.element, b.element)
 }
 
-// sameType does not enter named types, because each name has one node.
+// sameType reports whether two types are equal. Named types are compared by pointer, because each
+// name has exactly one node.
 func sameType(a, b *node) bool {
 	return a == b || a.kind != kindUndefined && !a.kind.isNamed() && sameDefinition(a, b)
 }

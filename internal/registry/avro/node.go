@@ -5,7 +5,7 @@ import "gregor/internal/registry/jsontree"
 type kind uint8
 
 const (
-	kindUndefined kind = iota // a name that is used before its definition; only the parser sees it
+	kindUndefined kind = iota // a placeholder for a name used before its definition; only during parsing
 	kindNull
 	kindBoolean
 	kindInt
@@ -42,7 +42,7 @@ func (k kind) isFloating() bool   { return k == kindFloat || k == kindDouble }
 func (k kind) isByteString() bool { return k == kindBytes || k == kindString }
 func (k kind) isNamed() bool      { return k >= kindRecord }
 
-// bits returns the size of a number.
+// bits returns the width of a numeric kind in bits.
 func (k kind) bits() int {
 	if k == kindInt || k == kindFloat {
 		return 32
@@ -50,7 +50,7 @@ func (k kind) bits() int {
 	return 64
 }
 
-// elementKey returns the attribute that has the type of the elements of an array or a map.
+// elementKey returns the JSON attribute that declares the element type of an array or a map.
 func (k kind) elementKey() string {
 	if k == kindArray {
 		return "items"
@@ -58,22 +58,24 @@ func (k kind) elementKey() string {
 	return "values"
 }
 
-// node is a type. All uses of a named type share one node.
+// node is an Avro type. All uses of a named type share one node.
 type node struct {
 	kind    kind
-	isError bool // a record that is declared as "error"
-	name    name // a type that is not named has the word of its kind, which stands for it in a union
+	isError bool // true for a record that is declared with the type "error"
+	// name identifies the type in a union. An unnamed type has the name of its kind, such as
+	// "array".
+	name    name
 	aliases []name
 	annotations
 
-	element       *node // of an array or a map
+	element       *node // the element type of an array or a map
 	branches      []*node
 	fields        []*field
 	symbols       []string
 	defaultSymbol *jsontree.Value
-	size          int // of a fixed
+	size          int // the byte size of a fixed type
 
-	positions       map[string]int // in fields or symbols
+	positions       map[string]int // maps a name to its index in fields or symbols
 	branchPositions map[name]int
 }
 
@@ -86,10 +88,10 @@ type field struct {
 	annotations
 }
 
-// annotations have no effect on the data.
+// annotations contains the attributes of a type or field that do not affect the encoding.
 type annotations struct {
 	doc        *jsontree.Value
-	properties *jsontree.Value // an object, or nil if there are none
+	properties *jsontree.Value // a JSON object with the custom attributes, or nil
 }
 
 func unnamed(k kind) *node { return &node{kind: k, name: name{simple: k.String()}} }
@@ -102,7 +104,7 @@ func (n *node) field(name string) *field {
 	return nil
 }
 
-// String returns the type as a sentence names it.
+// String describes the type for messages, such as "record com.example.User".
 func (n *node) String() string {
 	if n.kind.isNamed() {
 		return n.kind.String() + " " + n.name.String()

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
-// comparable returns a copy without the differences that a lookup overlooks, apart from the order of properties.
+// comparable returns a copy of n for the format "comparable": its aliases are sorted, and "error"
+// becomes "record". The printer sorts the properties.
 func (n *node) comparable() *node {
 	same := *n
 	same.isError = false
@@ -23,7 +24,8 @@ func (f *field) comparable() *field {
 	return &same
 }
 
-// normalized returns a copy with its own attributes in normal form. The printer does the same for the types and fields inside.
+// normalized returns a shallow copy of n with normalized attributes. The printer normalizes the
+// nested types and fields when it reaches them.
 func (n *node) normalized() *node {
 	normal := n.comparable()
 	if n.doc != nil && n.doc.Text == "" {
@@ -54,8 +56,10 @@ func compareNames(a, b name) int {
 	return strings.Compare(a.String(), b.String())
 }
 
-// losesDefault reports whether Confluent's normal form lacks the default: a string or a number that is not of a union's first type.
-// A normalized schema that was taken over from Confluent is only found again if ours lacks it too.
+// losesDefault reports whether Confluent's normalization drops the field's default. That happens to
+// a string or number that does not match the first branch of a union. The default must be dropped
+// here too, or lookups would not find normalized schemas that were migrated from Confluent's
+// registry.
 func (f *field) losesDefault() bool {
 	v := f.defaultValue
 	if !v.Is(jsontree.String) && !v.Is(jsontree.Number) {
@@ -65,7 +69,7 @@ func (f *field) losesDefault() bool {
 	return !k.takes(v.Kind) || k.isNumber() && !k.isFloating() && !v.IsInteger()
 }
 
-// firstBranch returns n itself if it has no branches.
+// firstBranch returns the first branch of a union, or n itself if n has no branches.
 func (n *node) firstBranch() *node {
 	if n == nil || len(n.branches) == 0 {
 		return n
@@ -73,7 +77,8 @@ func (n *node) firstBranch() *node {
 	return n.branches[0]
 }
 
-// normalValue sorts the keys of objects, and gives numbers and bytes the form of their type. Both arguments may be nil.
+// normalValue returns v with sorted object keys, and with numbers and bytes in the canonical form
+// for typ. Both arguments may be nil.
 func normalValue(typ *node, v *jsontree.Value) *jsontree.Value {
 	typ = typ.firstBranch()
 	switch {
@@ -97,7 +102,8 @@ func normalValue(typ *node, v *jsontree.Value) *jsontree.Value {
 	return v
 }
 
-// inner returns the type of a record's field or of the elements, or nil.
+// inner returns the type of the record field named key, or the element type of an array or map, or
+// nil.
 func (n *node) inner(key string) *node {
 	switch {
 	case n == nil:
@@ -115,7 +121,8 @@ func toLatin1(r rune) rune {
 	return r
 }
 
-// leadingProperties returns the keys that come before the sorted ones: those of a logical type that Java takes for valid.
+// leadingProperties returns the properties that the normalized form prints before all others. They
+// are the properties of the logical type, if the Java library considers that type valid.
 func (n *node) leadingProperties() []string {
 	logical := optionalString(n.properties, "logicalType")
 	if logical == nil || !n.allowsLogicalType(logical.Text) {

@@ -10,14 +10,15 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// parser reads the imports and then the schema. Its recursion follows the JSON, whose depth jsontree has limited.
+// parser builds the type graph from the imports and then from the schema. Its recursion follows the
+// JSON tree, whose depth jsontree has already limited.
 type parser struct {
 	named          map[name]*node
-	allowConflicts bool // of two different definitions of a name, the first counts
+	allowConflicts bool // if a name has two different definitions, use the first instead of failing
 	meter          *schema.Meter
 
-	// About the current document:
-	stored     bool // see schema.Source
+	// The following fields are reset for each import and for the schema itself.
+	stored     bool // parse leniently; see schema.Source.Stored
 	usedEarly  []*node
 	ownRecords []*node
 }
@@ -45,7 +46,7 @@ func (p *parser) document(text string, stored bool) (*node, error) {
 	return root, checkDefaults(p.ownRecords, p.meter)
 }
 
-// anyType reads a type inside the namespace space.
+// anyType parses a type of any kind. space is the enclosing namespace.
 func (p *parser) anyType(v *jsontree.Value, space string) (*node, error) {
 	if !p.meter.Add(1) {
 		return nil, p.meter.Err()
@@ -123,7 +124,8 @@ func (p *parser) aliases(v *jsontree.Value) ([]string, error) {
 	return distinct(aliases), nil
 }
 
-// reserves reports whether a key cannot be a property of a type. Where such a key has no meaning, as "doc" in an int, it is dropped.
+// reserves reports whether key is a standard attribute, and thus not a custom property of a type. A
+// standard attribute that does not apply to the type, such as "doc" on an int, is dropped.
 func (k kind) reserves(key string) bool {
 	switch key {
 	case "type", "name", "namespace", "doc", "aliases", "fields", "symbols", "items", "values", "size":
@@ -175,7 +177,8 @@ func requiredNames(object *jsontree.Value, key string) ([]string, error) {
 	return names, nil
 }
 
-// optionalString returns nil also for a value of another kind, which Java ignores.
+// optionalString returns the value of key if it is a string, and otherwise nil. The Java library
+// also ignores values of other kinds.
 func optionalString(object *jsontree.Value, key string) *jsontree.Value {
 	if v := object.Get(key); v.Is(jsontree.String) {
 		return v
@@ -183,7 +186,7 @@ func optionalString(object *jsontree.Value, key string) *jsontree.Value {
 	return nil
 }
 
-// distinct removes repetitions in place.
+// distinct removes duplicates from texts in place, and keeps the order.
 func distinct(texts []string) []string {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(texts, func(text string) bool {

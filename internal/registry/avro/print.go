@@ -19,14 +19,16 @@ const (
 // printer writes a schema as Java's Schema.toString does: a named type is defined where it is first used.
 type printer struct {
 	form form
-	// newProperties take the place of those in the schema, which is immutable.
+	// newProperties overrides the properties of some types and fields. WithTags uses it because the
+	// schema itself is immutable.
 	newProperties map[*annotations]*jsontree.Value
 
 	defined map[name]bool
 	err     error
 }
 
-// newPrinter returns a printer for one text, which refers to the known types by name.
+// newPrinter returns a printer for a single use. It prints the known types by name instead of
+// defining them.
 func newPrinter(known []*node) *printer {
 	p := &printer{defined: map[name]bool{}}
 	for _, n := range known {
@@ -45,7 +47,8 @@ func (p *printer) text(root *node) (string, error) {
 	return tree.Print(jsontree.Style{SortKeys: p.form == comparableForm}), p.err
 }
 
-// anyType prints a type that is inside depth others. It cuts off a tree that is too deep, which text then refuses.
+// anyType converts a type at the given nesting depth to JSON. It truncates a tree that is too deep,
+// and the method text then reports the error.
 func (p *printer) anyType(n *node, space string, depth int) *jsontree.Value {
 	switch {
 	case depth > schema.MaxDepth:

@@ -11,7 +11,8 @@ import (
 
 const tagsKey = "confluent:tags"
 
-// Tags includes those of the imported records that the schema uses.
+// Tags returns the tagged records and fields, including those in imported records that the schema
+// uses.
 func (s *parsed) Tags() []schema.Tagged {
 	var tagged []schema.Tagged
 	for _, record := range recordsOf(s.root, nil) {
@@ -48,7 +49,8 @@ func (s *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 	return p.text(s.root)
 }
 
-// recordsOf returns the records that root leads to without entering a skipped type, the nearest first.
+// recordsOf returns the records reachable from root in breadth-first order, without entering the
+// skipped types.
 func recordsOf(root *node, skipped []*node) []*node {
 	seen := setOf(skipped)
 	var records []*node
@@ -70,7 +72,8 @@ func recordsOf(root *node, skipped []*node) []*node {
 	return records
 }
 
-// recordIndex has each record under its full name, and the nearest one also without its namespace.
+// recordIndex finds records by full name or by simple name. An ambiguous simple name means the
+// record nearest to the root.
 type recordIndex map[name]*node
 
 func indexRecords(records []*node) recordIndex {
@@ -84,7 +87,7 @@ func indexRecords(records []*node) recordIndex {
 	return index
 }
 
-// group joins the tags that are for the same record or field.
+// group resolves the path of each entity, and collects the tags for each record or field.
 func (index recordIndex) group(entities []schema.Tagged) (map[*annotations][]string, error) {
 	tags := map[*annotations][]string{}
 	for _, entity := range entities {
@@ -125,7 +128,7 @@ func tagsOf(properties *jsontree.Value) []string {
 	return distinct(tags)
 }
 
-// retag returns a copy of properties with other tags.
+// retag returns a copy of properties with the given tags added and removed.
 func retag(properties *jsontree.Value, add, remove []string) *jsontree.Value {
 	removed := setOf(remove)
 	tags := distinct(append(tagsOf(properties), add...))

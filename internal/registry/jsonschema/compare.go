@@ -7,51 +7,60 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// A reader covers a writer if it accepts every document that the writer accepts. The rules prove that keyword by keyword. They prove no
-// more than Confluent does, so that a subject can move between the two registries: {"enum":[1,2]} does not cover {"const":1}. Where
-// Confluent overlooks a keyword (if, contains, patternProperties, propertyNames, an added type, an unlisted required name), they say no.
+// A reader schema covers a writer schema if it accepts every document that the writer accepts. The
+// rules in the compare files prove this keyword by keyword. They deliberately accept no more than
+// Confluent's registry does, so that a subject can move between the two registries; for example,
+// {"enum":[1,2]} does not cover {"const":1}. They are stricter where Confluent overlooks a breaking
+// change: if, contains, patternProperties, propertyNames, an added type, and a required name that
+// is not listed in properties.
 //
 // In all rules, r is the reader and w is the writer.
 
-// policy says which changes pass although the reader may refuse a document.
+// policy selects which changes count as compatible even though the reader may refuse some of the
+// writer's documents.
 type policy uint8
 
 const (
-	// exact lets none pass. It holds wherever a match can make a document invalid, such as below not.
+	// exact allows no such change. It applies wherever matching a subschema can make a document
+	// invalid, such as under "not".
 	exact policy = iota
 	// strict is Confluent's default. A property with a default may become required, the branches of a oneOf are assumed not to overlap,
 	// and a value whose connect.type is bytes may change its type.
 	strict
-	// lenient also assumes that writers send only the properties that they list, and that readers ignore the others.
+	// lenient is like strict, but also assumes that writers send only the properties that they
+	// list, and that readers ignore other properties.
 	lenient
 )
 
+// question asks whether the reader r covers the writer w under a policy.
 type question struct {
 	r, w   *node
 	policy policy
 }
 
+// answer is the memoized state of a question.
 type answer struct {
 	covers  bool
-	open    bool  // the question is being checked
-	assumed bool  // it was asked again meanwhile
-	level   int32 // the depth in the document at which it was asked
+	open    bool  // true while the question is being checked
+	assumed bool  // true if a cycle asked the question again while it was open
+	level   int32 // the nesting depth in the document at which the question was asked
 }
 
-// questionSteps is the cost of a new question. It also limits the answers in memory to half a million.
+// questionSteps is the cost of checking a new pair of nodes. With schema.MaxSteps, it limits the
+// memoized answers to half a million.
 const questionSteps = 20
 
 type comparer struct {
 	schema.Comparison
 	answers   map[question]answer
-	proven    []question // in the order of their proofs
+	proven    []question // the questions answered with yes, in the order of their answers
 	distinct  map[*node][]int
 	nesting   int
 	explained map[question]bool
 	path      []string
 	sentences []string
 
-	anything, anyString *node // for keywords that a schema lacks
+	anything, anyString *node // stand-ins for subschemas that a schema omits
 }
 
 func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) ([]string, error) {
@@ -69,7 +78,8 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 	}
 	r, w := p.root, writer.(*parsed).root
 	if !top.require(r, w) && len(c.sentences) == 0 {
-		// In a cycle, each question may have left the explanation to the next.
+		// In a cyclic schema, every check may have deferred its message to the next. An
+		// incompatible result needs at least one message.
 		top.refuseType(r.resolved(), w.resolved())
 	}
 	if err := how.Budget.Err(); err != nil {
@@ -78,11 +88,15 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 	return c.sentences, nil
 }
 
-// decide answers each question once.
+// decide reports whether q.r covers q.w, and memoizes the result.
 //
-// A question that comes up again during its own check is assumed to hold. That is an induction over the document if the check has
-// entered a property or an item since. Otherwise a schema is a part of itself, and means nothing; it passes only beside its like.
-// Assuming can only turn a no into a yes. So a no is final, and the proofs since an assumption are dropped if it was wrong.
+// In a cyclic schema, a question can recur while it is being checked, and is then assumed to hold.
+// If the check has descended into a property or item in between, that is a valid induction over the
+// depth of the document. Otherwise the schema contains itself directly and is meaningless, and the
+// assumption is made only if both nodes have the same kind.
+//
+// An assumption can only turn a negative answer into a positive answer. So negative answers are
+// final, but if an assumption turns out wrong, the positive answers derived since are discarded.
 func (c *comparer) decide(q question, level int32) bool {
 	if !c.Budget.Spend(1) {
 		return false
@@ -111,7 +125,8 @@ func (c *comparer) decide(q question, level int32) bool {
 	return covers
 }
 
-// run applies the rules to a question: first for the verdict, and again for the sentences if a no matters.
+// run applies the rules to a question. It is called once to get the result, and again with
+// explaining set if a negative result needs messages.
 func (c *comparer) run(q question, level int32, explaining bool) bool {
 	if c.nesting == maxNesting || !c.Budget.Spend(questionSteps+q.r.steps+q.w.steps) {
 		return exhaust(c.Budget)
@@ -123,7 +138,7 @@ func (c *comparer) run(q question, level int32, explaining bool) bool {
 	return !k.failed
 }
 
-// check is one run of the rules.
+// check is the state of applying the compatibility rules to one pair of nodes.
 type check struct {
 	*comparer
 	policy     policy
@@ -132,7 +147,8 @@ type check struct {
 	failed     bool
 }
 
-// finished reports whether more rules would change nothing.
+// finished reports whether the check can stop early, because the budget is exhausted, or the check
+// has failed and needs no further messages.
 func (k *check) finished() bool {
 	return k.Budget.Err() != nil || k.failed && (!k.explaining || len(k.sentences) == schema.MaxMessages)
 }
@@ -147,7 +163,8 @@ func (k *check) coversExactly(r, w *node) bool {
 
 func (k *check) equivalent(a, b *node) bool { return k.coversExactly(a, b) && k.coversExactly(b, a) }
 
-// require fails the check unless r covers w. Both are at the given path below the nodes that are being checked.
+// require fails the check unless r covers w. at is the path from the nodes being checked to r and
+// w, for messages.
 func (k *check) require(r, w *node, at ...string) bool {
 	if k.finished() {
 		return false
@@ -166,7 +183,9 @@ func (k *check) require(r, w *node, at ...string) bool {
 	return false
 }
 
-// refuse fails the check. The format continues "the new schema", and errorType is Confluent's constant.
+// refuse fails the check with a message. format completes a sentence that begins with "the new
+// schema" or "the old schema". errorType is the constant that Confluent's registry uses for this
+// incompatibility.
 func (k *check) refuse(errorType string, at []string, format string, args ...any) {
 	k.failed = true
 	if k.finished() {
@@ -195,7 +214,8 @@ func (k *check) nodes(r, w *node) {
 	}
 }
 
-// isConnectBytes is true for Kafka Connect's decimals, which its converter has written both as strings and as numbers.
+// isConnectBytes reports whether n has the connect.type "bytes". Kafka Connect uses that for
+// decimals, which its converter has written both as strings and as numbers.
 func isConnectBytes(n *node) bool { return textOf(n.source, "connect.type") == "bytes" }
 
 func (k *check) sameKind(r, w *node) {

@@ -5,7 +5,8 @@ import (
 	"strconv"
 )
 
-// differentKinds passes a writer that has become one of several alternatives, and a reader that is one of the writer's conditions.
+// differentKinds compares nodes of different kinds. They are compatible if one of the reader's
+// alternatives covers the writer, or if the reader covers one part of the writer's allOf.
 func (k *check) differentKinds(r, w *node) {
 	if k.acceptsAnyPart(r) && slices.ContainsFunc(r.parts, func(part *node) bool { return k.covers(part, w) }) {
 		return
@@ -16,7 +17,7 @@ func (k *check) differentKinds(r, w *node) {
 	k.refuseType(r, w)
 }
 
-// acceptsAnyPart reports whether it is enough for a document to fit one of the parts.
+// acceptsAnyPart reports whether n accepts every document that matches one of its subschemas.
 func (k *check) acceptsAnyPart(n *node) bool {
 	return n.kind == kindAnyOf || n.kind == kindOneOf && k.policy != exact || n.kind.isCombined() && len(n.parts) == 1
 }
@@ -25,7 +26,8 @@ func meetsAllParts(n *node) bool {
 	return n.kind == kindAllOf || n.kind.isCombined() && len(n.parts) == 1
 }
 
-// combinations gives each part its own partner. A proof could use a partner twice, but Confluent does not.
+// combinations compares two allOf, anyOf or oneOf nodes by pairing their subschemas one to one.
+// Using a subschema twice would be sound, but Confluent's registry does not allow it.
 func (k *check) combinations(r, w *node) {
 	switch {
 	case !mayReplace(r, w):
@@ -42,8 +44,9 @@ func mayReplace(r, w *node) bool {
 	return r.kind == w.kind || r.kind == kindAnyOf || r.kind == kindOneOf && len(w.parts) == 1 || len(r.parts) == 1 && meetsAllParts(w)
 }
 
-// becameAlternative passes a schema of several parts that is now in an anyOf, such as a string with an enum that may now be null.
-// Confluent passes that only in the newer drafts.
+// becameAlternative reports whether the writer, an allOf, is covered by one alternative of the
+// reader's anyOf. An example is a string with an enum that may now also be null. Confluent's
+// registry accepts this only from draft 2019-09 on.
 func (k *check) becameAlternative(r, w *node) bool {
 	if r.draft < draft2020 || r.kind != kindAnyOf || w.kind != kindAllOf {
 		return false
@@ -51,7 +54,8 @@ func (k *check) becameAlternative(r, w *node) bool {
 	return slices.ContainsFunc(r.parts, func(part *node) bool { return part.isImplicitAllOf() && k.covers(part, w) })
 }
 
-// sameBranches is the exact rule for oneOf, where a new or wider branch can take documents away.
+// sameBranches requires two oneOf nodes to have equivalent branches. The exact policy needs this,
+// because a new or wider branch can make a document match twice, and thus become invalid.
 func (k *check) sameBranches(r, w *node) {
 	m := k.match(len(r.parts), len(w.parts), func(i, j int) bool { return k.equivalent(r.parts[i], w.parts[j]) })
 	if m.size < max(len(r.parts), len(w.parts)) {
@@ -78,7 +82,8 @@ func (k *check) pairParts(r, w *node) {
 		k.explainByKind(r, w)
 		return
 	}
-	// Parts of one kind that are left over are most likely two versions of the same. Their differences name the property.
+	// Two unmatched subschemas of the same kind are most likely the old and the new version of one
+	// subschema. Compare them, so that the messages name the property that has changed.
 	for i, j := range m.leftOver {
 		reader, writer := r.parts[readers[i]], w.parts[writers[j]]
 		switch {
@@ -99,7 +104,7 @@ func (k *check) explainByKind(r, w *node) {
 	}
 }
 
-// distinctParts returns the indexes of the parts that do not repeat an earlier one.
+// distinctParts returns the indexes of the subschemas of n, omitting duplicates.
 func (k *check) distinctParts(n *node) []int {
 	indexes, known := k.distinct[n]
 	if known {

@@ -49,7 +49,8 @@ func (k *check) required(r, w *objectRules) {
 	}
 }
 
-// writtenProperty checks a property that the writer lists against all that the reader says about its name.
+// writtenProperty checks a property that the writer lists against all of the reader's schemas that
+// apply to the property's name.
 func (k *check) writtenProperty(name string, written *node, r, w *objectRules) {
 	matched := k.patternsFor(name, r)
 	if property := r.properties.byName[name]; property != nil {
@@ -101,7 +102,8 @@ func (k *check) addedProperty(name string, property *node, r, w *objectRules) {
 	case property.kind == kindAnything || k.policy == lenient:
 	case !r.required.has(name):
 		k.refuse("OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", at("properties", name), open, k.Writer)
-	case property.hasDefault: // The method required has refused the others.
+	// check.required has already refused added required properties without a default.
+	case property.hasDefault:
 		k.refuse("REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL", at("properties", name), open, k.Writer)
 	}
 }
@@ -119,7 +121,8 @@ func (k *check) patternsFor(name string, o *objectRules) []patternProperty {
 	return matched
 }
 
-// patternProperties is about the names that the writer does not list.
+// patternProperties compares the patternProperties of two objects, for the names that the writer
+// does not list in properties.
 func (k *check) patternProperties(r, w *objectRules) {
 	for text, p := range r.patterns.all {
 		if w.patterns.has(text) {

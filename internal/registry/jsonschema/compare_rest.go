@@ -2,7 +2,8 @@ package jsonschema
 
 import "slices"
 
-// limit returns the schema for what is not listed, or nil if that is open.
+// limit returns the schema that unlisted properties or items must match, or nil if they are
+// unrestricted.
 func (r rest) limit() *node {
 	switch {
 	case r.additional.restricts():
@@ -15,7 +16,8 @@ func (r rest) limit() *node {
 
 func (r rest) evaluatesAll() bool { return r.additional != nil || r.unevaluated != nil }
 
-// rests compares the keywords that begin with additional and unevaluated, and end with noun.
+// rests compares additionalProperties and unevaluatedProperties, or the corresponding keywords for
+// items. noun is "Properties" or "Items".
 func (k *check) rests(noun string, r, w rest, mayNarrow bool) {
 	keyword, reader, writer := "unevaluated"+noun, r.unevaluated, w.unevaluated
 	if r.additional.restricts() {
@@ -33,8 +35,9 @@ func (k *check) rests(noun string, r, w rest, mayNarrow bool) {
 	}
 }
 
-// limitOfUnlisted returns a schema that a property or an item must fit if the writer does not list it, or nil. A keyword unevaluated*
-// is no such limit if another schema for the same value may evaluate it.
+// limitOfUnlisted returns a schema that the writer's unlisted properties or items are guaranteed to
+// match, or nil. unevaluatedProperties and unevaluatedItems give no such guarantee if another
+// subschema for the same value may evaluate the property or item.
 func (k *check) limitOfUnlisted(w rest, mayEvaluate func(*node) bool) *node {
 	if w.unevaluated == nil {
 		return w.limit()
@@ -59,8 +62,9 @@ func (k *check) limitOfUnlisted(w rest, mayEvaluate func(*node) bool) *node {
 	return w.limit()
 }
 
-// evaluation guards a reader with a keyword unevaluated*. Elsewhere a schema accepts more when it says less. Here it accepts less,
-// because a property that a part of an allOf no longer lists becomes unevaluated.
+// evaluation makes an extra check for a reader with unevaluatedProperties or unevaluatedItems.
+// Usually, removing a constraint makes a schema accept more. With these keywords it can accept
+// less: a property that is removed from a part of an allOf becomes unevaluated.
 func (k *check) evaluation(keyword string, r, w rest, mayNarrow bool) {
 	if mayNarrow || r.unevaluated == nil || w.unevaluated == nil || r.limit() == nil {
 		return
@@ -71,8 +75,10 @@ func (k *check) evaluation(keyword string, r, w rest, mayNarrow bool) {
 	}
 }
 
-// evaluatesAsMuch goes through the subschemas that apply to the same value as two schemas, side by side. Each of the reader must apply
-// whenever that of the writer does, and list as much. What the two schemas list themselves has its own rules.
+// evaluatesAsMuch reports whether the reader's subschemas evaluate every property and item that the
+// writer's subschemas do. It walks, in parallel, the subschemas that apply to the same value. Each
+// reader subschema must apply whenever its counterpart does, and list at least the same properties
+// or items. Other rules check what the two top schemas list directly.
 func (k *check) evaluatesAsMuch(reader, writer *node) bool {
 	seen := map[[2]*node]bool{}
 	for queue := [][2]*node{{reader, writer}}; len(queue) > 0; queue = queue[1:] {
@@ -98,7 +104,8 @@ func canEvaluate(n *node) bool {
 	return n.kind.isCombined() || n.kind == kindConditional || n.kind == kindArray || n.kind == kindObject
 }
 
-// counterparts finds for each subschema of w the one that r has in its place, which must cover it.
+// counterparts pairs each subschema of w with the corresponding subschema of r. ok is false if a
+// needed counterpart is missing or does not cover the writer's subschema.
 func (k *check) counterparts(r, w *node, own bool) (pairs [][2]*node, ok bool) {
 	if w.kind == kindConditional && !k.equivalent(r.parts[0], w.parts[0]) {
 		return nil, false
@@ -119,7 +126,9 @@ func (k *check) counterparts(r, w *node, own bool) (pairs [][2]*node, ok bool) {
 		}
 	}
 	if own && w.implicit {
-		return pairs, true // These parts are what is being checked.
+		// These parts make up the two schemas under comparison, so the running check already
+		// compares them.
+		return pairs, true
 	}
 	return pairs, !slices.ContainsFunc(pairs, func(p [2]*node) bool { return p[0] == nil || !k.covers(p[0], p[1]) })
 }

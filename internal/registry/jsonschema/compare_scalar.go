@@ -84,7 +84,7 @@ func (k *check) enumerations(r, w *node) {
 	k.refuse(change, at(r.kind.String()), "lacks the value %.200s of the %s one", printed{w.values.byName[lost]}, k.Writer)
 }
 
-// printed is a value in a sentence. Most refusals are never printed.
+// printed formats a JSON value lazily, because most messages are never built.
 type printed struct{ value *jsontree.Value }
 
 func (p printed) String() string { return compact(p.value) }
@@ -97,7 +97,8 @@ func (k *check) refuseChanged(keyword, change string, r, w any) {
 	k.refuse(errorType(keyword, change), at(keyword), "has %s %v where the %s one has %v", keyword, r, k.Writer, w)
 }
 
-// errorType makes MAX_LENGTH_ADDED of maxLength and ADDED.
+// errorType builds one of Confluent's error constants: "maxLength" and "ADDED" give
+// "MAX_LENGTH_ADDED".
 func errorType(keyword, change string) string {
 	if i := strings.IndexFunc(keyword, func(c rune) bool { return c < 'a' }); i >= 0 {
 		keyword = keyword[:i] + "_" + keyword[i:]

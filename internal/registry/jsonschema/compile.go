@@ -9,22 +9,23 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// What counts in a schema.Meter besides each value and each node.
+// Costs that are added to the schema.Meter on top of one part for each JSON value and each node.
 const (
 	partsPerTable         = 2
 	canonicalBytesPerPart = 16
 )
 
-// compiler makes the nodes of a text and its imports. It goes on after an error as if the keyword were absent.
+// compiler builds the node graph for a schema and its imports. After an error it continues as if
+// the invalid keyword were absent.
 type compiler struct {
 	index
 	stored   bool
-	budget   *schema.Budget // for what is not linear in the text: patterns and addresses
+	budget   *schema.Budget // limits the work on patterns and URIs, which is not linear in the text
 	meter    *schema.Meter
 	nodes    map[*jsontree.Value]*node
 	patterns map[string]*pattern
 	refs     []reference
-	err      error // the first
+	err      error // the first error
 }
 
 func newCompiler(stored bool, meter *schema.Meter) *compiler {
@@ -49,14 +50,16 @@ func compile(tree *jsontree.Value, source schema.Source) (*node, error) {
 	if err := c.meter.Err(); err != nil {
 		return nil, err
 	}
-	// A stored schema only loses the patterns and addresses that were beyond the budget.
+	// A stored schema is accepted even if it exceeds the budget. Only its remaining patterns and
+	// URIs become unusable.
 	if c.budget.Err() != nil && !c.stored {
 		return nil, fmt.Errorf("%w: its patterns and addresses cost too much to read; use fewer or shorter ones", schema.ErrTooLarge)
 	}
 	return root, c.err
 }
 
-// fail notes what is wrong with a value. A stored schema is taken as it is.
+// fail records an error about the value at, unless there already is an error. Errors in a stored
+// schema are ignored.
 func (c *compiler) fail(at *jsontree.Value, format string, args ...any) {
 	if c.err != nil || c.stored {
 		return
@@ -68,7 +71,8 @@ func (c *compiler) fail(at *jsontree.Value, format string, args ...any) {
 	}
 }
 
-// node compiles a schema once. It follows no reference, so it recurses only as deep as the text is.
+// node compiles a subschema, or returns its existing node. It does not follow references, so the
+// recursion is bounded by the depth of the text.
 func (c *compiler) node(v *jsontree.Value, d draft) *node {
 	if n := c.nodes[v]; n != nil {
 		return n
@@ -96,7 +100,8 @@ func (k keywords) whole() *node {
 	k.checkAnnotations()
 	refs := k.references()
 	if len(refs) > 0 && k.draft < draft2020 {
-		return refs[0] // These drafts ignore what stands beside a $ref.
+		// Up to draft 7, all keywords next to a $ref are ignored.
+		return refs[0]
 	}
 	for _, definition := range k.members("$defs") {
 		k.node(definition.Value, k.draft)
@@ -106,7 +111,8 @@ func (k keywords) whole() *node {
 	n.unevaluatedProperties = k.schema("unevaluatedProperties")
 	setWhole(n, n)
 
-	// Confluent sees no default beside a $ref, and in the newer drafts none that is null.
+	// Confluent's registry ignores a default next to a $ref, and from draft 2019-09 on also a
+	// default of null.
 	value := k.get("default")
 	n.hasDefault = value != nil && n.kind != kindRef && (k.draft < draft2020 || value.Kind != jsontree.Null)
 	return n
@@ -175,7 +181,9 @@ func (k keywords) enumeration(of kind, values ...*jsontree.Value) *node {
 	n := k.newNode(of)
 	k.meter.Add(partsPerTable)
 	for _, value := range values {
-		// A $ref can make a schema of each level of a constant, and each then has its own copy of all below it.
+		// Charge for the canonical text. A $ref can point into a constant and turn each nesting
+		// level into a schema, and each such schema would store its own copy of everything below
+		// it.
 		text := canonical(value)
 		k.meter.Add(len(text) / canonicalBytesPerPart)
 		n.values.add(text, value)

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
-// types returns a node for the keyword type, and one for each other type that has keywords here.
+// types returns a node for the keyword "type", and a node for each undeclared type whose keywords
+// the schema uses, such as number for "minimum".
 func (k keywords) types() []*node {
 	declared := k.declaredTypes()
 	nodes := slices.Clone(declared)

@@ -15,7 +15,7 @@ import (
 type decimal struct {
 	text     string
 	sign     int
-	digits   string // with no 0 at either end
+	digits   string // the significant digits, without leading or trailing zeros
 	exponent int
 }
 
@@ -30,7 +30,7 @@ func parseDecimal(text string) decimal {
 	if text[0] == '-' {
 		d.sign = -1
 	}
-	d.exponent, _ = strconv.Atoi(cmp.Or(power, "0")) // jsontree allows nine digits
+	d.exponent, _ = strconv.Atoi(cmp.Or(power, "0")) // cannot fail: jsontree limits exponents to nine digits
 	d.exponent += len(padded) - len(d.digits) - len(fraction)
 	return d
 }
@@ -54,17 +54,20 @@ func (d *decimal) isMultipleOf(unit *decimal, budget *schema.Budget) bool {
 	if d.exponent < unit.exponent || !budget.Spend(10+len(d.digits)+len(unit.digits)) {
 		return false
 	}
-	// Each further zero adds only a factor 2 and a factor 5, and a number of n digits has fewer than 4n of either.
+	// Limit the zeros that are appended. Each zero contributes only the factors 2 and 5, and a
+	// divisor of n digits contains fewer than 4n of either, so more zeros cannot change the result.
 	zeros := min(d.exponent-unit.exponent, 4*len(unit.digits))
 	dividend, _ := new(big.Int).SetString(d.digits+strings.Repeat("0", zeros), 10)
 	divisor, _ := new(big.Int).SetString(unit.digits, 10)
 	return dividend != nil && divisor != nil && dividend.Rem(dividend, divisor).Sign() == 0
 }
 
-// canonical returns a text that two values share if JSON Schema calls them equal, as it does 1 and 1.0.
+// canonical returns a text that is equal for values that JSON Schema considers equal, such as 1 and
+// 1.0.
 func canonical(v *jsontree.Value) string { return string(appendCanonical(nil, v)) }
 
-// chargedCanonical is canonical for callers that may ask again and again.
+// chargedCanonical is like canonical, but charges the work to budget. Use it where a value may be
+// converted many times.
 func chargedCanonical(v *jsontree.Value, budget *schema.Budget) string {
 	text := canonical(v)
 	budget.Spend(1 + len(text)/2)

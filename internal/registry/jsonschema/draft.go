@@ -12,10 +12,11 @@ const (
 	draft4 draft = iota
 	draft6
 	draft7
-	draft2020 // Confluent reads 2019-09 as this one too
+	draft2020 // also used for draft 2019-09, as in Confluent's registry
 )
 
-// draftOf returns the draft that a text declares. A $schema that is not known is ignored.
+// draftOf returns the draft that the $schema of root declares, or otherwise if $schema is missing
+// or unknown.
 func draftOf(root *jsontree.Value, otherwise draft) draft {
 	if d, ok := draftAt(textOf(root, "$schema")); ok {
 		return d
@@ -23,7 +24,7 @@ func draftOf(root *jsontree.Value, otherwise draft) draft {
 	return otherwise
 }
 
-// draftAt returns the draft whose metaschema has that address.
+// draftAt returns the draft whose metaschema has the given URI.
 func draftAt(address string) (draft, bool) {
 	switch strings.Replace(strings.TrimSuffix(address, "#"), "https:", "http:", 1) {
 	case "http://json-schema.org/draft-04/schema", "http://json-schema.org/schema":
@@ -38,7 +39,7 @@ func draftAt(address string) (draft, bool) {
 	return 0, false
 }
 
-// knows reports whether a keyword of some draft is one of this draft.
+// knows reports whether a JSON Schema keyword exists in draft d.
 func (d draft) knows(keyword string) bool {
 	switch keyword {
 	case "const", "contains", "propertyNames":
@@ -61,7 +62,8 @@ func (d draft) idKeyword() string {
 	return "$id"
 }
 
-// typeOf returns the type to which a keyword applies, if that is a single one.
+// typeOf returns the JSON type that a keyword constrains, or false if the keyword is not specific
+// to one type.
 func (d draft) typeOf(keyword string) (kind, bool) {
 	switch keyword {
 	case "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf":

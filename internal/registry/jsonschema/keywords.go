@@ -6,7 +6,8 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
-// keywords reads one schema that is an object. Its methods return nothing for a keyword that is absent, invalid or of another draft.
+// keywords reads the keywords of one schema object. Its methods return a zero value for a keyword
+// that is absent, invalid or not part of the schema's draft.
 type keywords struct {
 	*compiler
 	source *jsontree.Value
@@ -89,7 +90,8 @@ func (k keywords) schema(keyword string) *node {
 	return nil
 }
 
-// schemas is not nil for an empty list.
+// schemas compiles a keyword whose value is a list of schemas. It returns nil if the keyword is
+// absent, and a non-nil slice for an empty list.
 func (k keywords) schemas(keyword string) []*node {
 	list := k.ofKind(keyword, jsontree.Array)
 	if list == nil {

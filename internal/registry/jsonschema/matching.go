@@ -4,8 +4,9 @@ import "slices"
 
 const unmatched = -1
 
-// matching pairs as many readers and writers as possible, by augmenting paths. It asks whether two fit only when it must, and begins
-// behind the last partner. So long lists that are nearly the same take linear work.
+// matching computes a maximum bipartite matching of reader and writer subschemas, with augmenting
+// paths. It calls fits lazily, and starts each search after the last matched reader, so two nearly
+// identical lists take linear time.
 type matching struct {
 	fits     func(reader, writer int) bool
 	writerOf []int
@@ -22,7 +23,8 @@ func (k *check) match(readers, writers int, fits func(reader, writer int) bool) 
 	return m
 }
 
-// place searches breadth first for a chain of writers that can each move on to another reader.
+// place searches breadth first for an augmenting path from writer to an unmatched reader, and
+// applies the path.
 func (m *matching) place(writer int, k *check) {
 	wantedBy := map[int]int{}
 	for queue := []int{writer}; len(queue) > 0; queue = queue[1:] {
@@ -44,7 +46,8 @@ func (m *matching) place(writer int, k *check) {
 	}
 }
 
-// shift gives a free reader to the writer that wants it, which frees the reader before it in the chain.
+// shift applies the augmenting path that ends at the unmatched reader free. Each writer on the path
+// moves to a new reader, and frees its old reader for the preceding writer.
 func (m *matching) shift(free int, wantedBy map[int]int) {
 	m.size++
 	m.next = free + 1
@@ -55,7 +58,7 @@ func (m *matching) shift(free int, wantedBy map[int]int) {
 	}
 }
 
-// leftOver pairs those without a partner in their order.
+// leftOver yields the unmatched readers and writers, paired in index order.
 func (m *matching) leftOver(yield func(reader, writer int) bool) {
 	reader := 0
 	for writer, partner := range m.readerOf {

@@ -2,7 +2,8 @@ package jsonschema
 
 import "gregor/internal/registry/jsontree"
 
-// kind is what a node checks. The paths of tags number the parts of a combination in this order.
+// kind is the type of check that a node performs. The order of the constants matters: the entity
+// paths of tags number the subschemas of a combination in this order.
 type kind uint8
 
 const (
@@ -33,36 +34,44 @@ func (k kind) String() string {
 
 func (k kind) isCombined() bool { return k == kindAllOf || k == kindAnyOf || k == kindOneOf }
 
-// maxNesting limits the recursion through a graph, whose references make it deeper than its text.
+// maxNesting limits recursion through the node graph, which references can make much deeper than
+// the schema text.
 const maxNesting = 10_000
 
-// node is one kind of check. A schema with keywords of several kinds is an implicit allOf, and a list of types is an implicit anyOf.
-// Confluent's verdicts depend on this division: for it, {"type":"string","enum":["a"]} has two parts.
+// node is a compiled schema that performs one kind of check. A schema with keywords of several
+// kinds becomes an implicit allOf, and a list of types becomes an implicit anyOf. Confluent's
+// compatibility results depend on this structure: it treats {"type":"string","enum":["a"]} as two
+// subschemas.
 type node struct {
-	kind       kind
-	draft      draft
-	typed      bool // values of other types are refused, as they are not by {"minimum":1}
+	kind  kind
+	draft draft
+	// typed is true if the schema declares its type, and so refuses values of other types. For
+	// {"minimum":1} it is false.
+	typed      bool
 	implicit   bool
 	hasDefault bool
-	steps      int             // what it costs to go through the names and values of this node
-	source     *jsontree.Value // the parts of an implicit combination share it
+	steps      int             // the budget cost of iterating over this node's names and values
+	source     *jsontree.Value // the JSON of the schema; shared by the parts of an implicit combination
 
-	// parts apply to the same value as the node: the members of a combination, the operand of not, the three of if, then and else, or
-	// the target of a $ref. A $ref has none if it leads only to itself, or if a stored schema lacks the target.
+	// parts are the subschemas that apply to the same value as this node: the members of a
+	// combination, the operand of "not", the schemas of "if", "then" and "else", or the target of a
+	// $ref. A $ref has no parts if it leads only to itself, or if its target is missing in a stored
+	// schema.
 	parts  []*node
-	values table[*jsontree.Value] // of const and enum, by canonical
-	size   sizeLimits             // of a string, an array or an object
+	values table[*jsontree.Value] // the values of const or enum, keyed by their canonical text
+	size   sizeLimits             // the limits on the length of a string, array or object
 
 	pattern *pattern
 	number  *numberRules
 	array   *arrayRules
 	object  *objectRules
 
-	// Only the node of a whole schema has these, because they depend on all its parts.
+	// These keywords are set only on the top node of a schema object, not on its implicit parts,
+	// because they depend on the results of all parts.
 	unevaluatedItems, unevaluatedProperties *node
 }
 
-// resolved returns the target if n is a $ref.
+// resolved returns the target of n if n is a linked $ref, and otherwise n.
 func (n *node) resolved() *node {
 	if n.kind == kindRef && len(n.parts) > 0 {
 		return n.parts[0]
@@ -76,12 +85,12 @@ func (n *node) hasKindOf(other *node) bool { return n.kind == other.kind }
 
 func (n *node) isImplicitAllOf() bool { return n.implicit && n.kind == kindAllOf }
 
-// restricts reports whether a keyword is present and is not true.
+// restricts reports whether the subschema n is present and is not the literal true.
 func (n *node) restricts() bool {
 	return n != nil && !(n.source.Is(jsontree.Bool) && n.source.Bool)
 }
 
-// String names what the node is in a sentence.
+// String describes the node for messages, such as "string or null".
 func (n *node) String() string {
 	switch {
 	case n.kind == kindNumber && n.number.integer:
@@ -100,7 +109,7 @@ func (n *node) String() string {
 	return n.kind.String()
 }
 
-// sizeLimits are nil where the schema has none.
+// sizeLimits contains a pair of limits such as minLength and maxLength. An absent limit is nil.
 type sizeLimits struct{ min, max *int }
 
 type numberRules struct {
@@ -112,13 +121,13 @@ type numberRules struct {
 type bound struct {
 	keyword   string
 	value     *decimal
-	outside   int  // how a value beyond the bound compares with it: -1 or 1
-	exclusive bool // in draft 4, minimum and maximum can be so too
+	outside   int  // -1 for a lower bound, and 1 for an upper bound
+	exclusive bool // the bound itself is invalid; draft 4 sets this on minimum and maximum
 }
 
 type arrayRules struct {
-	items     *node   // for all items, so only without a tuple
-	tuple     []*node // nil: additional has no effect
+	items     *node   // the schema for all items; nil if there is a tuple
+	tuple     []*node // the schemas for the leading items; if nil, additional is ignored
 	unique    bool
 	contains  *node
 	contained sizeLimits
@@ -140,13 +149,15 @@ type patternProperty struct {
 	schema  *node
 }
 
-// rest is about the items or properties that a schema does not list. It has at most one of additional and unevaluated.
+// rest contains the rules for the items or properties that a schema does not list. At most one of
+// additional and unevaluated is set.
 type rest struct {
 	additional, unevaluated *node
-	whole                   *node // the schema that has these keywords
+	whole                   *node // the top node of the schema object that contains these keywords
 }
 
-// table is a map that keeps the order of the text, so that sentences and costs are the same on every broker.
+// table is a map that iterates in insertion order, so that messages and costs are the same on every
+// broker.
 type table[T any] struct {
 	names  []string
 	byName map[string]T
@@ -177,7 +188,7 @@ func (t table[T]) all(yield func(string, T) bool) {
 	}
 }
 
-// firstNotIn returns a name that other lacks.
+// firstNotIn returns the first name in t that is missing from other.
 func (t table[T]) firstNotIn(other table[T]) (name string, found bool) {
 	for _, name := range t.names {
 		if !other.has(name) {

@@ -13,19 +13,21 @@ import (
 
 const (
 	maxPatternBytes = 16 << 10
-	// maxLinearSize is the largest pattern for the linear engine, which writes out every repetition.
+	// maxLinearSize limits the expandedSize of a pattern for the linear-time regexp engine, which
+	// expands every counted repetition.
 	maxLinearSize = 2000
 	// stepTime converts time into steps for the backtracking engine, which does not count its work.
 	stepTime = 100 * time.Nanosecond
 )
 
-// pattern is a regular expression as Java reads it. It may match any part of a text.
+// pattern is a regular expression in Java's syntax. It is not anchored, so it may match any part of
+// a text.
 type pattern struct {
 	text         string
-	err          error // only a stored schema keeps a pattern that has one
+	err          error // the compile error, which is tolerated only in a stored schema
 	size         int
 	backtracking *javaregex.Rewriter
-	linear       func() *javaregex.Pattern // returns nil if that engine cannot match it
+	linear       func() *javaregex.Pattern // compiles lazily for the linear-time engine; returns nil if unsupported
 }
 
 func newPattern(text string, budget *schema.Budget) *pattern {
@@ -54,8 +56,9 @@ func (p *pattern) compileLinear() *javaregex.Pattern {
 	return compiled
 }
 
-// readingSteps estimates the work of javaregex. It sorts a class again for each member, and turns a Unicode property into hundreds of
-// ranges and a $ into three lookarounds. With the flag u or U it may go through all characters for each class or escape.
+// readingSteps estimates the cost of compiling a pattern with javaregex. That package re-sorts a
+// character class for each member, expands a Unicode property to hundreds of ranges, and expands $
+// to three lookarounds. With the flag u or U, it may scan all of Unicode for each class or escape.
 func readingSteps(text string) int {
 	properties := strings.Count(text, `\p`) + strings.Count(text, `\P`)
 	steps := 1000 + 20*len(text) + len(text)*len(text)/64 + 30_000*properties + 500*strings.Count(text, "$")
@@ -78,12 +81,14 @@ func mayHaveFlag(text, flags string) bool {
 	return false
 }
 
-// expandedSize is at least the length of a pattern with its repetitions written out, or else just above maxLinearSize. It needs no
-// parser because it assumes that a repeated group is all that stands before the repetition.
+// expandedSize returns an upper bound for the length of a pattern with its counted repetitions
+// expanded, capped at maxLinearSize+1. It avoids parsing the pattern by assuming that a repeated
+// group spans everything before the repetition.
 func expandedSize(text string) int {
 	const tooLarge = maxLinearSize + 1
 	if mayHaveFlag(text, "x") || strings.Contains(text, `\Q`) {
-		return tooLarge // Comments and empty quotations can hide what is repeated.
+		// A comment or an empty \Q\E could hide that a repetition applies to a group.
+		return tooLarge
 	}
 	size := 0
 	for i := 0; i < len(text) && size < tooLarge; i++ {
@@ -105,22 +110,25 @@ func expandedSize(text string) int {
 	return min(size, tooLarge)
 }
 
-// matches uses up the budget if it has no answer.
+// matches reports whether the pattern matches text. If the pattern is invalid or too expensive, it
+// exhausts the budget, so that the caller fails instead of trusting the result.
 func (p *pattern) matches(text string, budget *schema.Budget) bool {
 	if p.err != nil || !budget.Spend(5+len(text)/8) {
 		return exhaust(budget)
 	}
 	steps := int64(p.size) * int64(len(text)) / 16
-	// For a text of several lines, javaregex would backtrack by itself.
+	// javaregex would fall back to backtracking for a text with line breaks. Backtrack here
+	// instead, where the time is charged to the budget.
 	if steps > schema.MaxSteps/10 || strings.ContainsAny(text, "\n\r\u0085\u2028\u2029") || p.linear() == nil {
 		return p.backtrack(text, budget)
 	}
 	budget.Spend(int(steps))
-	found, _ := p.linear().Matches(text) // The linear engine has no errors.
+	found, _ := p.linear().Matches(text) // the linear-time engine cannot fail
 	return found
 }
 
-// backtrack ends at the time limit of javaregex, and many slow matches end with the budget.
+// backtrack matches with the backtracking engine. The timeout of javaregex bounds a single match,
+// and charging the elapsed time to the budget bounds many slow matches.
 func (p *pattern) backtrack(text string, budget *schema.Budget) bool {
 	start := time.Now()
 	marked, err := p.backtracking.ReplaceFirst(text, "$0.")
@@ -131,13 +139,15 @@ func (p *pattern) backtrack(text string, budget *schema.Budget) bool {
 	return marked != text
 }
 
-// excludes reports whether the patterns begin so differently that no text matches both.
+// excludes reports whether two patterns have conflicting literal prefixes, so that no text can
+// match both.
 func (p *pattern) excludes(other *pattern) bool {
 	a, b := p.literalStart(), other.literalStart()
 	return !strings.HasPrefix(a, b) && !strings.HasPrefix(b, a)
 }
 
-// literalStart returns what every matching text begins with, as far as that is plain to see.
+// literalStart returns a literal prefix of every text that the pattern matches. The analysis is
+// conservative, and may return "".
 func (p *pattern) literalStart() string {
 	text, anchored := strings.CutPrefix(p.text, "^")
 	if !anchored || strings.Contains(text, "|") || strings.Contains(text, `\Q`) {

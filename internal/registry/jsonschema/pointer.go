@@ -26,7 +26,8 @@ func follow(v *jsontree.Value, pointer string) *jsontree.Value {
 	return v
 }
 
-// pathTo searches a tree for a value. An error needs one path, so nothing keeps them for all values.
+// pathTo returns the path from root to the value wanted. Paths are needed only for errors, so they
+// are searched for instead of being stored with every value.
 func pathTo(wanted, root *jsontree.Value) (path []string, found bool) {
 	for i, item := range root.Items {
 		if below, ok := pathTo(wanted, item); ok {
@@ -41,7 +42,7 @@ func pathTo(wanted, root *jsontree.Value) (path []string, found bool) {
 	return nil, wanted == root
 }
 
-// pointer writes a path for a message, which leaves out the middle of a long path and the end of a long name.
+// pointer formats a path as a JSON pointer for a message. It abbreviates long paths and long names.
 func pointer(path []string) string {
 	const shownAtEachEnd = 20
 	if len(path) > 2*shownAtEachEnd {

@@ -10,16 +10,17 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// index has all that a reference can find. An address is only a key in it.
+// index contains everything that a $ref can refer to. URIs are only lookup keys, and are never
+// fetched.
 type index struct {
-	documents []*resource // the text, and then its imports
+	documents []*resource // the schema itself, followed by its imports
 	resources map[string]*resource
-	around    map[*jsontree.Value]*resource // for the value of each $ref
+	around    map[*jsontree.Value]*resource // maps the value of each $ref to its enclosing resource
 }
 
-// resource is a text, or a schema in it that has an $id.
+// resource is a whole schema document, or a subschema with its own $id.
 type resource struct {
-	name     string // of an import
+	name     string // the reference name, if this resource is an import
 	address  string
 	root     *jsontree.Value
 	anchors  table[*jsontree.Value]
@@ -33,7 +34,7 @@ type reference struct {
 	address *jsontree.Value
 }
 
-// unnamedAddress is the address of a text without an $id.
+// unnamedAddress is the base URI of a schema without an $id.
 const unnamedAddress = "schema://registry/"
 
 func (c *compiler) addDocuments(tree *jsontree.Value, imports []schema.Import) error {
@@ -57,7 +58,8 @@ func (c *compiler) addDocument(d *resource) {
 	c.scan(d.root, d)
 }
 
-// absolute resolves an address, and drops its fragment. One that is no URL stands for itself.
+// absolute resolves address against base, and drops its fragment. An address that is not a valid
+// URL is not resolved.
 func (c *compiler) absolute(base, address string) string {
 	address, _, _ = strings.Cut(address, "#")
 	if !c.budget.Spend(len(base) + len(address)) {
@@ -73,7 +75,8 @@ func (c *compiler) absolute(base, address string) string {
 	return resolved.String()
 }
 
-// scan finds ids and anchors. It also looks below unknown keywords, where people keep schemas (components/schemas).
+// scan indexes the ids and anchors in v. It also descends into unknown keywords, because users keep
+// schemas in places such as components/schemas.
 func (c *compiler) scan(v *jsontree.Value, in *resource) {
 	for _, item := range v.Items {
 		c.scan(item, in)
@@ -96,7 +99,7 @@ func (c *compiler) scan(v *jsontree.Value, in *resource) {
 	}
 }
 
-// identify notes the $id of v, and returns the resource to which its keywords belong.
+// identify indexes the $id of v, if any, and returns the resource that the keywords of v belong to.
 func (c *compiler) identify(v *jsontree.Value, in *resource) *resource {
 	address, anchor, _ := strings.Cut(textOf(v, in.draft.idKeyword()), "#")
 	hiddenByRef := in.draft < draft2020 && v.Get("$ref") != nil && v != in.root
@@ -114,7 +117,8 @@ func (c *compiler) identify(v *jsontree.Value, in *resource) *resource {
 	return in
 }
 
-// link gives each reference its target. Compiling a target may add references.
+// link resolves every reference to its target node. Compiling a target may append further
+// references to c.refs.
 func (c *compiler) link() {
 	for i := 0; i < len(c.refs); i++ {
 		ref := c.refs[i]
@@ -130,7 +134,8 @@ func (c *compiler) link() {
 	}
 }
 
-// shorten makes all references of a chain lead to its end. It unlinks each as it passes, so a cycle ends too, and stays unlinked.
+// shorten points every $ref in a chain of references directly at the final target. It unlinks each
+// reference as it passes, so it also terminates on a cycle, which ends up without a target.
 func shorten(n *node) {
 	var chain []*node
 	for n.kind == kindRef && n.parts != nil {
@@ -154,7 +159,8 @@ func (c *compiler) target(ref reference) *node {
 	}
 	in := cmp.Or(c.around[ref.address], main)
 	if address != "" {
-		// The names of all imports are relative to the text, also of those that only another import needs.
+		// Also try the main schema's base URI, because all imports are indexed relative to it, even
+		// imports that only another import uses.
 		in = cmp.Or(c.resources[c.absolute(in.address, address)], c.resources[c.absolute(main.address, address)])
 	}
 	if in == nil {
@@ -162,12 +168,16 @@ func (c *compiler) target(ref reference) *node {
 	}
 	v := in.find(fragment)
 	if v == nil && in.draft < draft2020 {
-		v = in.document.find(fragment) // Generators give every property an $id, and still mean the definitions of the text.
+		// Fall back to the whole document. Some generators give every property an $id, but still
+		// expect "#/definitions/..." to start at the document's root.
+		v = in.document.find(fragment)
 	}
 	if v == nil {
 		return nil
 	}
-	// Of the schemas through which a document may come to a dynamic reference, only the outermost is known beforehand.
+	// The target of a dynamic reference depends on the schemas that validation has passed through.
+	// Only the outermost of them, the main schema, is known at compile time, so only its anchor can
+	// override the target.
 	if outer := main.find(fragment); ref.isDynamicAt(v, fragment) && ref.isDynamicAt(outer, fragment) {
 		return c.node(outer, main.draft)
 	}
@@ -185,12 +195,14 @@ func (ref reference) isDynamicAt(v *jsontree.Value, fragment string) bool {
 func (r *resource) find(fragment string) *jsontree.Value {
 	v := cmp.Or(follow(r.root, fragment), r.anchors.byName[fragment])
 	if name, ok := strings.CutPrefix(fragment, "/$defs/"); ok && v == nil {
-		return follow(r.root, "/definitions/"+name) // as in Confluent
+		// Like Confluent's registry, fall back from $defs to definitions.
+		return follow(r.root, "/definitions/"+name)
 	}
 	return v
 }
 
-// metaschema stands in for the schema of a draft, with any object or boolean. It is nil for other addresses.
+// metaschema returns a stand-in for a draft's metaschema, which accepts any object or boolean. It
+// returns nil if address is not the URI of a metaschema.
 func (c *compiler) metaschema(address string) *node {
 	if _, ok := draftAt(address); !ok {
 		return nil

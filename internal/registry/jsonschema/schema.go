@@ -9,7 +9,7 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// maxValues limits the tree of a document, in which each value takes about 100 bytes.
+// maxValues limits the number of JSON values in a document. Each uses about 100 bytes once parsed.
 const maxValues = 1_000_000
 
 type parsed struct {
@@ -17,7 +17,8 @@ type parsed struct {
 	root *node
 }
 
-// Parse reads a schema with its imports. Like Confluent, it checks the type of each keyword, and not the whole metaschema.
+// Parse parses a JSON Schema with its imports. Like Confluent's registry, it checks the type of
+// each keyword's value, but does not validate against the full metaschema.
 func Parse(source schema.Source) (schema.Parsed, error) {
 	source.Meter = cmp.Or(source.Meter, new(schema.Meter))
 	tree, err := readSchema(source.Text, source.Meter)
@@ -26,7 +27,8 @@ func Parse(source schema.Source) (schema.Parsed, error) {
 	}
 	text := compact(tree)
 	if text != source.Text {
-		// Printing changes some numbers, such as NaN. What is stored must be what was checked.
+		// Printing changes some numbers, such as NaN. Parse the printed text again, so that the
+		// schema that is checked is the schema that is stored.
 		source.Meter.Reset()
 		tree, err = readSchema(text, source.Meter)
 		if err != nil {
@@ -55,7 +57,7 @@ func isSchema(v *jsontree.Value) bool { return v.Is(jsontree.Object) || v.Is(jso
 
 func compact(v *jsontree.Value) string { return v.Print(jsontree.Style{BigDecimal: true}) }
 
-// textOf returns the value of a key if that is a string.
+// textOf returns the value of key in object if it is a string, and otherwise "".
 func textOf(object *jsontree.Value, key string) string {
 	if v := object.Get(key); v.Is(jsontree.String) {
 		return v.Text
@@ -75,7 +77,8 @@ func (p *parsed) Normalized() (string, error) {
 
 func (p *parsed) Formatted(string) (string, bool, error) { return "", false, nil }
 
-// Decode does not validate: a record that does not fit its schema is the one that somebody needs to see.
+// Decode returns the data as compact JSON. It does not validate the data, because users especially
+// need to see records that violate their schema.
 func (p *parsed) Decode(data []byte, _ []int) ([]byte, error) {
 	document, err := readDocument(data)
 	if err != nil {
@@ -88,7 +91,8 @@ func (p *parsed) Decode(data []byte, _ []int) ([]byte, error) {
 	return json, nil
 }
 
-// Encode validates the compact text, because that is what consumers get.
+// Encode compacts a JSON document and validates it. It validates the compact text, because that is
+// what consumers receive.
 func (p *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
 	data, err := p.Decode(json, nil)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 
 const (
 	tagsKeyword = "confluent:tags"
-	// maxEntityPathBytes keeps a long name from being repeated in the paths of all the properties below it.
+	// maxEntityPathBytes limits the paths below which tags are searched. Without it, a long name
+	// would be copied into the path of every nested property.
 	maxEntityPathBytes = 1024
 )
 
@@ -21,7 +22,9 @@ func (p *parsed) Tags() []schema.Tagged {
 		return nil
 	}
 	var tagged []schema.Tagged
-	seen := map[*jsontree.Value]bool{} // The tags of a property that is an object are those of the field.
+	// A property of type object is visited both as a field and as a record. Report its tags only
+	// once, for the field.
+	seen := map[*jsontree.Value]bool{}
 	visitEntities(p.root.source, false, func(path string, isField bool, source *jsontree.Value) {
 		if tags := tagsOf(source); len(tags) > 0 && !seen[source] {
 			seen[source] = true
@@ -47,7 +50,7 @@ func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 			}
 		})
 	}
-	changes := map[*jsontree.Value]*table[bool]{} // whether each tag stays
+	changes := map[*jsontree.Value]*table[bool]{} // for each entity and tag: true to keep it, false to remove it
 	for i, change := range slices.Concat(add, remove) {
 		source := entities[strings.TrimPrefix(change.Path, ".")]
 		if !source.Is(jsontree.Object) {
@@ -91,18 +94,20 @@ func setTags(source *jsontree.Value, tags []string) {
 	source.Set(tagsKeyword, jsontree.NewStrings(tags))
 }
 
-// entityWalk goes through the objects and properties of one text. It compiles the text again, with the definitions that nothing uses.
+// entityWalk visits the objects and properties of a schema that can have tags. It compiles the
+// schema again, to include unreferenced definitions.
 type entityWalk struct {
 	*compiler
 	draft draft
-	short bool // implicit combinations are left out of the paths
+	short bool // if true, paths omit the implicit allOf and anyOf nodes
 	visit func(path string, isField bool, source *jsontree.Value)
 }
 
 func visitEntities(tree *jsontree.Value, short bool, visit func(path string, isField bool, source *jsontree.Value)) {
-	// This needs no meter: Parse has limited the values, and no $ref is followed.
+	// The compiler needs no meter: Parse has already limited the size of the schema, and no $ref is
+	// followed.
 	w := entityWalk{newCompiler(true, nil), draftOf(tree, draft7), short, visit}
-	exhaust(w.budget) // so that no pattern is compiled
+	exhaust(w.budget) // an empty budget skips compiling the patterns, which are not needed
 	w.walk(w.node(tree, w.draft), "")
 }
 
@@ -145,7 +150,8 @@ func (w entityWalk) walkObject(n *node, path string) {
 	}
 }
 
-// inPathOrder sorts the parts of a combination as Confluent numbers them, which is not as the text does.
+// inPathOrder sorts the subschemas of a combination in the order in which Confluent's entity paths
+// number them. That order differs from the order in the text.
 func inPathOrder(parts []*node) []*node {
 	keys := map[*node][]string{}
 	for _, part := range parts {

@@ -7,17 +7,21 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// validator checks one document. The keyword format is only a note, as the newer drafts say.
+// validator validates one JSON document against a schema. It treats the keyword "format" as an
+// annotation, as drafts 2019-09 and later specify.
 type validator struct {
 	budget  *schema.Budget
 	nesting int
-	// evaluated has the children of the current value that a schema has accepted so far.
+	// evaluated lists the properties or items of the current value that some subschema has accepted
+	// so far.
 	evaluated []*jsontree.Value
-	// undecided ends the validation. Unlike a mismatch, no not or anyOf can outweigh it.
+	// undecided is set if the validation had to be aborted. Unlike an ordinary mismatch, an
+	// enclosing "not" or "anyOf" cannot turn it into a success.
 	undecided *mismatch
 }
 
-// mismatch is printed only at the end, because most are those of an alternative that does not matter.
+// mismatch describes a validation failure. Its message is formatted lazily, because most mismatches
+// occur in alternatives that do not affect the result.
 type mismatch struct {
 	at     *jsontree.Value
 	format string
@@ -52,7 +56,8 @@ func (v *validator) giveUp(at *jsontree.Value, format string, args ...any) *mism
 	return v.undecided
 }
 
-// afford takes a step, and reports whether the validation goes on. check asks before and after its work, so the others only spend.
+// proceed charges one step, and reports whether the validation may continue. check calls it before
+// and after each node, so other methods can spend steps without testing the result.
 func (v *validator) afford(at *jsontree.Value) bool {
 	if !v.budget.Spend(1) {
 		v.giveUp(at, "takes too much work; make the document smaller, or the alternatives and patterns of the schema simpler")
@@ -83,7 +88,7 @@ func (v *validator) check(n *node, value *jsontree.Value) *mismatch {
 	return m
 }
 
-// checkChild checks a property or an item, which is then evaluated.
+// checkChild validates a property or item, and marks it as evaluated if it is valid.
 func (v *validator) checkChild(n *node, child *jsontree.Value) *mismatch {
 	if n == nil {
 		return nil
@@ -130,8 +135,9 @@ func (v *validator) checkKind(n *node, value *jsontree.Value) *mismatch {
 	return nil
 }
 
-// checkAlternatives tries all, because each that fits evaluates properties. If only one has the type of the value, as in a nullable
-// property, its mismatch says the most.
+// checkAlternatives validates an anyOf or oneOf. It tries all branches, because every matching
+// branch marks properties as evaluated. If none matches and only one branch has the value's type,
+// as in a nullable property, it returns that branch's more specific mismatch.
 func (v *validator) checkAlternatives(n *node, value *jsontree.Value) *mismatch {
 	var nearest *mismatch
 	fitting, near := 0, 0
@@ -157,7 +163,8 @@ func (v *validator) checkAlternatives(n *node, value *jsontree.Value) *mismatch 
 	return mismatchAt(value, "is %s that fits none of its alternatives (%s)", value.Kind, n)
 }
 
-// checkUnevaluated checks the children that are not among the evaluated ones from the index first on.
+// checkUnevaluated applies unevaluatedItems or unevaluatedProperties to the children of value that
+// are not in v.evaluated[first:].
 func (v *validator) checkUnevaluated(n *node, value *jsontree.Value, first int) *mismatch {
 	limit, children := n.unevaluatedItems, value.Items
 	if value.Kind == jsontree.Object && n.unevaluatedProperties != nil {

@@ -154,7 +154,8 @@ func (v *validator) checkRequired(required nameSet, object *jsontree.Value) *mis
 	return nil
 }
 
-// checkName checks what follows from the presence of a property.
+// checkName checks the keywords that depend on a property's name: propertyNames, dependentSchemas
+// and dependentRequired.
 func (v *validator) checkName(rules *objectRules, name string, object *jsontree.Value) *mismatch {
 	v.budget.Spend(lookupSteps(name))
 	if rules.propertyNames != nil && v.check(rules.propertyNames, jsontree.NewString(name)) != nil {

@@ -7,9 +7,10 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// readAggregate turns a message of descriptor.proto into the text format, with the fields in the order in which they are declared.
+// readAggregate decodes a message of descriptor.proto into a text-format value, with the fields in
+// declaration order.
 func (r *wireReader) readAggregate(m *message, parts []datum, depth int) (value, error) {
-	r.meter.Add(1) // for the declaration that it becomes
+	r.meter.Add(1) // charge for the declaration that is built from this message
 	found, err := r.split(m, parts, depth)
 	if err != nil {
 		return value{}, err
@@ -47,7 +48,7 @@ func (r *wireReader) readList(f *field, values []datum, depth int) (value, error
 	return list(items), nil
 }
 
-// readSingle returns an absent value for an unknown enum constant.
+// readSingle decodes one value of a field. For an unknown enum number, it returns an absent value.
 func (r *wireReader) readSingle(f *field, values []datum, depth int) (value, error) {
 	switch d := lastOf(values); {
 	case f.body() != nil:
@@ -64,8 +65,9 @@ func (r *wireReader) readSingle(f *field, values []datum, depth int) (value, err
 
 func (e *enum) constantOf(d datum) *constant { return e.byNumber[int(int32(d.raw))] }
 
-// aggregateWriter is the reverse of readAggregate. It counts its work, because a descriptor repeats what a text has once: full names,
-// and the options of a list of ranges.
+// aggregateWriter serializes a text-format value; it is the inverse of readAggregate. It limits its
+// work, because a descriptor can be far larger than its source text: it repeats full names, and
+// copies the options of an extensions statement to each range.
 type aggregateWriter struct {
 	work int
 }
@@ -81,7 +83,9 @@ func writeAggregate(m *message, v value) ([]byte, error) {
 	return data, nil
 }
 
-// message takes a repeated field as a list or as a repeated key. It leaves out what does not fit, since nobody has checked the options.
+// message serializes v as a message of type m. A repeated field may be given as a list or as a
+// repeated key. Unknown keys and values of the wrong type are skipped, because the parser does not
+// validate options.
 func (w *aggregateWriter) message(m *message, v value) []byte {
 	var all []datum
 	for _, e := range v.entries {

@@ -10,7 +10,8 @@ import (
 //go:embed builtin.txt
 var builtinText string
 
-// builtinSymbols are parsed at their first use, and never change.
+// builtinSymbols returns the symbols of the standard imports in builtin.txt. They are parsed on
+// first use, and are immutable.
 var builtinSymbols = sync.OnceValue(parseBuiltin)
 
 func parseBuiltin() *symbols {

@@ -6,13 +6,15 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// comparer gives Confluent's verdicts, also where they overlook a loss of data. TestConfluentAcceptsSomeLossyChanges lists those.
-// Messages are matched by their names, and fields by their numbers.
+// comparer checks compatibility with the same results as Confluent's registry, even where that
+// accepts a change that loses data; TestConfluentAcceptsSomeLossyChanges lists these cases.
+// Messages are matched by name, and fields by number.
 type comparer struct {
 	schema.Comparison
 	sentences []string
 	seen      map[messagePair]bool
-	// queue has the pairs that fields lead to in other files. They are not compared by recursion, because a chain of them may be long.
+	// queue contains the pairs of imported message types that fields refer to. They are compared in
+	// a loop and not recursively, because a chain of such types may be long.
 	queue []usedPair
 }
 
@@ -20,13 +22,13 @@ type messagePair struct {
 	reader, writer *message
 }
 
-// usedPair is a pair of messages, with the first field that has them as its type.
+// usedPair is a pair of message types, together with a field of that type to name in errors.
 type usedPair struct {
 	messagePair
 	by place
 }
 
-// place names a field in a sentence.
+// place identifies a field and its enclosing message in error text.
 type place struct {
 	in    *message
 	field *field
@@ -68,13 +70,15 @@ func (c *comparer) hasEnded() bool {
 	return len(c.sentences) >= schema.MaxMessages || c.Budget.Err() != nil
 }
 
-// afford pays for indexing and matching what is directly in a scope.
+// proceed charges the budget for indexing and matching the given number of declarations, and
+// reports whether the comparison should continue.
 func (c *comparer) afford(declarations int) bool {
 	const stepsEach = 4
 	return !c.hasEnded() && c.Budget.Spend(stepsEach*(1+declarations))
 }
 
-// indexBy lets the last of several items with one key count, as Confluent does.
+// indexBy builds a map of items by key. If keys are duplicated, the last item wins, as in
+// Confluent's registry.
 func indexBy[K comparable, T any](items []T, key func(T) K) map[K]T {
 	index := make(map[K]T, len(items))
 	for _, item := range items {
@@ -119,7 +123,9 @@ func (c *comparer) messages(r, w *message) {
 
 func (m *message) size() int { return len(m.oneofs) + len(m.allFields()) }
 
-// movesIntoOneofs refuses a oneof of the reader of which the writer may set two fields. It deletes the moved fields from plain.
+// movesIntoOneofs reports fields that have moved into a oneof of the reader, if the writer can set
+// two fields of that oneof at once. plain contains the writer's fields outside of oneofs; the moved
+// fields are deleted from it.
 func (c *comparer) movesIntoOneofs(r, w *message, plain map[int]*field) {
 	wasInOneof := map[int]bool{}
 	for _, o := range w.oneofs {
@@ -147,7 +153,7 @@ func (c *comparer) movesIntoOneofs(r, w *message, plain map[int]*field) {
 	}
 }
 
-// oneofs compares those that both messages have.
+// oneofs compares the oneofs that have the same name in both messages.
 func (c *comparer) oneofs(r, w *message) {
 	name := func(o *oneof) string { return o.name }
 	readOneofs, writtenOneofs := indexBy(r.oneofs, name), indexBy(w.oneofs, name)

@@ -2,7 +2,7 @@ package protobuf
 
 import "cmp"
 
-// fields compares the reader's field at a place with the writer's of the same number.
+// fields compares the reader's field at.field with w, the writer's field of the same number.
 func (c *comparer) fields(at place, w *field) {
 	const format = "the field %s is %.200s in the %s schema, but %.200s in the %s schema"
 	r := at.field
@@ -10,13 +10,14 @@ func (c *comparer) fields(at place, w *field) {
 		c.refuse(errorType, format, at, describedType{r}, c.Reader, describedType{w}, c.Writer)
 		return
 	}
-	// A field of proto3 without a label fits every label.
+	// A proto3 field without a label is compatible with every label.
 	if r.isPackable() && r.label != w.label && r.label != "" && w.label != "" {
 		c.refuse("FIELD_NUMERIC_LABEL_CHANGED", format, at, r.label, c.Reader, w.label, c.Writer)
 	}
 }
 
-// fieldTypes returns the errorType, or "" if the types fit.
+// fieldTypes returns Confluent's error constant if the types of two fields are incompatible, and
+// otherwise "".
 func (c *comparer) fieldTypes(at place, r, w *field) string {
 	switch {
 	case r.entry == nil && w.entry == nil:
@@ -42,8 +43,9 @@ func (c *comparer) types(at place, r, w *typeName) string {
 	return ""
 }
 
-// isSameMessage compares names without their packages. The definitions in the two schemas themselves are compared anyway, and others
-// are queued.
+// isSameMessage reports whether two message types have the same name, ignoring their packages. If
+// either type is imported, it queues the definitions for comparison. Types defined in the two
+// schemas themselves are compared anyway.
 func (c *comparer) isSameMessage(at place, r, w *typeName) bool {
 	if r.message == nil || w.message == nil {
 		return c.Budget.Spend(len(r.written)/maxNameBytes) && r.written == w.written
@@ -57,7 +59,8 @@ func (c *comparer) isSameMessage(at place, r, w *typeName) bool {
 	return true
 }
 
-// describedType is the type of a field in a sentence. Equal names may mean different types, so it has full names.
+// describedType formats the type of a field for error text. It uses full names, because the same
+// short name may mean different types.
 type describedType struct {
 	of *field
 }

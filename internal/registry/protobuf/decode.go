@@ -11,8 +11,9 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// decoder prints Protobuf's JSON as kafka-protobuf-console-consumer does: in the order of the field numbers, with the defaults of unset
-// fields, and without unknown fields and extensions. It keeps its first error, after which it reads nothing more.
+// decoder converts Protobuf data to JSON as kafka-protobuf-console-consumer does: in field number
+// order, with the defaults of unset fields, and without unknown fields and extensions. It stops
+// reading at its first error.
 type decoder struct {
 	symbols *symbols
 	wire    wireReader
@@ -115,7 +116,8 @@ func (d *decoder) field(s *slot, values []datum) {
 	}
 }
 
-// entries keeps the order of the data. Of two entries with one key, the later counts.
+// entries writes a map field as a JSON object, in the order of the data. If a key occurs twice, the
+// last value wins.
 func (d *decoder) entries(entry *message, values []datum) {
 	var all [][]datum
 	for one := range slices.Chunk(values, 1) {

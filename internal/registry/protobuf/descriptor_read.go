@@ -10,14 +10,16 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// descriptorReader makes the tree that Confluent makes of a descriptor: a map stays a repeated message, a group becomes a message, and
-// a file with an edition becomes proto2. builtin.txt decides which options are kept, and in which order.
+// descriptorReader converts a FileDescriptorProto to a syntax tree as Confluent's registry does: a
+// map stays a repeated message, a group becomes a message, and a file with an edition becomes
+// proto2. Only the options declared in builtin.txt are kept, in the order of that file.
 type descriptorReader struct {
 	isProto3 bool
 	err      error
 }
 
-// parseDescriptor goes through the text, so that the parser checks the names.
+// parseDescriptor converts a serialized FileDescriptorProto to a syntax tree. It prints the tree
+// and parses the text again, so that the parser validates the names.
 func parseDescriptor(data []byte, meter *schema.Meter) (*file, error) {
 	wire := wireReader{meter: meter}
 	d, err := wire.readAggregate(googleMessage("FileDescriptorProto"), []datum{{bytes: data}}, 0)
@@ -124,7 +126,8 @@ func keywordOf(constant value) string {
 	return strings.ToLower(keyword)
 }
 
-// How far the end of a range in a descriptor lies after its last number: that of a message, and that of an enum.
+// The difference between the end of a range in a descriptor and the range's last number. Message
+// ranges have an exclusive end, and enum ranges an inclusive end.
 const (
 	exclusiveEnd = 1
 	inclusiveEnd = 0
@@ -182,7 +185,8 @@ func readOptions(owner value) options {
 	return all
 }
 
-// orderParams gives each entry both its key and its value. For the two parameters of a decimal, Confluent prints the value first.
+// orderParams rewrites the params of a Confluent option as Confluent's registry prints them: every
+// entry has both a key and a value, and for "precision" and "scale" the value comes first.
 func orderParams(params []value) {
 	for i, param := range params {
 		key := param.get("key").text

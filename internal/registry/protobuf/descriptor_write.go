@@ -7,12 +7,13 @@ import (
 	"strings"
 )
 
-// descriptorWriter describes a file as Confluent does: it is called "default", labels and names are as they were written, and the
-// fields of oneofs come first. It deviates where a client could not load that descriptor or read the data with it: see typeName, and
-// the maps and groups in message.
+// descriptorWriter builds a FileDescriptorProto as Confluent's registry does: the file is named
+// "default", labels and names stay as they were written, and the fields of oneofs come first. It
+// deviates only where a client could not load Confluent's descriptor or read data with it; see the
+// methods typeName and message.
 type descriptorWriter struct {
 	file        *file
-	usedBuiltin []string // the paths of the built-in files whose types it uses
+	usedBuiltin []string // the paths of the built-in files whose types the schema uses
 }
 
 func (p *parsed) serialized() (string, error) {
@@ -31,7 +32,8 @@ func (p *parsed) serialized() (string, error) {
 	return base64.StdEncoding.EncodeToString(data), err
 }
 
-// addDependencies leaves out the imports that no reference supplies, and adds the built-in files that are used without an import.
+// addDependencies adds the file's imports to the descriptor d. It omits imports that cannot be
+// resolved, and adds built-in files that the schema uses without importing them.
 func (w *descriptorWriter) addDependencies(d *value, known *symbols) {
 	paths := distinct(slices.Concat(w.file.imports, w.file.publicImports, w.usedBuiltin), itself)
 	paths = slices.DeleteFunc(paths, func(path string) bool { return known.imported(path) == nil })
@@ -44,7 +46,7 @@ func (w *descriptorWriter) addDependencies(d *value, known *symbols) {
 	}
 }
 
-// named begins the description of anything with a name and options.
+// named returns a new descriptor with the given name and options.
 func named(name, optionsType string, all options) value {
 	d := aggregate(entry{"name", quoted(name)})
 	if described := describeOptions(optionsType, all); len(described.entries) > 0 {
@@ -53,7 +55,8 @@ func named(name, optionsType string, all options) value {
 	return d
 }
 
-// describeOptions keeps the options that builtin.txt declares in the given message.
+// describeOptions converts options to the descriptor message optionsType, such as FieldOptions. It
+// drops options that builtin.txt does not declare in that message.
 func describeOptions(optionsType string, all options) value {
 	d := aggregate()
 	for _, same := range groupBy(all, func(o option) string { return strings.TrimPrefix(o.name, ".") }) {
@@ -82,7 +85,8 @@ func (w *descriptorWriter) addScope(d *value, messagesKey string, s *scope) {
 	}
 }
 
-// message puts the entries of maps and the bodies of groups after the declared messages, which so keep their indexes.
+// message returns the descriptor of a message. The generated types for map entries and groups come
+// after the declared nested messages, so that the declared messages keep their indexes.
 func (w *descriptorWriter) message(m *message) value {
 	d := named(m.name, "MessageOptions", m.options)
 	w.addScope(&d, "nested_type", &m.scope)
@@ -114,7 +118,8 @@ func (w *descriptorWriter) message(m *message) value {
 	return d
 }
 
-// declareOneof adds a oneof to the description of its message unless it is there, and returns its index.
+// declareOneof adds a oneof to the message descriptor d, unless it was added before, and returns
+// its index.
 func declareOneof(d *value, indexes map[*oneof]int, o *oneof) int {
 	index, isDeclared := indexes[o]
 	if !isDeclared {
@@ -143,7 +148,8 @@ func (w *descriptorWriter) field(f *field) value {
 	return d
 }
 
-// typeName makes a relative name full. Confluent's JavaScript client resolves one only in a field, and only within its file.
+// typeName returns the fully qualified name of a type. Confluent's JavaScript client resolves
+// relative names only in fields, and only within the same file.
 func (w *descriptorWriter) typeName(t *typeName) value {
 	if t.file != nil && t.file.isBuiltin {
 		w.usedBuiltin = append(w.usedBuiltin, t.file.path)
@@ -180,7 +186,8 @@ func describeType(f *field) value {
 	return value{}
 }
 
-// describeDefault writes integers in decimal and bytes with escapes, as descriptor.proto demands.
+// describeDefault returns a field's default in the form that descriptor.proto requires: integers in
+// decimal, and bytes with escapes.
 func describeDefault(f *field) value {
 	v := f.options.get("default")
 	switch s := f.typ.scalar(); {

@@ -14,7 +14,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// encoder reads Protobuf's JSON, and writes the fields in the order of their numbers. It keeps its first error.
+// encoder converts JSON to Protobuf data, with the fields in number order. It records only its
+// first error.
 type encoder struct {
 	symbols *symbols
 	path    []string // the keys and indexes that lead to the current value
@@ -40,7 +41,7 @@ func (p *parsed) Encode(json []byte, message string) (data []byte, indexes []int
 		return nil, nil, e.err
 	}
 	if data == nil {
-		data = []byte{} // An empty message is not a tombstone.
+		data = []byte{} // nil would turn an empty message into a tombstone
 	}
 	return data, indexes, nil
 }
@@ -63,7 +64,8 @@ func (e *encoder) expect(kind jsontree.Kind, v *jsontree.Value) {
 	}
 }
 
-// at calls encode for the value under a key or an index, unless there has been an error.
+// at calls encode with step appended to the path that errors report. It does nothing after an
+// error.
 func (e *encoder) at(step string, encode func()) {
 	if e.err == nil {
 		e.path = append(e.path, step)
@@ -99,7 +101,8 @@ func (e *encoder) members(m *message, members []jsontree.Member) []byte {
 	return out
 }
 
-// match finds the field for each member that sets one.
+// match maps the members of a JSON object to the fields of m. It omits members whose null value
+// leaves the field unset.
 func (e *encoder) match(m *message, members []jsontree.Member) map[*slot]*jsontree.Value {
 	values := map[*slot]*jsontree.Value{}
 	chosen := map[*oneof]*slot{}
@@ -194,7 +197,8 @@ func (e *encoder) single(f *field, v *jsontree.Value) datum {
 	return datum{raw: raw}
 }
 
-// bytes takes both alphabets of base64, with or without padding.
+// bytes decodes a base64 string. It accepts the standard and the URL-safe alphabet, with or without
+// padding.
 func (e *encoder) bytes(v *jsontree.Value) []byte {
 	alphabet := base64.RawStdEncoding
 	if strings.ContainsAny(v.Text, "-_") {

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/base/words"
 )
 
-// recordFile has the messages of the records. A schema that is nothing but one public import stands for the imported file.
+// recordFile returns the file in which the message types of records are looked up. If the schema
+// consists of a single public import, that is the imported file.
 func (p *parsed) recordFile() *file {
 	f := p.file
 	if len(f.publicImports) == 1 && len(f.imports)+len(f.messages)+len(f.enums)+len(f.extends)+len(f.services) == 0 {
@@ -20,7 +21,8 @@ func (p *parsed) recordFile() *file {
 	return f
 }
 
-// messageAt follows the indexes of a record, which count the messages that the stored text declares.
+// messageAt returns the message type that a record's message indexes select. The indexes count the
+// messages declared in the stored text.
 func (p *parsed) messageAt(indexes []int) (*message, error) {
 	if len(indexes) == 0 {
 		indexes = []int{0}
@@ -44,17 +46,22 @@ func itemAt(messages []*message, index int) *message {
 	return messages[index]
 }
 
-// nestedAt also understands a serializer that counts the entries of maps otherwise than the text, where that leaves no doubt.
+// nestedAt returns the nested message at index, or nil. Serializers disagree on whether generated
+// map entry types are counted, so it also accepts the other numbering where the result is
+// unambiguous.
 func (m *message) nestedAt(index int) *message {
 	nested := itemAt(m.messages, index)
 	switch {
 	case nested != nil && nested.isMapEntry:
-		// No record is an entry, so the serializer has not counted them.
+		// A record is never a map entry, so the serializer must have skipped the map entry types
+		// when counting.
 		return itemAt(slices.DeleteFunc(slices.Clone(m.messages), func(n *message) bool { return n.isMapEntry }), index)
 	case nested != nil || index < 0:
 		return nested
 	}
-	// The serializer has counted messages that only a compiler declares. The text does not say how many of them came first.
+	// The index is beyond the declared messages, so the serializer has also counted the types that
+	// a compiler generates for maps and groups. Their positions are unknown, so accept the index
+	// only if just the last declared message can have it.
 	earliest := index
 	for _, f := range m.allFields() {
 		if f.keyType != "" || f.isGroup {
@@ -67,7 +74,8 @@ func (m *message) nestedAt(index int) *message {
 	return nil
 }
 
-// messageNamed takes a name with or without the package, or "" for the first message.
+// messageNamed returns a message type and its indexes. The name may omit the package, and ""
+// selects the first message.
 func (p *parsed) messageNamed(name string) (*message, []int, error) {
 	f := p.recordFile()
 	if len(f.messages) == 0 {

@@ -2,16 +2,19 @@ package protobuf
 
 import "cmp"
 
-// layout is what reading and writing a message needs. With it their work depends on the data, not on the number of fields.
+// layout indexes the fields of a message for encoding and decoding, so that the work depends on the
+// size of the data and not on the number of declared fields.
 type layout struct {
 	byNumber map[int]*slot
-	byName   map[string]*slot // also by the JSON name
-	// alwaysShown are the fields that JSON has even if they are not set, and those that must be set.
+	byName   map[string]*slot // keyed by both the field name and the JSON name
+	// alwaysShown lists the fields that appear in the JSON even if they are unset, and the required
+	// fields.
 	alwaysShown []*slot
 	required    []*slot
 }
 
-// slot is a field with what its options and its file say about its encoding.
+// slot is a field together with the encoding details derived from its options and its file's
+// syntax.
 type slot struct {
 	*field
 	jsonName     string
@@ -21,7 +24,8 @@ type slot struct {
 	needsUTF8    bool
 }
 
-// layout leaves out the fields that no record can have: those with an invalid number, or with that of an earlier field.
+// layout returns the layout of m, which is built on first use. It omits fields that cannot occur in
+// a record, because their number is invalid or is used by an earlier field.
 func (m *message) layout() *layout {
 	m.layoutOnce.Do(func() {
 		l := &layout{byNumber: map[int]*slot{}, byName: map[string]*slot{}}
@@ -75,7 +79,8 @@ func (f *field) parseDefault() datum {
 	return datum{raw: raw}
 }
 
-// defaultBytes gives back the bytes that the scanner has read as characters.
+// defaultBytes converts the default of a bytes field to bytes. The scanner has decoded escapes such
+// as \xFF as code points, so each code point up to 0xFF becomes one byte.
 func defaultBytes(text string) []byte {
 	var out []byte
 	for _, r := range text {

@@ -10,16 +10,18 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// maxNameBytes limits the full name of a type, which is repeated in every name within it and in every use of it.
+// maxNameBytes limits the full name of a type, because that name is copied into the names of all
+// nested types and into every use of the type.
 const maxNameBytes = 1024
 
-// symbols are the types and extensions of a schema and of its references, by their full names with a leading dot. As in Confluent, each
-// of them and each built-in one can be used everywhere, whether or not its file is imported.
+// symbols contains the types and extensions of a schema and its references, keyed by full name with
+// a leading dot. As in Confluent's registry, all these symbols and the built-in symbols are visible
+// in every file, even without an import.
 type symbols struct {
 	types      map[string]definition
 	extensions map[string]*field
-	files      map[string]*file // by their paths
-	builtin    func() *symbols  // nil in the built-in symbols themselves
+	files      map[string]*file // keyed by import path
+	builtin    func() *symbols  // returns the built-in symbols; nil in the built-in table itself
 }
 
 func newSymbols(builtin func() *symbols) *symbols {
@@ -34,7 +36,8 @@ func (s *symbols) imported(path string) *file {
 	return s.builtin().files[path]
 }
 
-// fallback returns the built-in symbols if they may have the name. Most schemas never cause them to be parsed.
+// fallback returns the built-in symbols if fullName is in a built-in package, and otherwise s. This
+// avoids parsing the built-in files for most schemas.
 func (s *symbols) fallback(fullName string) *symbols {
 	if s.builtin != nil && (strings.HasPrefix(fullName, ".google.") || strings.HasPrefix(fullName, ".confluent.")) {
 		return s.builtin()
@@ -53,17 +56,19 @@ func (s *symbols) extension(fullName string) *field {
 	return cmp.Or(s.extensions[fullName], s.fallback(fullName).extensions[fullName])
 }
 
-// linker fills the symbols, and resolves names. A name is sought once for each scope around it, so that work has a budget.
+// linker builds the symbol table, and resolves type names. It has a budget, because each name is
+// looked up once for every enclosing scope.
 type linker struct {
 	*symbols
 	budget   *schema.Budget
 	tooLarge error
-	invalid  error // the first unknown type in the schema itself; an import may have them
+	invalid  error // the first unknown type in the schema itself; imports may use unknown types
 }
 
 func newLinker(s *symbols) *linker { return &linker{symbols: s, budget: schema.NewBudget()} }
 
-// link never follows an import, so cycles among them do no harm. Of two types with one name, that of the later file counts.
+// link declares the types of all files, and then resolves their type names. It does not follow
+// imports, so import cycles are harmless. If two files define the same type, the later file wins.
 func link(files []*file, builtin func() *symbols) *linker {
 	l := newLinker(newSymbols(builtin))
 	for _, f := range files {
@@ -82,7 +87,8 @@ func (l *linker) spend(steps int) bool {
 	return l.tooLarge == nil
 }
 
-// join returns a full name. After an error it allocates nothing, and its result has no meaning.
+// join returns the full name of name inside the scope outer. Once a limit is exceeded, it returns a
+// dummy name without allocating.
 func (l *linker) join(outer, name string) string {
 	size := len(outer) + len(name)
 	if size > maxNameBytes && l.tooLarge == nil {
@@ -120,7 +126,7 @@ func (l *linker) declare(f *file, s *scope) {
 	}
 }
 
-// index lets the first of several aliases stand for its number.
+// index builds byName and byNumber. If several constants have the same number, the first wins.
 func (e *enum) index() {
 	e.byName = make(map[string]*constant, len(e.constants))
 	e.byNumber = make(map[int]*constant, len(e.constants))
@@ -130,7 +136,8 @@ func (e *enum) index() {
 	}
 }
 
-// candidates yields the full names that a name may mean in a scope, the innermost first.
+// candidates yields the full names that name may refer to from a scope, starting with the innermost
+// scope.
 func (l *linker) candidates(in *scope, name string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if strings.HasPrefix(name, ".") {
@@ -154,7 +161,8 @@ func (l *linker) resolve(in *scope, t *typeName) bool {
 	return false
 }
 
-// require resolves a type that must exist. user names what has the type.
+// require is like resolve, but records an error if the schema itself uses an unknown type. user is
+// the name of the field or method, for the error.
 func (l *linker) require(f *file, in *scope, t *typeName, user string) {
 	if !l.resolve(in, t) && f.path == "" && l.invalid == nil {
 		l.invalid = fmt.Errorf("%.200s has the unknown type %.200s; define it, or add a reference to the schema that does",
@@ -204,7 +212,8 @@ func (l *linker) resolveFields(of *file, in *scope, fields []*field) {
 	}
 }
 
-// resolveMap makes the message that a compiler makes for the entries. Confluent accepts an unknown type of the values.
+// resolveMap generates the entry message of a map field, as a Protobuf compiler does. Like
+// Confluent's registry, it accepts an unknown value type.
 func (l *linker) resolveMap(of *file, in *scope, f *field) {
 	if !isScalar(f.typ.written) {
 		l.resolve(in, &f.typ)
@@ -218,7 +227,8 @@ func (l *linker) resolveMap(of *file, in *scope, f *field) {
 	}
 }
 
-// checkUnique refuses two types or two services of one name at the top of a file. Confluent does not check nested ones.
+// checkUnique returns an error if two top-level types or two services have the same name. Like
+// Confluent's registry, it does not check nested types.
 func checkUnique(f *file) error {
 	var names []string
 	for _, m := range f.messages {

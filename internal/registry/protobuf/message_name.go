@@ -2,7 +2,8 @@ package protobuf
 
 import "gregor/internal/registry/schema"
 
-// MessageName returns the full name of the message that the indexes of a record choose. s must be a result of [Parse].
+// MessageName returns the full name of the message type that a record's message indexes select. s
+// must be a result of [Parse].
 func MessageName(s schema.Parsed, indexes []int) (string, error) {
 	m, err := s.(*parsed).messageAt(indexes)
 	if err != nil {

@@ -6,11 +6,15 @@ import (
 	"slices"
 )
 
-// Normalized sorts what has no order of its own, and writes names in full. Messages keep their order, because records name them by
-// their indexes. As in Confluent, default and json_name are sorted with the other options of a field, although Text has them last.
+// Normalized returns the text with fully qualified names, and with all declarations sorted whose
+// order has no meaning. Messages keep their order, because records refer to them by index. As in
+// Confluent's registry, default and json_name are sorted with the other field options, although
+// Text prints them last.
 func (p *parsed) Normalized() (string, error) {
 	return p.edited(func(f *file) error {
-		// The copy gets its full names from a linker of its own. Its types are those of the original, which nothing here changes.
+		// f is an unlinked copy of the tree. A throwaway linker assigns its full names, so that the
+		// shared p.symbols is not modified. Its type names then resolve to the original
+		// definitions, which are only read.
 		newLinker(newSymbols(nil)).declareFile(f)
 		l := newLinker(p.symbols)
 		l.resolveFile(f)
@@ -61,7 +65,7 @@ func normalizeScope(s *scope) {
 	}
 }
 
-// joinExtends returns one block for each message that is extended.
+// joinExtends merges the extend blocks that extend the same message.
 func joinExtends(all []*extend) []*extend {
 	var joined []*extend
 	for _, same := range groupBy(all, func(e *extend) string { return e.extendee.written }) {
@@ -104,7 +108,8 @@ func normalizeFields(fields []*field) {
 	}
 }
 
-// normalizeRanges returns one statement for each span: numbers first, and then names.
+// normalizeRanges splits reserved or extensions statements into one statement for each span, sorted
+// with numbers before names.
 func normalizeRanges(all []*ranges) []*ranges {
 	var single []*ranges
 	for _, r := range all {

@@ -19,7 +19,8 @@ func (l *linker) findExtension(in *scope, name string) (fullName string, ok bool
 	return "", false
 }
 
-// normalizeOptions sorts options by name. One whose definition is known gets its full name and, unless it is repeated, one value.
+// normalizeOptions sorts options by name. A custom option with a known definition gets its full
+// name, and its values are merged unless it is repeated.
 func (l *linker) normalizeOptions(in *scope, all options) options {
 	for i, o := range all {
 		if fullName, ok := l.findExtension(in, o.name); ok && o.isCustom {
@@ -74,8 +75,9 @@ func (l *linker) normalizeKey(in *scope, key string) string {
 	return key
 }
 
-// normalizeNumber writes a number in decimal without an exponent. Like Confluent it rounds to three decimals, and takes a number for a
-// float if a float has the same digits.
+// normalizeNumber formats a number in decimal without an exponent. Like Confluent's registry, it
+// rounds to three decimal places, and treats the number as a float32 if that prints the same
+// digits.
 func normalizeNumber(text string) string {
 	if len(text) > maxNumberBytes || strings.Contains(text, "_") {
 		return text

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// option is "name = value", or "(name).path = value" if it is custom.
+// option is a Protobuf option: "name = value", or "(name).path = value" for a custom option.
 type option struct {
 	name     string
 	isCustom bool
-	path     []string // with their parentheses
+	path     []string // the components after the name, including any parentheses
 	value    value
 }
 
@@ -26,7 +26,8 @@ const (
 	aggregateValue
 )
 
-// value is data in Protobuf's text format: that of an option, or a whole descriptor.
+// value is a value in Protobuf's text format. It represents an option's value or a whole
+// descriptor.
 type value struct {
 	kind    valueKind
 	text    string
@@ -49,7 +50,7 @@ func (v value) isPresent() bool { return v.kind != absentValue }
 func (v value) isScalar() bool  { return v.kind == wordValue || v.kind == stringValue }
 func (v value) isTrue() bool    { return v.text == "true" }
 
-// int returns 0 for anything but an integer.
+// int returns v as an integer, or 0 if v is not an integer.
 func (v value) int() int {
 	n, _ := strconv.Atoi(v.text)
 	return n
@@ -66,7 +67,8 @@ func (v value) get(key string) value {
 
 func (v *value) add(key string, item value) { v.entries = append(v.entries, entry{key, item}) }
 
-// elements returns the values of a repeated field, which needs no list for one value.
+// elements returns the values of a repeated field. The text format allows a single value in place
+// of a list.
 func (v value) elements() []value {
 	if v.kind == listValue || v.kind == absentValue {
 		return v.items
@@ -74,7 +76,8 @@ func (v value) elements() []value {
 	return []value{v}
 }
 
-// gather turns each key that is repeated into one list, at its first place.
+// gather merges entries with the same key into one entry with a list value, at the position of the
+// first.
 func gather(entries []entry) []entry {
 	var gathered []entry
 	for _, same := range groupBy(entries, func(e entry) string { return e.key }) {
@@ -90,7 +93,7 @@ func gather(entries []entry) []entry {
 	return gathered
 }
 
-// groupBy returns the items with equal keys together, in the order in which the keys first occur.
+// groupBy groups items by key. The groups are in the order in which their keys first occur.
 func groupBy[T any](items []T, key func(T) string) [][]T {
 	var groups [][]T
 	places := map[string]int{}
@@ -127,7 +130,7 @@ func (o option) withoutPath() option {
 	return o
 }
 
-// get returns the value that all options of this name have together.
+// get returns the merged value of all options with the given name.
 func (all options) get(name string) value {
 	var named options
 	for _, o := range all {
@@ -138,7 +141,8 @@ func (all options) get(name string) value {
 	return named.merged()
 }
 
-// merged returns the value of an option that is set several times. Aggregates add up. Otherwise the last one counts.
+// merged returns the effective value of an option that is set several times. Aggregate values are
+// combined; for other values, the last wins.
 func (all options) merged() value {
 	var last value
 	var entries []entry
@@ -159,7 +163,7 @@ func (all options) merged() value {
 	return aggregate(entries...)
 }
 
-// appendKey appends bytes that only an equal value has.
+// appendKey appends an encoding of v that is unique to its content, for use as a map key.
 func (v value) appendKey(out []byte) []byte {
 	out = strconv.AppendQuote(append(out, byte(v.kind)), v.text)
 	for _, item := range v.items {
@@ -171,7 +175,8 @@ func (v value) appendKey(out []byte) []byte {
 	return append(out, ';')
 }
 
-// rewriteOptions replaces every list of options in the file. in is the scope in which their names are sought.
+// rewriteOptions replaces every list of options in the file with the result of rewrite. The
+// argument in is the scope in which the option names are resolved.
 func (f *file) rewriteOptions(rewrite func(in *scope, all options) options) {
 	in := &f.scope
 	visit := func(all *options) { *all = rewrite(in, *all) }

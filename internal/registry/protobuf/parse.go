@@ -7,7 +7,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// parser checks the grammar and little else: like Confluent, it leaves the rules about numbers and names to the clients' compilers.
+// parser parses a .proto file, and checks little more than the grammar. Like Confluent's registry,
+// it leaves the validation of field numbers and names to the clients' compilers.
 type parser struct {
 	scanner
 	file *file
@@ -55,7 +56,7 @@ func (p *parser) topLevel() {
 func (p *parser) importStatement() {
 	switch {
 	case p.acceptWord("weak"):
-		p.importPath() // The stored text has no weak imports.
+		p.importPath() // weak imports are dropped from the stored text
 	case p.acceptWord("public"):
 		p.file.publicImports = append(p.file.publicImports, p.importPath())
 	default:
@@ -71,7 +72,7 @@ func (p *parser) importPath() string {
 	return cleanPath(p.quoted())
 }
 
-// cleanPath drops the steps that lead nowhere, as in "./a//b.proto".
+// cleanPath removes empty and "." segments from an import path: "./a//b.proto" becomes "a/b.proto".
 func cleanPath(path string) string {
 	steps := strings.FieldsFunc(path, func(r rune) bool { return r == '/' || r == '\\' })
 	steps = slices.DeleteFunc(steps, func(step string) bool { return step == "." })
@@ -81,7 +82,8 @@ func cleanPath(path string) string {
 	return strings.Join(steps, "/")
 }
 
-// acceptDeclaration reads what may stand both in a file and in a message.
+// acceptDeclaration parses a declaration that is allowed both in a file and in a message, and
+// reports whether it found one.
 func (p *parser) acceptDeclaration(s *scope) bool {
 	switch {
 	case p.acceptWord("message"):
@@ -96,7 +98,7 @@ func (p *parser) acceptDeclaration(s *scope) bool {
 	return true
 }
 
-// block calls statement for each statement between braces that is not empty.
+// block parses a block in braces, and calls statement for each non-empty statement.
 func (p *parser) block(statement func()) {
 	p.between('{', '}', func() {
 		if !p.accept(';') {
@@ -147,7 +149,7 @@ func (p *parser) oneof() *oneof {
 func (p *parser) extend() *extend {
 	e := &extend{extendee: p.typeName()}
 	p.block(func() {
-		// The stored text has no groups that are extensions.
+		// Groups inside an extend block are dropped from the stored text.
 		if f := p.labelledField(); !f.isGroup {
 			e.fields = append(e.fields, f)
 		}

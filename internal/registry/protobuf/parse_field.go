@@ -43,7 +43,7 @@ func (p *parser) mapTypes(f *field) {
 	if f.label != "" {
 		p.failf("a map cannot be %s", f.label)
 	}
-	const partsOfEntry = 4 // the message that the linker makes
+	const partsOfEntry = 4 // the cost of the entry message that the linker generates
 	p.count(partsOfEntry)
 	p.expect('<')
 	f.keyType = p.word("the type of the keys")
@@ -65,8 +65,9 @@ func (p *parser) group(f *field) {
 	p.block(func() { body.add(p.labelledField()) })
 }
 
-// moveToEnd gives default and json_name the place and the quotes that they have in the stored text. Only strings get quotes there, even
-// bytes do not. We keep the quotes where the text could not be parsed without them.
+// moveToEnd moves the option default or json_name to the end of a field's options, and quotes it as
+// in the stored text. Confluent's registry quotes only strings there, not even bytes. Other values
+// keep their quotes only if the text could not be parsed without them.
 func (p *parser) moveToEnd(f *field, name string, isString bool) {
 	v := f.options.get(name)
 	switch {

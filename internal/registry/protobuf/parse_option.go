@@ -2,7 +2,7 @@ package protobuf
 
 import "strings"
 
-// acceptOption reads the statement "option".
+// acceptOption parses an option statement if one follows, and reports whether it did.
 func (p *parser) acceptOption(all *options) bool {
 	if !p.acceptWord("option") {
 		return false
@@ -36,7 +36,8 @@ func (p *parser) option() option {
 		}
 	}
 	p.expect('=')
-	// Each step of the path counts as a level, because withoutPath turns it into one.
+	// Each path component counts toward the depth limit, because withoutPath turns it into a nested
+	// aggregate.
 	p.descend(len(o.path))
 	o.value = p.value()
 	p.depth -= len(o.path)

@@ -8,15 +8,17 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// printer writes the text that Confluent stores. The guid of a schema is its MD5, so every blank line counts, and so does the
-// indentation of a blank line in a nested message.
+// printer prints a file exactly as Confluent's registry stores it. The guid of a schema is the MD5
+// hash of this text, so every blank line must match, even the indentation of a blank line in a
+// nested message.
 type printer struct {
 	out      strings.Builder
 	level    int
 	isInLine bool
 }
 
-// printFile gives up early on a text that indentation or full names make far larger than any that can be stored.
+// printFile returns the stored text of f. It stops with an error once indentation or full names
+// have made the text far too large to store.
 func printFile(f *file) (string, error) {
 	var p printer
 	p.file(f)
@@ -47,7 +49,8 @@ func (p *printer) endLine(parts ...string) {
 	p.isInLine = false
 }
 
-// paragraph prints statements after a line break. It ends the line of an opening brace, or else makes a blank line.
+// paragraph prints a line break followed by the statements, or nothing if there are no statements.
+// The line break ends the line of an opening brace, or otherwise produces a blank line.
 func (p *printer) paragraph(indent int, parts ...statements) {
 	isFirst := true
 	for _, part := range parts {
@@ -63,7 +66,7 @@ func (p *printer) paragraph(indent int, parts ...statements) {
 	}
 }
 
-// statements are those of one kind in a paragraph.
+// statements is a list of items of one kind, with a function that prints the item at an index.
 type statements struct {
 	count int
 	print func(i int)

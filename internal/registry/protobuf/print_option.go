@@ -8,7 +8,8 @@ func (p *printer) optionStatement(o option) {
 	p.endLine(";")
 }
 
-// trailingOptions ends a statement.
+// trailingOptions prints the options of a statement in brackets, if there are any, and the
+// semicolon.
 func (p *printer) trailingOptions(all options) {
 	if len(all) > 0 {
 		p.write(" ")
@@ -52,7 +53,7 @@ func (p *printer) entry(e entry) {
 	p.value(e.value)
 }
 
-// brackets keeps a single item on the line.
+// brackets prints items in square brackets: a single item inline, and otherwise one item per line.
 func (p *printer) brackets(items statements) {
 	if items.count != 1 {
 		p.onePerLine("[", items, "]")

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// parsed implements schema.Parsed. Whatever changes the text works on a copy of the tree.
+// parsed implements schema.Parsed. It is immutable; methods that return a modified text edit a copy
+// of the tree.
 type parsed struct {
 	text    string
 	file    *file
@@ -46,8 +47,9 @@ func Parse(source schema.Source) (schema.Parsed, error) {
 	return p, nil
 }
 
-// read sets the text and the tree. The tree is always that of the stored text: so that text is known to parse, and a schema behaves
-// the same before and after it is stored.
+// read sets p.text and p.file. It builds the tree from the printed text and not from the input.
+// This proves that the stored text can be parsed, and makes a schema behave the same before and
+// after it is stored.
 func (p *parsed) read(text string, meter *schema.Meter) (err error) {
 	p.file, err = parseFile(text, meter)
 	if err != nil {
@@ -62,7 +64,8 @@ func (p *parsed) read(text string, meter *schema.Meter) (err error) {
 	return err
 }
 
-// parseFile tries the text first, because a comment alone may also be base64.
+// parseFile parses .proto text or a base64 descriptor. It tries text first, because a lone comment
+// such as "//ab" is also valid base64.
 func parseFile(text string, meter *schema.Meter) (*file, error) {
 	f, textErr := parseText(text, meter)
 	if textErr == nil {
@@ -104,7 +107,8 @@ func (p *parsed) Formatted(format string) (text string, ok bool, err error) {
 	return text, true, err
 }
 
-// edited returns the text after a change to a copy of the tree. The copy is not linked.
+// edited applies edit to a copy of the tree, and returns the printed result. The type names in the
+// copy are not resolved.
 func (p *parsed) edited(edit func(*file) error) (string, error) {
 	f, err := parseText(p.text, nil)
 	if err != nil {
@@ -117,7 +121,8 @@ func (p *parsed) edited(edit func(*file) error) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// The caller may store the text, and merged options may have made it too deep to be read again.
+	// Verify that the text can be parsed again, because the caller may store it. Merging options
+	// may have made it exceed the depth limit.
 	_, err = parseText(text, new(schema.Meter))
 	return text, err
 }

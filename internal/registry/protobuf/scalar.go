@@ -9,10 +9,10 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// maxNumberBytes limits what math/big gets to see, whose time is not linear.
+// maxNumberBytes limits the numbers passed to math/big, whose parsing time is superlinear.
 const maxNumberBytes = 100
 
-// encoding is how a scalar is written. Types with the same encoding are compatible.
+// encoding is the wire encoding of a scalar type. Types with the same encoding are compatible.
 type encoding uint8
 
 const (
@@ -58,7 +58,8 @@ func scalarNamed(name string) scalar {
 	return scalar{}
 }
 
-// scalar takes an enum for an int32.
+// scalar returns the scalar type of t, or the zero scalar for a message. An enum is treated as an
+// int32.
 func (t *typeName) scalar() scalar {
 	switch {
 	case t.enum != nil:
@@ -89,7 +90,8 @@ func (s scalar) wireType() protowire.Type {
 	return protowire.BytesType
 }
 
-// formatInteger returns the integer or boolean that the bits on the wire mean. A type of 32 bits drops the higher ones.
+// formatInteger formats a raw wire value as an integer or boolean. For a 32-bit type, the upper
+// bits are ignored.
 func (s scalar) formatInteger(raw uint64) string {
 	if s.bits == 32 {
 		raw = uint64(uint32(raw))
@@ -114,7 +116,8 @@ func (s scalar) float(raw uint64) float64 {
 	return math.Float64frombits(raw)
 }
 
-// parse returns the bits on the wire for a number, a boolean or an enum constant. base is that of strconv.ParseInt.
+// parse converts a number, boolean or enum constant to its raw wire value. base is passed to
+// strconv.ParseInt.
 func (t *typeName) parse(text string, base int) (raw uint64, ok bool) {
 	if t.enum != nil && t.enum.byName[text] != nil {
 		return uint64(t.enum.byName[text].number), true

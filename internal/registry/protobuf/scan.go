@@ -9,13 +9,15 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// The characters that a string escapes, and the letter for each.
+// escapedCharacters lists the characters that are escaped in a string literal, and escapeLetters
+// the character after the backslash for each.
 const (
 	escapedCharacters = "\a\b\f\n\r\t\v\\'\""
 	escapeLetters     = `abfnrtv\'"`
 )
 
-// scanner keeps its first error and then stands at the end of the text, so that its callers need not check each step.
+// scanner splits .proto text into tokens. On the first error, it records the error and skips to the
+// end of the text, so callers need not check every step.
 type scanner struct {
 	text  string
 	at    int
@@ -34,7 +36,8 @@ func (s *scanner) failf(format string, args ...any) {
 	s.at = len(s.text)
 }
 
-// count adds parts to the meter: one for each word, number, string and pair of brackets.
+// count charges parts to the meter, and fails at the limit. Each word, number, string and pair of
+// brackets is one part.
 func (s *scanner) count(parts int) {
 	if !s.meter.Add(parts) && s.err == nil {
 		s.failf("%w", s.meter.Err())
@@ -89,7 +92,8 @@ func (s *scanner) expect(c byte) {
 	}
 }
 
-// between calls item until the closing bracket. All recursion of the parser passes through here.
+// between consumes the opening bracket, and calls item until the closing bracket. All recursion of
+// the parser passes through here, so this enforces the depth limit.
 func (s *scanner) between(opening, closing byte, item func()) {
 	s.expect(opening)
 	s.descend(1)
@@ -116,7 +120,7 @@ func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }
 
 func isNumber(word string) bool { return word != "" && (isDigit(word[0]) || word[0] == '-') }
 
-// leadingWord returns the name, with its dots, or the number at the start of text.
+// leadingWord returns the dotted name or the number at the start of text.
 func leadingWord(text string) string {
 	for i := range len(text) {
 		c := text[i]
@@ -143,7 +147,7 @@ func (s *scanner) acceptWord(keyword string) bool {
 	return found
 }
 
-// word reads a name or a number. what describes it in the error.
+// word reads a name or a number. The parameter what describes the expected token in an error.
 func (s *scanner) word(what string) string {
 	found := s.peekWord()
 	if found == "" {
@@ -165,7 +169,8 @@ func (s *scanner) identifier(what string) string {
 	return s.word(what)
 }
 
-// integer reads 010 as ten, as Confluent does.
+// integer reads a decimal or hexadecimal integer. As in Confluent's registry, 010 is ten, not
+// octal.
 func (s *scanner) integer() int {
 	found := s.peekWord()
 	base := 10
@@ -182,7 +187,7 @@ func (s *scanner) integer() int {
 	return int(n)
 }
 
-// quoted reads a string, which may be written in several pieces.
+// quoted reads a string literal, and concatenates adjacent literals.
 func (s *scanner) quoted() string {
 	if !s.seesString() {
 		s.failExpecting("a string in quotes")
@@ -206,7 +211,8 @@ func (s *scanner) quoted() string {
 	return strings.ToValidUTF8(string(content), "\uFFFD")
 }
 
-// appendUnescaped takes a numeric escape for a character and not for a byte, as Confluent does.
+// appendUnescaped appends text with its escapes decoded. As in Confluent's registry, a numeric
+// escape denotes a code point, not a byte.
 func appendUnescaped(out []byte, text string) []byte {
 	for {
 		plain, escape, _ := strings.Cut(text, `\`)
@@ -220,7 +226,7 @@ func appendUnescaped(out []byte, text string) []byte {
 	}
 }
 
-// unescape reads what follows a backslash.
+// unescape decodes the escape sequence at the start of text, whose backslash has been removed.
 func unescape(text string) (character rune, size int) {
 	if i := strings.IndexByte(escapeLetters, text[0]); i >= 0 {
 		return rune(escapedCharacters[i]), 1

@@ -15,7 +15,7 @@ const (
 	fieldMeta       = "confluent.field_meta"
 )
 
-// Tags names messages and fields without their package.
+// Tags returns the tagged messages and fields. Their paths omit the package.
 func (p *parsed) Tags() []schema.Tagged {
 	var all []schema.Tagged
 	p.file.eachMessage(func(m *message) {
@@ -41,7 +41,7 @@ func tagsOf(meta value) []string {
 
 func itself(s string) string { return s }
 
-// WithTags removes a tag that is both added and removed.
+// WithTags returns the text with tags added and removed. A tag that is in both lists is removed.
 func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 	text, err := p.edited(func(f *file) error {
 		targets := tagTargets{}
@@ -65,13 +65,15 @@ func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Parsing moves default and json_name behind a new option.
+	// Parse and print again, so that default and json_name move after a newly added option, as the
+	// stored form requires.
 	var again parsed
 	err = again.read(text, new(schema.Meter))
 	return again.text, err
 }
 
-// tagTarget is a message or a field with the changes to its tags. A oneof is only a step on the way to a field, and has no options here.
+// tagTarget is a message or field, together with the pending changes to its tags. A oneof cannot be
+// tagged; its tagTarget has no options, and only serves as a path component.
 type tagTarget struct {
 	options        *options
 	metaName       string
@@ -84,7 +86,8 @@ type tagStep struct {
 	isField bool
 }
 
-// tagTargets finds an entity step by step. The path of a field may or may not have the name of its oneof.
+// tagTargets resolves an entity path one component at a time. The path of a field in a oneof may
+// include or omit the oneof's name.
 type tagTargets map[tagStep]*tagTarget
 
 func (t tagTargets) addMessages(outer *tagTarget, messages []*message) {
@@ -128,7 +131,7 @@ func (t tagTargets) find(tagged schema.Tagged) (*tagTarget, error) {
 	return nil, fmt.Errorf("the schema has no message %.200s; name it without the package", tagged.Path)
 }
 
-// apply makes the changes, once.
+// apply writes the pending tag changes to the target's options. Further calls do nothing.
 func (t *tagTarget) apply() {
 	if len(t.added)+len(t.removed) == 0 {
 		return
@@ -149,7 +152,8 @@ func (t *tagTarget) apply() {
 	t.removed = nil
 }
 
-// replace removes the items that match. If keep is set, with takes the place of the first of them, or comes last.
+// replace removes the items that match. If keep is set, it inserts the item with at the position of
+// the first match, or at the end if nothing matched.
 func replace[T any](items []T, matches func(T) bool, with T, keep bool) []T {
 	place := slices.IndexFunc(items, matches)
 	if place < 0 {

@@ -16,11 +16,11 @@ const (
 	maxFieldNumber = 1<<29 - 1
 )
 
-// file is a .proto file without its comments.
+// file is the syntax tree of a .proto file. Comments are not retained.
 type file struct {
-	path          string // by which it is imported; empty for the schema itself
+	path          string // the import path; empty for the schema itself
 	isBuiltin     bool
-	syntax        string // may be empty
+	syntax        string // proto2, proto3, or empty if the file declares no syntax
 	pkg           string
 	imports       []string
 	publicImports []string
@@ -28,9 +28,11 @@ type file struct {
 	scope
 }
 
-// scope is what both a file and a message can declare.
+// scope contains the declarations that are allowed both in a file and in a message.
 type scope struct {
-	fullName string // with a leading dot, or empty for a file without a package; set by the linker
+	// fullName is the package or message name with a leading dot, or empty for a file without a
+	// package. The linker sets it.
+	fullName string
 	options  options
 	messages []*message
 	enums    []*enum
@@ -40,7 +42,7 @@ type scope struct {
 type message struct {
 	name       string
 	file       *file
-	isMapEntry bool // it has the option map_entry, and the fields of one
+	isMapEntry bool // true if the message has the option map_entry and valid key and value fields
 	reserved   []*ranges
 	extensions []*ranges
 	oneofs     []*oneof
@@ -64,18 +66,21 @@ type oneof struct {
 }
 
 type field struct {
-	label   string // may be empty
-	keyType string // of map<K, V>
+	label   string // optional, required, repeated, or empty
+	keyType string // K for a field declared as map<K, V>, and otherwise empty
 	typ     typeName
 	name    string
 	number  int
-	options options // default and json_name come last
+	options options // the options default and json_name always come last
 	oneof   *oneof
-	isGroup bool     // typ.message is its body
-	entry   *message // of a map, in whichever way it is written; set by the linker
+	isGroup bool // true for a proto2 group, whose fields are in typ.message
+	// entry is the entry message of a map field, whether declared with map<K, V> or as a repeated
+	// map_entry message. The linker sets it.
+	entry *message
 }
 
-// typeName is a type as it was written. The linker adds what it means, unless it is a scalar or unknown.
+// typeName is a type reference as written in the source. The linker fills in the definition, unless
+// the type is a scalar or unknown.
 type typeName struct {
 	written string
 	definition
@@ -83,7 +88,7 @@ type typeName struct {
 
 // definition is a message or an enum.
 type definition struct {
-	fullName string // with a leading dot
+	fullName string // the fully qualified name, with a leading dot
 	file     *file
 	message  *message
 	enum     *enum
@@ -94,7 +99,7 @@ type enum struct {
 	reserved  []*ranges
 	options   options
 	constants []*constant
-	byName    map[string]*constant // set by the linker, as is byNumber
+	byName    map[string]*constant // the linker builds byName and byNumber
 	byNumber  map[int]*constant
 }
 
@@ -104,13 +109,13 @@ type constant struct {
 	options options
 }
 
-// ranges is one statement "reserved" or "extensions".
+// ranges is one "reserved" or "extensions" statement.
 type ranges struct {
 	spans   []span
 	options options
 }
 
-// span is a number, a range of numbers with both its ends, or a reserved name.
+// span is a single number, an inclusive range of numbers, or a reserved name.
 type span struct {
 	first, last int
 	isRange     bool
@@ -148,7 +153,7 @@ func (m *members) add(f *field) {
 	}
 }
 
-// allFields returns the fields and groups of the oneofs, and then the others.
+// allFields returns all fields and groups of m, starting with the members of its oneofs.
 func (m *message) allFields() []*field {
 	var all []*field
 	for _, o := range m.oneofs {
@@ -158,15 +163,15 @@ func (m *message) allFields() []*field {
 	return slices.Concat(all, m.fields, m.groups)
 }
 
-// localName is the full name without the package.
+// localName returns the full name of m without the package.
 func (m *message) localName() string { return m.fullName[len(m.file.fullName)+1:] }
 
-// String returns the full name as users write it.
+// String returns the full name of m without the leading dot.
 func (m *message) String() string { return m.fullName[1:] }
 
 func (f *field) isRepeated() bool { return f.label == repeated || f.keyType != "" }
 
-// typeText is the type as it was written.
+// typeText returns the field's type as written in the source.
 func (f *field) typeText() string {
 	if f.keyType != "" {
 		return "map<" + f.keyType + ", " + f.typ.written + ">"
@@ -174,7 +179,8 @@ func (f *field) typeText() string {
 	return f.typ.written
 }
 
-// eachMessage visits the messages at all depths, outer ones first. It leaves out the bodies of groups.
+// eachMessage calls visit for all messages in s recursively, parents first. It skips the bodies of
+// groups.
 func (s *scope) eachMessage(visit func(*message)) {
 	for _, m := range s.messages {
 		visit(m)
@@ -182,7 +188,7 @@ func (s *scope) eachMessage(visit func(*message)) {
 	}
 }
 
-// eachField visits the fields, and those in their groups.
+// eachField calls visit for each field, and recursively for the fields inside groups.
 func eachField(fields []*field, visit func(*field)) {
 	for _, f := range fields {
 		visit(f)

@@ -9,8 +9,9 @@ import (
 
 const nullValueName = googlePrefix + "NullValue"
 
-// wellKnown returns the built-in definition of a message that has a JSON of its own, or nil. A reference may define the same name with
-// any fields, and the code below relies on the real ones.
+// wellKnown returns the built-in definition of m if m is a well-known type with a special JSON
+// form, and otherwise nil. Callers must use that definition instead of m, because a referenced
+// schema may redefine the name with arbitrary fields.
 func wellKnown(m *message) *message {
 	switch name := strings.TrimPrefix(m.fullName, googlePrefix); name {
 	case "Any", "Timestamp", "Duration", "FieldMask", "Value", "Struct", "ListValue",
@@ -47,12 +48,13 @@ func (d *decoder) wellKnown(m *message, found []datum) {
 		} else {
 			d.single(found[0].slot, found)
 		}
-	default: // The others are written as their only field.
+	// The remaining well-known types are printed as the value of their only field.
+	default:
 		d.field(m.layout().byNumber[1], found)
 	}
 }
 
-// any shows the bytes of a type that neither the schema nor its references define.
+// any prints a google.protobuf.Any. If the packed type is unknown, it prints the raw bytes.
 func (d *decoder) any(url string, packed datum) {
 	if url == "" && len(packed.bytes) == 0 {
 		d.write("{}")

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
-// The ranges of timestamp.proto and duration.proto: the years 1 to 9999, and 10,000 years.
+// The valid ranges of the well-known types: the years 1 to 9999 for a Timestamp, and 10,000 years
+// for a Duration.
 const (
 	minTimestampSeconds = -62_135_596_800
 	maxTimestampSeconds = 253_402_300_799
@@ -17,7 +18,7 @@ const (
 	maxNanos            = 999_999_999
 )
 
-// fraction has 0, 3, 6 or 9 digits.
+// fraction formats nanoseconds as a decimal fraction with 0, 3, 6 or 9 digits.
 func fraction(nanos int64) string {
 	text := fmt.Sprintf(".%09d", nanos)
 	for range 3 {

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// maxValues limits the values in one record, and so the memory for reading it.
+// maxValues limits the number of values in one record, which bounds the memory for decoding it.
 const maxValues = 2_000_000
 
 // datum is one value on the wire: a number, or bytes.
@@ -21,7 +21,8 @@ type datum struct {
 	bytes []byte
 }
 
-// body is the message in each value of the field, or nil.
+// body returns the message type of the field's values, which for a map is the entry type. It
+// returns nil for scalars and enums.
 func (f *field) body() *message { return cmp.Or(f.entry, f.typ.message) }
 
 func (f *field) wireType() protowire.Type {
@@ -36,13 +37,16 @@ func (f *field) wireType() protowire.Type {
 
 func (f *field) isPackable() bool { return !f.isGroup && f.wireType() != protowire.BytesType }
 
-// wireReader keeps one record within the limits.
+// wireReader decodes the wire format of one record, and enforces the limits on its depth and number
+// of values.
 type wireReader struct {
 	values int
-	meter  *schema.Meter // only for a descriptor
+	meter  *schema.Meter // set only when the data is a schema's descriptor
 }
 
-// split returns the values of a message's known fields, sorted by number. A message may come in several parts, which are merged.
+// split decodes a message into the values of its known fields, sorted by field number. The wire
+// format allows a message field to occur several times, so parts contains all occurrences, which
+// are merged.
 func (r *wireReader) split(m *message, parts []datum, depth int) ([]datum, error) {
 	if depth > schema.MaxDepth {
 		return nil, fmt.Errorf("the data is nested deeper than %d levels", schema.MaxDepth)
@@ -78,7 +82,9 @@ func sortByNumber(all []datum) {
 
 func compareSlots(a, b *slot) int { return cmp.Compare(a.number, b.number) }
 
-// appendField reads one field, and skips it if it is unknown or has another wire type. A negative size is an error.
+// appendField decodes one field from data, and appends its values to found. It skips a field that
+// is unknown or has an unexpected wire type. size is the number of bytes consumed, or negative if
+// the data is malformed.
 func (r *wireReader) appendField(found []datum, l *layout, data []byte) (_ []datum, size int) {
 	number, wireType, tagSize := protowire.ConsumeTag(data)
 	if tagSize < 0 {
@@ -93,7 +99,9 @@ func (r *wireReader) appendField(found []datum, l *layout, data []byte) (_ []dat
 	switch s := d.slot; {
 	case s == nil:
 	case wireType == protowire.StartGroupType && s.body() != nil:
-		// A group that came in a descriptor is stored as a message. It has no length, so it is scanned again for each group around it.
+		// Accept the group encoding for any message field, because a group registered through a
+		// descriptor is stored as a message. A group has no length prefix, so it is scanned again
+		// for each enclosing group; charge for that work.
 		r.values += size / 16
 		found = append(found, d)
 	case wireType == s.wireType():
@@ -140,9 +148,10 @@ func consumeValue(number protowire.Number, wireType protowire.Type, data []byte)
 	return d, size
 }
 
-// keepLastOfOneofs drops each value after which another field of its oneof is set.
+// keepLastOfOneofs drops the values of oneof fields that are overridden by a later, different field
+// of the same oneof.
 func keepLastOfOneofs(found []datum) []datum {
-	last := map[*oneof]*slot{} // nil once another field has been met
+	last := map[*oneof]*slot{} // the winning field of each oneof; nil once a different field was seen
 	for i, d := range slices.Backward(found) {
 		o := d.slot.oneof
 		switch winner, seen := last[o]; {
@@ -157,7 +166,7 @@ func keepLastOfOneofs(found []datum) []datum {
 	return slices.DeleteFunc(found, func(d datum) bool { return d.slot == nil })
 }
 
-// valuesOf returns those of one field from the result of split.
+// valuesOf returns the values of one field number from the result of split.
 func valuesOf(found []datum, number int) []datum {
 	compare := func(d datum, number int) int { return cmp.Compare(d.slot.number, number) }
 	start, _ := slices.BinarySearchFunc(found, number, compare)
@@ -176,7 +185,8 @@ func slotsOf(found []datum) iter.Seq[*slot] {
 	}
 }
 
-// lastOf returns the value that counts for a scalar field, or zero.
+// lastOf returns the last value, which is the effective value of a non-repeated scalar field. It
+// returns the zero datum if values is empty.
 func lastOf(values []datum) datum {
 	if len(values) == 0 {
 		return datum{}
@@ -184,7 +194,7 @@ func lastOf(values []datum) datum {
 	return values[len(values)-1]
 }
 
-// appendTo appends the field with one value.
+// appendTo appends the field's tag and the value d in wire format.
 func (f *field) appendTo(out []byte, d datum) []byte {
 	return f.appendValue(protowire.AppendTag(out, protowire.Number(f.number), f.wireType()), d)
 }
