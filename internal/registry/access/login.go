@@ -1,7 +1,6 @@
 package access
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,6 +9,7 @@ import (
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
 )
@@ -59,7 +59,7 @@ func (c *caller) logIn(p *policy, r *http.Request) error {
 	case errors.Is(err, errNoLogin):
 	default:
 		c.loginFailed(a.mechanism, a.claimed, err)
-		pause(r.Context(), p.values.Millis("connection.failed.authentication.delay.ms"))
+		clock.Sleep(r.Context(), p.values.Millis("connection.failed.authentication.delay.ms"))
 	}
 	return err
 }
@@ -195,11 +195,4 @@ func (a *attempt) checkCertificate(l config.Listener) (proof, error) {
 		}
 		return made, nil
 	})
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

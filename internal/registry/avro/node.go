@@ -1,6 +1,10 @@
 package avro
 
-import "gregor/internal/registry/jsontree"
+import (
+	"slices"
+
+	"gregor/internal/registry/jsontree"
+)
 
 type kind uint8
 
@@ -27,10 +31,8 @@ var kindWords = [...]string{
 }
 
 func kindOf(word string) kind {
-	for k, w := range kindWords {
-		if w == word {
-			return kind(k)
-		}
+	if i := slices.Index(kindWords[:], word); i >= 0 {
+		return kind(i)
 	}
 	return kindUndefined
 }

@@ -9,18 +9,16 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-const tagsKey = "confluent:tags"
-
 // Tags returns the tagged records and fields, including those in imported records that the schema
 // uses.
 func (s *parsed) Tags() []schema.Tagged {
 	var tagged []schema.Tagged
 	for _, record := range recordsOf(s.root, nil) {
-		if tags := tagsOf(record.properties); len(tags) > 0 {
+		if tags := record.properties.Tags(); len(tags) > 0 {
 			tagged = append(tagged, schema.Tagged{Path: record.name.String(), Tags: tags})
 		}
 		for _, f := range record.fields {
-			if tags := tagsOf(f.properties); len(tags) > 0 {
+			if tags := f.properties.Tags(); len(tags) > 0 {
 				tagged = append(tagged, schema.Tagged{Path: record.name.String() + "." + f.name, IsField: true, Tags: tags})
 			}
 		}
@@ -114,32 +112,14 @@ func (index recordIndex) find(entity schema.Tagged) *annotations {
 	return nil
 }
 
-func tagsOf(properties *jsontree.Value) []string {
-	array := properties.Get(tagsKey)
-	if array == nil {
-		return nil
-	}
-	var tags []string
-	for _, item := range array.Items {
-		if item.Is(jsontree.String) {
-			tags = append(tags, item.Text)
-		}
-	}
-	return distinct(tags)
-}
-
 // retag returns a copy of properties with the given tags added and removed.
 func retag(properties *jsontree.Value, add, remove []string) *jsontree.Value {
 	removed := setOf(remove)
-	tags := distinct(append(tagsOf(properties), add...))
+	tags := distinct(append(properties.Tags(), add...))
 	tags = slices.DeleteFunc(tags, func(tag string) bool { return removed[tag] })
 	changed := newObject()
 	setAll(changed, properties)
-	if len(tags) == 0 {
-		changed.Delete(tagsKey)
-	} else {
-		changed.Set(tagsKey, jsontree.NewStrings(tags))
-	}
+	changed.SetTags(tags)
 	return changed
 }
 

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/base/clock"
 )
 
 // Options say where a registry is, and how to log in.
@@ -92,9 +94,7 @@ func (c *Client) do(ctx context.Context, r request, answer any) error {
 		if !r.mayRepeat(err) || retries >= c.options.Retries {
 			return err
 		}
-		select {
-		case <-time.After(c.options.RetryWait):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, c.options.RetryWait) {
 			return ctx.Err()
 		}
 	}

@@ -95,9 +95,9 @@ func removeAll(batch *subjects.Batch, versions iter.Seq[*subjects.Version]) bool
 
 // checkUnreferenced returns an error if a version that matches f refers to v. References from
 // ignoredSubject, which may be empty, do not count.
-func (d Decider) checkUnreferenced(v *subjects.Version, f subjects.Filter, overlooked string) error {
+func (d Decider) checkUnreferenced(v *subjects.Version, f subjects.Filter, ignoredSubject string) error {
 	for referrer := range d.State.Referrers(v, f) {
-		if referrer.Subject == overlooked {
+		if referrer.Subject == ignoredSubject {
 			continue
 		}
 		who := "another schema"

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/registry/schema"
 	"gregor/internal/registry/subjects"
 )
@@ -49,10 +50,9 @@ func checkFields(o opened, latest *subjects.Version) (messages []string, err err
 func reservedNames(m *subjects.Metadata) map[string]bool {
 	list, _ := m.Property(reservedProperty)
 	names := map[string]bool{}
-	for name := range strings.SplitSeq(list, ",") {
-		names[strings.TrimSpace(name)] = true
+	for _, name := range properties.List(list) {
+		names[name] = true
 	}
-	delete(names, "")
 	return names
 }
 

@@ -10,15 +10,12 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-const (
-	tagsKeyword = "confluent:tags"
-	// maxEntityPathBytes limits the paths below which tags are searched. Without it, a long name
-	// would be copied into the path of every nested property.
-	maxEntityPathBytes = 1024
-)
+// maxEntityPathBytes limits the paths below which tags are searched. Without it, a long name
+// would be copied into the path of every nested property.
+const maxEntityPathBytes = 1024
 
 func (p *parsed) Tags() []schema.Tagged {
-	if !strings.Contains(p.text, tagsKeyword) {
+	if !strings.Contains(p.text, jsontree.TagsKey) {
 		return nil
 	}
 	var tagged []schema.Tagged
@@ -26,7 +23,7 @@ func (p *parsed) Tags() []schema.Tagged {
 	// once, for the field.
 	seen := map[*jsontree.Value]bool{}
 	visitEntities(p.root.source, false, func(path string, isField bool, source *jsontree.Value) {
-		if tags := tagsOf(source); len(tags) > 0 && !seen[source] {
+		if tags := source.Tags(); len(tags) > 0 && !seen[source] {
 			seen[source] = true
 			tagged = append(tagged, schema.Tagged{Path: path, IsField: isField, Tags: tags})
 		}
@@ -58,12 +55,12 @@ func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 		}
 		if changes[source] == nil {
 			changes[source] = &table[bool]{}
-			markTags(changes[source], tagsOf(source), true)
+			markTags(changes[source], source.Tags(), true)
 		}
 		markTags(changes[source], change.Tags, i < len(add))
 	}
 	for source, tags := range changes {
-		setTags(source, slices.DeleteFunc(tags.names, func(tag string) bool { return !tags.byName[tag] }))
+		source.SetTags(slices.DeleteFunc(tags.names, func(tag string) bool { return !tags.byName[tag] }))
 	}
 	return compact(tree), nil
 }
@@ -72,26 +69,6 @@ func markTags(marked *table[bool], tags []string, stays bool) {
 	for _, tag := range tags {
 		marked.add(tag, stays)
 	}
-}
-
-func tagsOf(source *jsontree.Value) []string {
-	var tags nameSet
-	if list := source.Get(tagsKeyword); list != nil {
-		for _, tag := range list.Items {
-			if tag.Is(jsontree.String) {
-				tags.add(tag.Text, struct{}{})
-			}
-		}
-	}
-	return tags.names
-}
-
-func setTags(source *jsontree.Value, tags []string) {
-	if len(tags) == 0 {
-		source.Delete(tagsKeyword)
-		return
-	}
-	source.Set(tagsKeyword, jsontree.NewStrings(tags))
 }
 
 // entityWalk visits the objects and properties of a schema that can have tags. It compiles the

@@ -134,3 +134,31 @@ func (v *Value) index() {
 		v.positions[m.Key] = i
 	}
 }
+
+// TagsKey is the key under which Avro and JSON Schema objects list their tags.
+const TagsKey = "confluent:tags"
+
+// Tags returns the distinct strings in the array under TagsKey, in their order. v may be nil.
+func (v *Value) Tags() (tags []string) {
+	array := v.Get(TagsKey)
+	if array == nil {
+		return nil
+	}
+	seen := map[string]bool{}
+	for _, item := range array.Items {
+		if item.Is(String) && !seen[item.Text] {
+			seen[item.Text] = true
+			tags = append(tags, item.Text)
+		}
+	}
+	return tags
+}
+
+// SetTags replaces the tags of an object. It removes TagsKey if there are no tags.
+func (v *Value) SetTags(tags []string) {
+	if len(tags) == 0 {
+		v.Delete(TagsKey)
+		return
+	}
+	v.Set(TagsKey, NewStrings(tags))
+}

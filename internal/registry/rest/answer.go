@@ -10,12 +10,10 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-
 	"gregor/internal/registry"
 	"gregor/internal/registry/decide"
 	"gregor/internal/registry/parsing"
+	"gregor/internal/registry/subjects"
 )
 
 const (
@@ -39,7 +37,7 @@ type (
 
 // page returns the part of items that the query parameters "offset" and "limit" select. If the
 // limit is missing or outside 1 to maxItems, maxItems is used.
-func page[T any](c *call, most int, items iter.Seq[T]) (any, error) {
+func page[T any](c *call, maxItems int, items iter.Seq[T]) (any, error) {
 	offset, badOffset := parseNumber("offset", cmp.Or(c.query.Get("offset"), "0"))
 	limit, badLimit := parseNumber("limit", cmp.Or(c.query.Get("limit"), "0"))
 	if err := cmp.Or(badOffset, badLimit); err != nil {
@@ -49,13 +47,13 @@ func page[T any](c *call, most int, items iter.Seq[T]) (any, error) {
 		return nil, decide.Errorf(http.StatusBadRequest, "The offset must not be negative.")
 	}
 	if limit > 0 {
-		most = min(most, int(limit))
+		maxItems = min(maxItems, int(limit))
 	}
 	return list(func(yield func(any) bool) {
 		count := -int(offset)
 		for item := range items {
 			count++
-			if count > 0 && (!yield(item) || count == most) {
+			if count > 0 && (!yield(item) || count == maxItems) {
 				return
 			}
 		}
@@ -93,7 +91,7 @@ func (c *call) reply(answer any) {
 	case list:
 		c.sendList(answer)
 	default:
-		c.send(http.StatusOK, encode(answer))
+		c.send(http.StatusOK, subjects.EncodeJSON(answer))
 	}
 }
 
@@ -108,7 +106,7 @@ func (c *call) sendList(items list) {
 	c.w.Header().Set("Content-Type", c.mediaType)
 	chunk, separator := []byte("["), ""
 	for item := range items {
-		chunk = append(append(chunk, separator...), encode(item)...)
+		chunk = append(append(chunk, separator...), subjects.EncodeJSON(item)...)
 		separator = ","
 		if len(chunk) < listChunkBytes {
 			continue
@@ -121,14 +119,6 @@ func (c *call) sendList(items list) {
 	_, _ = c.w.Write(append(chunk, ']'))
 }
 
-func encode(value any) []byte {
-	b, err := json.Marshal(value, json.Deterministic(true), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	if err != nil {
-		panic(fmt.Sprintf("a %T cannot be encoded: %v", value, err))
-	}
-	return b
-}
-
 func (c *call) refuse(err error) {
 	code := codeOf(err)
 	status := int(code)
@@ -138,7 +128,7 @@ func (c *call) refuse(err error) {
 	if status >= http.StatusInternalServerError {
 		c.api.o.Logger.Debug("a request to the schema registry failed", "method", c.r.Method, "path", c.r.URL.Path, "error", err)
 	}
-	c.send(status, encode(decide.Error{Code: code, Message: fmt.Sprintf("%.*s", maxMessageRunes, err)}))
+	c.send(status, subjects.EncodeJSON(decide.Error{Code: code, Message: fmt.Sprintf("%.*s", maxMessageRunes, err)}))
 }
 
 func codeOf(err error) decide.Code {

@@ -3,6 +3,7 @@ package rest
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"gregor/internal/registry"
@@ -151,15 +152,9 @@ func (t *target) cutContext(segments []string) ([]string, error) {
 }
 
 func (r *route) matches(segments []string) bool {
-	if len(segments) != len(r.path) {
-		return false
-	}
-	for i, part := range r.path {
-		if part[0] != '{' && part != segments[i] {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(r.path, segments, func(part, segment string) bool {
+		return part[0] == '{' || part == segment
+	})
 }
 
 func (t *target) bind(path, segments []string) {

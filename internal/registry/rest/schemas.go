@@ -59,7 +59,7 @@ func getByID(c *call) (any, error) {
 	// read v.
 	body, ok := c.api.answers.Get(v)
 	if !ok {
-		body = encode(a)
+		body = subjects.EncodeJSON(a)
 		c.api.answers.Add(v, body, len(body))
 	}
 	return verbatim(body), nil

@@ -91,12 +91,12 @@ func putConfig(c *call) (any, error) {
 // not merged.
 func (c *call) changed(old subjects.Config, changes fields) (subjects.Config, error) {
 	var all fields
-	if err := c.decodeJSON(encode(updateOf(old)), &all); err != nil {
+	if err := c.decodeJSON(subjects.EncodeJSON(updateOf(old)), &all); err != nil {
 		return old, err
 	}
 	maps.Copy(all, changes)
 	var update configUpdate
-	if err := c.decodeJSON(encode(all), &update); err != nil {
+	if err := c.decodeJSON(subjects.EncodeJSON(all), &update); err != nil {
 		return old, err
 	}
 	return update.config()

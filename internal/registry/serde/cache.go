@@ -1,10 +1,10 @@
 package serde
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/turn"
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/lru"
@@ -46,12 +46,12 @@ type entry struct {
 type Cache struct {
 	entries *lru.Cache[cacheKey, entry]
 	owners  atomic.Uint64
-	turn    chan struct{} // held while a schema is parsed
+	parsing turn.Mutex // held while a schema is parsed
 }
 
 // NewCache returns a cache that takes about maxBytes of memory.
 func NewCache(maxBytes int) *Cache {
-	return &Cache{entries: lru.New[cacheKey, entry](maxBytes), turn: make(chan struct{}, 1)}
+	return &Cache{entries: lru.New[cacheKey, entry](maxBytes)}
 }
 
 // NewSerde returns a Serde that uses this cache.
@@ -72,20 +72,3 @@ func (c *Cache) put(key cacheKey, e entry) {
 	}
 	c.entries.Add(key, e, max(e.sizeBytes, minEntryBytes))
 }
-
-// takeTurn takes a free turn also after ctx has ended, so that a schema that came late serves the next caller.
-func (c *Cache) takeTurn(ctx context.Context) error {
-	select {
-	case c.turn <- struct{}{}:
-		return nil
-	default:
-	}
-	select {
-	case c.turn <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (c *Cache) endTurn() { <-c.turn }

@@ -145,10 +145,10 @@ func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, schema
 // meantime. If the lock is free, it parses even after ctx has ended, so that a slow fetch still
 // benefits the next caller.
 func (s *Serde) parseOnce(ctx context.Context, key cacheKey, v client.Version, source schema.Source) entry {
-	if err := s.cache.takeTurn(ctx); err != nil {
+	if err := s.cache.parsing.Lock(ctx); err != nil {
 		return entry{err: err}
 	}
-	defer s.cache.endTurn()
+	defer s.cache.parsing.Unlock()
 	if found, ok := s.cache.get(key); ok {
 		return found
 	}

@@ -16,10 +16,10 @@ func (s *Serde) Parse(ctx context.Context, subject string, given client.Schema) 
 	if err != nil {
 		return nil, err
 	}
-	if err := s.cache.takeTurn(ctx); err != nil {
+	if err := s.cache.parsing.Lock(ctx); err != nil {
 		return nil, err
 	}
-	defer s.cache.endTurn()
+	defer s.cache.parsing.Unlock()
 	return formats.Parse(given.Type, source)
 }
 

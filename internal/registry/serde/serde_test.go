@@ -100,10 +100,10 @@ func TestOnlyNewSchemasWaitForTheParsingOfAnother(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, first := s.Decode(ctx, one())
-		s.cache.turn <- struct{}{}
+		_ = s.cache.parsing.Lock(t.Context())
 		_, cached := s.Decode(ctx, one())
 		_, waiting := other.Decode(ctx, one())
-		s.cache.endTurn()
+		s.cache.parsing.Unlock()
 		_, later := other.Decode(t.Context(), one())
 		if err := errors.Join(first, cached, later); err != nil || !errors.Is(waiting, context.DeadlineExceeded) {
 			t.Errorf("the waiting call gives %v and the others %v, want only its deadline", waiting, err)

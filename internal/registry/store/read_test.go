@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 	"gregor/internal/registry"
 	"gregor/internal/registry/subjects"
@@ -37,7 +38,7 @@ func TestReadDoesNotUseARoundThatBeganBeforeIt(t *testing.T) {
 		b := c.broker(1)
 		b.mustRegister("a", 1)
 		time.Sleep(10 * latency)
-		b.wantRound()
+		wake.Up(b.wanted)
 		time.Sleep(latency / 2) // the leader's answer is on its way
 		c.locked(func() { c.produce(schemaRecord("b", 2)) })
 		if !has(b.current(), "b", 2) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/turn"
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
@@ -67,7 +69,7 @@ type Store struct {
 
 	// writing is held by the one write of this broker that has requested or holds the leader's
 	// turn.
-	writing chan struct{}
+	writing turn.Mutex
 	saved   atomic.Pointer[savedIDs]
 }
 
@@ -91,7 +93,7 @@ type silence struct {
 
 // New returns a Store that has not started.
 func New(o Options) *Store {
-	s := &Store{o: o, wanted: make(chan struct{}, 1), writing: make(chan struct{}, 1)}
+	s := &Store{o: o, wanted: make(chan struct{}, 1)}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.view.Store(&view{replaced: make(chan struct{})})
 	s.saved.Store(&savedIDs{byContext: map[string]int32{}})
@@ -147,17 +149,17 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	age := time.Since(v.began)
 	if age >= lease/2 {
 		// Refresh early, so that under load the next view is ready before this view expires.
-		s.wantRound()
+		wake.Up(s.wanted)
 	}
 	if age < lease {
 		return v.state, nil
 	}
-	patience := outage
-	if silent := s.silence.Load(); silent != nil {
-		patience -= time.Since(silent.since)
+	timeout := outage
+	if pending := s.silence.Load(); pending != nil {
+		timeout -= time.Since(pending.since)
 	}
-	if patience > 0 {
-		ctx, cancel := context.WithTimeout(ctx, patience)
+	if timeout > 0 {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		_, _ = s.nextView(ctx) // on failure, fall back to the last known state
 	}
@@ -170,7 +172,7 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 func (s *Store) nextView(ctx context.Context) (view, error) {
 	begun := s.rounds.Load()
 	s.Start()
-	s.wantRound()
+	wake.Up(s.wanted)
 	for {
 		v := s.view.Load()
 		if v.round > begun {
@@ -186,16 +188,9 @@ func (s *Store) nextView(ctx context.Context) (view, error) {
 	}
 }
 
-func (s *Store) wantRound() {
-	select {
-	case s.wanted <- struct{}{}:
-	default:
-	}
-}
-
 func (s *Store) whyNoView() error {
-	if silent := s.silence.Load(); silent != nil && silent.cause != nil {
-		return fmt.Errorf("%w: %v", registry.ErrNoLeader, silent.cause)
+	if pending := s.silence.Load(); pending != nil && pending.cause != nil {
+		return fmt.Errorf("%w: %v", registry.ErrNoLeader, pending.cause)
 	}
 	return fmt.Errorf("%w: this broker is still reading %s; try again", registry.ErrTimeout, s.o.Topic)
 }

@@ -181,9 +181,7 @@ func (w *write) updateInTurn(ctx context.Context, endTurn func()) error {
 // at the leader for the writes of other brokers. endTurn releases the turn, and may be called more
 // than once.
 func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
-	select {
-	case w.s.writing <- struct{}{}:
-	case <-ctx.Done():
+	if w.s.writing.Lock(ctx) != nil {
 		return nil, request.Transient(errOtherWriters)
 	}
 	// The sequencer requests below use the store's context, not ctx. If a disconnecting client
@@ -194,7 +192,7 @@ func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 			// If this request fails, the turn expires at the leader.
 			_, _ = w.s.sequence(w.s.ctx, l, sequencer.Pass, 0, nil)
 		}
-		<-w.s.writing
+		w.s.writing.Unlock()
 	})
 	if l == w.s.leadership() {
 		_, err = w.s.sequence(w.s.ctx, l, sequencer.AwaitTurn, 0, nil)

@@ -128,7 +128,7 @@ func (b *Batch) add(key, value []byte) {
 func (b *Batch) Put(v *Version) {
 	id := v.contextID()
 	if id.context != DefaultContext && b.state.own(kindContext, id.context) == nil {
-		b.write(entry{kind: kindContext, scope: id.context}, encode(contextValue{tenant, ContextName(id.context)}))
+		b.write(entry{kind: kindContext, scope: id.context}, EncodeJSON(contextValue{tenant, ContextName(id.context)}))
 	}
 	b.released[id]--
 	old := b.state.Version(v.Subject, v.Number, All)
@@ -169,7 +169,7 @@ func (b *Batch) release(v *Version) {
 func (b *Batch) retire(id contextID, guid GUID) {
 	retired := &retiredValue{ContextName(id.context), id.id, guid.String()}
 	subject := fmt.Sprintf("%s__retired_id/%s/%d", GlobalContext, retired.Context, retired.ID)
-	b.write(entry{kind: kindDeleteSubject, scope: subject}, encode(deleteSubjectValue{subject, new(int32(1)), retired}))
+	b.write(entry{kind: kindDeleteSubject, scope: subject}, EncodeJSON(deleteSubjectValue{subject, new(int32(1)), retired}))
 }
 
 // SoftDeleteSubject marks all versions of a subject as deleted. Its record also covers the versions
@@ -178,7 +178,7 @@ func (b *Batch) retire(id contextID, guid GUID) {
 func (b *Batch) SoftDeleteSubject(subject string) {
 	highest := b.state.Highest(subject, All)
 	key := entry{kind: kindDeleteSubject, scope: subject}.appendKey(nil)
-	b.add(key, encode(deleteSubjectValue{Subject: subject, Version: &highest.Number}))
+	b.add(key, EncodeJSON(deleteSubjectValue{Subject: subject, Version: &highest.Number}))
 	b.changesOld = true
 }
 
@@ -195,13 +195,13 @@ func (b *Batch) ForgetSubject(subject string) {
 // SetConfig replaces the config of a subject or context.
 func (b *Batch) SetConfig(scope string, c Config) {
 	e := entry{kind: kindConfig, scope: scope}
-	b.write(e, encode(configValue{scope, c, b.unknownFields(e)}))
+	b.write(e, EncodeJSON(configValue{scope, c, b.unknownFields(e)}))
 }
 
 // SetMode replaces the mode of a subject or context.
 func (b *Batch) SetMode(scope string, m Mode) {
 	e := entry{kind: kindMode, scope: scope}
-	b.write(e, encode(modeValue{scope, m, b.unknownFields(e)}))
+	b.write(e, EncodeJSON(modeValue{scope, m, b.unknownFields(e)}))
 }
 
 func (b *Batch) unknownFields(e entry) jsontext.Value {

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"unicode/utf16"
+
+	"gregor/internal/registry/jsontree"
 )
 
 // Metadata contains the tags and properties that users attach to a schema. Its exported methods
@@ -75,25 +76,21 @@ func (m *Metadata) isEncrypted() bool {
 }
 
 func (m *Metadata) appendIdentity(b []byte) []byte {
-	for _, path := range slices.SortedFunc(maps.Keys(m.Tags), compareAsJava) {
+	for _, path := range slices.SortedFunc(maps.Keys(m.Tags), jsontree.CompareKeys) {
 		b = appendAll(append(b, path...), m.Tags[path]...)
 	}
 	return appendAll(appendPairs(b, m.Properties), m.Sensitive...)
 }
 
 func appendPairs(b []byte, pairs map[string]string) []byte {
-	for _, key := range slices.SortedFunc(maps.Keys(pairs), compareAsJava) {
+	for _, key := range slices.SortedFunc(maps.Keys(pairs), jsontree.CompareKeys) {
 		b = appendAll(b, key, pairs[key])
 	}
 	return b
 }
 
-func compareAsJava(a, b string) int {
-	return slices.Compare(utf16.Encode([]rune(a)), utf16.Encode([]rune(b)))
-}
-
 func sortedSet(items []string) []string {
-	return slices.Compact(slices.SortedFunc(slices.Values(items), compareAsJava))
+	return slices.Compact(slices.SortedFunc(slices.Values(items), jsontree.CompareKeys))
 }
 
 func union[V any](under, over map[string]V) map[string]V {

@@ -3,7 +3,6 @@ package subjects
 import (
 	"crypto/md5"
 	"encoding/binary"
-	"encoding/hex"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"gregor/internal/registry/framing"
 	"gregor/internal/registry/schema"
 )
 
@@ -73,17 +73,11 @@ type GUID [16]byte
 
 // ParseGUID reads a UUID, with or without its dashes.
 func ParseGUID(text string) (GUID, bool) {
-	b, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
-	if err != nil || len(b) != len(GUID{}) {
-		return GUID{}, false
-	}
-	return GUID(b), true
+	name, err := framing.ParseName(text)
+	return name.GUID, err == nil && name.IsGUID
 }
 
-func (g GUID) String() string {
-	h := hex.EncodeToString(g[:])
-	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:]
-}
+func (g GUID) String() string { return framing.Name{GUID: g, IsGUID: true}.String() }
 
 // Sum computes the guid of the schema as Confluent's registry does. Different schemas can have the
 // same guid, because it is an MD5 hash that omits the schema type and concatenates the parts

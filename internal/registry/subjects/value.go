@@ -60,7 +60,9 @@ func decode(b []byte, into any) error {
 	return json.Unmarshal(b, into, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
-func encode(value any) []byte {
+// EncodeJSON encodes a record value or an API response deterministically. It tolerates the duplicate
+// names and invalid UTF-8 that other registries may have stored, and panics on any other error.
+func EncodeJSON(value any) []byte {
 	b, err := json.Marshal(value, json.Deterministic(true), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	if err != nil {
 		panic(fmt.Sprintf("a %T cannot be encoded: %v", value, err))
@@ -103,9 +105,9 @@ func encodeVersion(v *Version) []byte {
 		value.Type = v.Type
 	}
 	if v.others == "" {
-		value.Others = encode(v.Attachments)
+		value.Others = EncodeJSON(v.Attachments)
 	}
-	return encode(value)
+	return EncodeJSON(value)
 }
 
 // salvageID extracts the schema id from a damaged record value, if the id precedes the damage.

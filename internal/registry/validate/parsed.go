@@ -49,11 +49,11 @@ type parsedSchemas struct {
 	parse  func(schema.Type, schema.Source) (schema.Parsed, error)
 	// parsing is held while a schema is parsed. One parse can take a second and 100 MB, and any
 	// producer can trigger a parse with a few bytes.
-	turn chan struct{}
+	parsing chan struct{}
 }
 
 func newParsedSchemas() *parsedSchemas {
-	return &parsedSchemas{recent: lru.New[*subjects.Version, parsed](maxParsedBytes), parse: formats.Parse, turn: make(chan struct{}, 1)}
+	return &parsedSchemas{recent: lru.New[*subjects.Version, parsed](maxParsedBytes), parse: formats.Parse, parsing: make(chan struct{}, 1)}
 }
 
 // of returns the parsed schema of v. It waits for other parses only if v is not cached.
@@ -61,8 +61,8 @@ func (c *parsedSchemas) of(state *subjects.State, v *subjects.Version) parsed {
 	if p, ok := c.recent.Get(v); ok {
 		return p
 	}
-	c.turn <- struct{}{}
-	defer func() { <-c.turn }()
+	c.parsing <- struct{}{}
+	defer func() { <-c.parsing }()
 	p, ok := c.recent.Get(v)
 	if ok {
 		return p

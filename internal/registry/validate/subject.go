@@ -30,7 +30,7 @@ func (u unregistered) Error() string {
 
 func describe(name framing.Name) string {
 	if name.IsGUID {
-		return "the schema guid " + subjects.GUID(name.GUID).String()
+		return "the schema guid " + name.String()
 	}
 	return fmt.Sprint("the schema id ", name.ID)
 }
