@@ -23,7 +23,8 @@ func valuesOf(t *testing.T, settings string) *config.Values {
 	return v
 }
 
-// describe says who gets in at a port under some settings, or why the start is refused.
+// describe returns which clients the registry admits under the given settings, or why it refuses to
+// start.
 func describe(t *testing.T, own config.Listener, settings string) string {
 	t.Helper()
 	v := valuesOf(t, settings)

@@ -38,7 +38,8 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// FuzzCompare checks that two schemas have the verdict of their stored texts.
+// FuzzCompare checks that comparing two schemas gives the same result as comparing their stored
+// texts.
 func FuzzCompare(f *testing.F) {
 	for _, c := range javaCases(f) {
 		f.Add(c.text, c.writer)

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// absent stands in testdata/java.tsv for an answer that there is not.
+// absent marks a missing result in testdata/java.tsv.
 const absent = "-"
 
 // javaCase is a row of testdata/java.tsv, whose head explains the columns.

@@ -86,7 +86,7 @@ type field struct {
 	aliases      []string
 	typ          *node
 	defaultValue *jsontree.Value
-	order        string // empty for ascending
+	order        string // the sort order: "descending", "ignore", or empty for ascending
 	annotations
 }
 

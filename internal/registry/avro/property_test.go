@@ -131,7 +131,8 @@ func (g *generator) branch(depth int) versions {
 	return attributes.inside(`{"type":"fixed",%s,"size":`).then(g.oneOf("1}", "2}"))
 }
 
-// document returns a random value. It ends because a union that leads back has null as its first branch.
+// document returns a random value. The recursion terminates because every recursive union has null
+// as its first branch.
 func (g *generator) document(n *node, depth int) string {
 	object := func(count int, member func(i int) (string, *node)) string {
 		members := list(count, func(i int) string {

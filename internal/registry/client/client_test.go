@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// network has hosts that behave as their names say. It notes the requests.
+// network is a fake transport that records the requests. The name of each host selects its
+// behavior.
 type network struct {
 	hosts []string
 	last  *http.Request

@@ -185,7 +185,7 @@ func (d Decider) chooseID(v *subjects.Version) (int32, error) {
 		return same.ID, nil
 	}
 	// An id must never be assigned to a second schema, or consumers would misread older records.
-	// Three things guarantee that highest+1 is unused:
+	// Three mechanisms keep highest+1 from being a used id:
 	//
 	//   - HighestID includes retired ids, so deleting the newest schema does not free its id.
 	//   - If the topic has lost records, the store retires an id at or above the lost ids. An id in

@@ -10,7 +10,8 @@ import (
 
 type object = map[string]any
 
-// generator makes schemas and documents from few names and values, so that they often meet.
+// generator builds schemas and documents from a small set of names and values, so that documents
+// often match schemas.
 type generator struct {
 	*rand.Rand
 	modern bool // 2020-12, and otherwise draft 7
@@ -88,7 +89,8 @@ func (g generator) schema(depth int) object {
 	return s
 }
 
-// childSchema is for a property or an item. Only there a reference is safe from being a part of itself.
+// childSchema returns a schema for a property or an item. Only such a schema may be a reference, so
+// that no schema contains itself directly.
 func (g generator) childSchema(depth int) any {
 	switch g.IntN(8) {
 	case 0:
@@ -198,7 +200,8 @@ func (g generator) mutate(s object) {
 	}
 }
 
-// eachSchema visits a schema after its subschemas, of which it leaves out those below a keyword that enter refuses.
+// eachSchema visits a schema after its subschemas. It skips the subschemas of keywords for which
+// enter returns false.
 func eachSchema(v any, enter func(s object, keyword string) bool, visit func(object)) {
 	list, _ := v.([]any)
 	for _, item := range list {

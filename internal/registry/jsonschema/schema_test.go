@@ -19,7 +19,7 @@ const (
 	inDraft2020 = `{"$schema":"https://json-schema.org/draft/2020-12/schema",`
 )
 
-// wantError wants no error if part is empty.
+// wantError checks that err contains part, or that err is nil if part is empty.
 func wantError(t *testing.T, what string, err error, part string) {
 	t.Helper()
 	if (err == nil) != (part == "") || err != nil && !strings.Contains(err.Error(), part) {

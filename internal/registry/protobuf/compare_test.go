@@ -18,7 +18,7 @@ func incompatibilities(t failer, reader, writer string) []string {
 	return sentences
 }
 
-// verdict returns the errorTypes.
+// verdict compares two schemas, and returns the error constants of the incompatibilities.
 func verdict(t failer, reader, writer string) string {
 	t.Helper()
 	return strings.Join(convert(incompatibilities(t, reader, writer), leadingWord), " ")

@@ -136,7 +136,7 @@ func TestDataOfACompatibleSchemaIsRead(t *testing.T) {
 	}
 }
 
-// We give Confluent's verdicts, so that a change that one registry takes is taken by the other.
+// The results match Confluent's, so that both registries accept the same changes.
 func TestConfluentAcceptsSomeLossyChanges(t *testing.T) {
 	for name, c := range map[string]struct{ old, new, record string }{
 		"bytes become a string":               {in3("bytes a = 1;"), in3("string a = 1;"), `{"a":"/w=="}`},

@@ -54,7 +54,7 @@ func (d *decoder) wellKnown(m *message, found []datum) {
 	}
 }
 
-// any prints a google.protobuf.Any. If the packed type is unknown, it prints the raw bytes.
+// any prints a google.protobuf.Any. If the packed type is unknown, it prints the data in base64.
 func (d *decoder) any(url string, packed datum) {
 	if url == "" && len(packed.bytes) == 0 {
 		d.write("{}")

@@ -20,12 +20,12 @@ type history struct {
 	*registrytest.Store
 	t        *testing.T
 	random   *rand.Rand
-	meanings map[string]string // by context and id
+	meanings map[string]string // the schema of each id seen so far, keyed by context and id
 
 	// isDisputed says that a foreign record has given an id to a second schema since the last decision. Compaction that ends before
 	// the next one is the exception that package subjects states.
 	isDisputed  bool
-	ends        []int // of batches, where compaction may end
+	ends        []int // the end offsets of batches, at which compaction may stop
 	foreignEnds []int // since the last decision
 }
 
@@ -149,7 +149,7 @@ func replayCompacted(log []subjects.Record, end, horizon int) *subjects.State {
 	m := subjects.NewMachine()
 	for i, r := range log {
 		if i >= end || last[string(r.Key)] == i && (r.Value != nil || i >= horizon) {
-			_ = m.Apply(r) // The states are compared.
+			_ = m.Apply(r) // the caller compares the resulting states instead
 		}
 	}
 	return m.State()

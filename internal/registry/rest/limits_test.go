@@ -122,7 +122,8 @@ func TestLongSubjectsAreDeletedInParts(t *testing.T) {
 	}
 }
 
-// FuzzHandler holds that no request fails the server, writes a record that is skipped, or is answered with anything but JSON.
+// FuzzHandler checks that no request causes a server error, writes a record that is skipped, or
+// gets a response other than JSON.
 func FuzzHandler(f *testing.F) {
 	f.Add("POST", "/subjects/:.c:b/versions?normalize=true&format=resolved", `{"schema":"[\"F1\"]"`+referringTo(":.:a")+`}`)
 	f.Add("POST", "/subjects/a/versions", `{"version":-1,"id":null,"metadata":{"tags":{"a":["b"]}},"ruleSet":{"domainRules":[{"name":"r","type":"T"}]}}`)

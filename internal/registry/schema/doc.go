@@ -4,5 +4,5 @@
 //
 // Schemas are untrusted input that is processed inside a broker, so all work on them is bounded. A
 // [Meter] limits the memory of parsing, in parts, and a [Budget] limits the work of a request, in
-// steps. Neither reads a clock, so all brokers reach the same result.
+// steps. Both count work instead of time, so that the result does not depend on the load.
 package schema

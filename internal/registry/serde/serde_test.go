@@ -16,7 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// foreignRegistry gives answers that gregor's would not. A version without a text is one that it lacks.
+// foreignRegistry is a fake registry that gives responses which gregor's would not. It reports a
+// version without a text as not found.
 type foreignRegistry struct {
 	answer   func(path string) client.Version
 	requests int

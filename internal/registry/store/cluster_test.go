@@ -28,7 +28,7 @@ import (
 
 const (
 	testTopic = "_schemas"
-	latency   = time.Millisecond // of each answer
+	latency   = time.Millisecond // the delay of each response
 )
 
 // cluster is the controller, the group coordinator and the topic's leader, with the real sequencer.
@@ -38,7 +38,7 @@ type cluster struct {
 
 	mu           sync.Mutex
 	image        *metadata.Image
-	frozen       map[int32]*metadata.Image // of brokers whose metadata lags
+	frozen       map[int32]*metadata.Image // the stale images of brokers whose metadata lags
 	batches      []record.Batch
 	end          int64
 	epoch        int32
@@ -89,7 +89,7 @@ func (c *cluster) addTopic(name string) {
 	c.publish(&metadata.TopicRecord{Name: name, TopicID: id}, c.partition(id, 0))
 }
 
-// serve registers a broker that has the listener.
+// serve registers a broker that has a schema registry listener.
 func (c *cluster) serve(topic string) {
 	serves := metadata.RecordFeature{Name: "gregor.schema.registry." + topic, MaxSupportedVersion: 1}
 	c.publish(&metadata.RegisterBrokerRecord{BrokerID: 2, Features: []metadata.RecordFeature{serves}})
@@ -140,7 +140,7 @@ func (c *cluster) AwaitCommit(_ int64, _ int32, done func(error)) func() bool {
 	return nil
 }
 
-// answer serves a request at once, and takes its time to deliver the answer.
+// answer handles a request immediately, but delays the response.
 func (c *cluster) answer(of Leadership, serve func() error) error {
 	defer time.Sleep(latency)
 	c.mu.Lock()
@@ -208,7 +208,7 @@ func (c *cluster) create(_ context.Context, r kmsg.Request, done func(kmsg.Respo
 	done(&kmsg.CreateTopicsResponse{Topics: []kmsg.CreateTopicsResponseTopic{result}})
 }
 
-// broker is a store with its problems.
+// broker is a Store together with its health board.
 type broker struct {
 	*Store
 	t     *testing.T

@@ -35,7 +35,7 @@ func load(lines ...string) *topic {
 func (t *topic) append(r Record) {
 	r.Offset = int64(len(t.log))
 	t.log = append(t.log, r)
-	_ = t.Apply(r) // Counts has the skipped ones.
+	_ = t.Apply(r) // skipped records show up in Counts
 }
 
 // change returns the records of all decisions, as lines.
@@ -206,7 +206,7 @@ func TestRegisteredDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// FuzzApply holds that repairs end after any records, and change no version.
+// FuzzApply checks that repairs terminate after any records, and change no version.
 func FuzzApply(f *testing.F) {
 	for _, line := range damagedLines() {
 		f.Add(schemaLine("a", 1, 1, "x") + "\n" + line + "\n" + `{"keytype":"CLEAR_SUBJECT","subject":":.c:"} => {}`)
@@ -226,7 +226,7 @@ func FuzzApply(f *testing.F) {
 	})
 }
 
-// FuzzSchemaDecoder holds that the fast way gives what the library gives.
+// FuzzSchemaDecoder checks that the fast path decodes the same value as the JSON library.
 func FuzzSchemaDecoder(f *testing.F) {
 	f.Add(`{"id":1,"schema":"\"ä\\\n","deleted":false}`)
 	f.Add(`{"id":1,"schema":"\t\u00e4","deleted":true}`)

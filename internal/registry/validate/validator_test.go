@@ -88,7 +88,7 @@ func TestRecords(t *testing.T) {
 	type example struct {
 		name   string
 		record record.Record
-		reason string // "": it passes
+		reason string // why the record is refused; empty if it is accepted
 	}
 	// The first example of each strategy passes, and stands before and after the others in their batches.
 	for strategy, examples := range map[metadata.SubjectStrategy][]example{
