@@ -39,17 +39,17 @@ type Options struct {
 type Guard struct {
 	o           Options
 	proofs      *proofs
-	turns       *turns
+	hashing     *hashLimiter
 	logLimit    *logging.Limiter
 	unsubscribe func()
 
-	reading sync.Mutex // held while a new policy is built from the settings
-	policy  atomic.Pointer[policy]
+	rebuilding sync.Mutex // held while a new policy is built from the settings
+	policy     atomic.Pointer[policy]
 }
 
 // New returns a Guard whose policy is updated whenever the broker's settings change.
 func New(o Options) *Guard {
-	g := &Guard{o: o, proofs: newProofs(), turns: newTurns(max(1, runtime.GOMAXPROCS(0)/4)), logLimit: logging.NewLogLimiter(o.Logger)}
+	g := &Guard{o: o, proofs: newProofs(), hashing: newHashLimiter(max(1, runtime.GOMAXPROCS(0)/4)), logLimit: logging.NewLogLimiter(o.Logger)}
 	g.policy.Store(&policy{})
 	g.unsubscribe = o.Live.Subscribe(func(_, _ *config.Values) { g.current() })
 	g.current()
@@ -69,8 +69,8 @@ func (g *Guard) current() *policy {
 	if p := g.policy.Load(); p.values == g.o.Live.Load() {
 		return p
 	}
-	g.reading.Lock()
-	defer g.reading.Unlock()
+	g.rebuilding.Lock()
+	defer g.rebuilding.Unlock()
 	old, v := g.policy.Load(), g.o.Live.Load()
 	if old.values == v {
 		return old

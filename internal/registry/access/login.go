@@ -129,7 +129,7 @@ func (a *attempt) checkPassword(name, password string) (proof, error) {
 		return found, nil
 	}
 	source := logging.SourceOf("", a.Addr.String()).Address
-	err := a.guard.turns.take(a.request.Context(), source, name, func() (err error) {
+	err := a.guard.hashing.take(a.request.Context(), source, name, func() (err error) {
 		found, err = proofs.findOrMake(key, under, func() (proof, error) {
 			user, terms, err := logins.CheckPassword(name, password)
 			return passwordProof(name, user, terms), err

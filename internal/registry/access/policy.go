@@ -54,7 +54,7 @@ func (p *policy) read() error {
 	mode := p.values.String(authenticationKey)
 	named := p.values.List(listenersKey)
 	inUse := slices.Concat(all.Broker, all.Controller, []config.Listener{p.values.ControllerListener()})
-	p.secured = p.secured || p.values.HasAuthorizer() || slices.ContainsFunc(inUse, p.keepsStrangersOut)
+	p.secured = p.secured || p.values.HasAuthorizer() || slices.ContainsFunc(inUse, p.requiresLogin)
 	p.anonymous = mode == "optional" || mode == "auto" && !p.secured && len(named) == 0
 	if len(named) > 0 {
 		return p.useNamed(named, append(slices.Clone(all.Broker), p.own))
@@ -142,7 +142,7 @@ func (p *policy) isUnfitForSecrets() bool {
 // Basic does.
 func (p *policy) exposesSecrets() bool { return p.err == nil && p.sasl != nil && p.isUnfitForSecrets() }
 
-func (p *policy) keepsStrangersOut(l config.Listener) bool {
+func (p *policy) requiresLogin(l config.Listener) bool {
 	return listeners.UsesSASL(l) || p.clientAuth(l) == "required"
 }
 

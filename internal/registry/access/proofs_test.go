@@ -8,7 +8,7 @@ import (
 	"gregor/test/kit"
 )
 
-func TestAProofCountsOnlyForTheSameCredentialsAddressAndConditionsUntilItsEnd(t *testing.T) {
+func TestCachedLoginExpiresAndNeedsTheSameCredentialsAddressAndConditions(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		all := newProofs()
 		expect := func(what string, key proofKey, under conditions, wantCheck bool) {

@@ -232,6 +232,6 @@ func (d *decoder) hasRoom(bytes uint64) bool {
 
 func (d *decoder) fail(format string, args ...any) {
 	if d.err == nil {
-		d.err = misfitf(format, args...)
+		d.err = mismatchf(format, args...)
 	}
 }

@@ -46,7 +46,7 @@ func namesNonFinite(text string) bool {
 
 // accepts reports whether a JSON value of the given kind can represent an Avro value of kind k,
 // which must not be a union.
-func (k kind) takes(json jsontree.Kind) bool {
+func (k kind) accepts(json jsontree.Kind) bool {
 	switch k {
 	case kindNull:
 		return json == jsontree.Null
@@ -100,7 +100,7 @@ func (c *defaultChecker) fits(n *node, v *jsontree.Value, depth int) bool {
 	if n.kind == kindUnion {
 		return slices.ContainsFunc(n.branches, func(branch *node) bool { return c.fits(branch, v, depth) })
 	}
-	return n.kind.takes(v.Kind) && c.contentFits(n, v, depth+1)
+	return n.kind.accepts(v.Kind) && c.contentFits(n, v, depth+1)
 }
 
 func (c *defaultChecker) contentFits(n *node, v *jsontree.Value, depth int) bool {

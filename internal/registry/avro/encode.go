@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	stepsPerMisfit = 10 // the cost of trying a union branch that does not match
+	stepsPerMismatch = 10 // the cost of trying a union branch that does not match
 	// stepsPerSlowNumber is charged for a number that has an exponent or is longer than
 	// longestQuickNumber. strconv parses some of these, such as 5e-324, a thousand times more
 	// slowly than usual.
@@ -68,13 +68,13 @@ func (at place) inside() place { return place{at.depth + 1, at.inDefault} }
 func (e *encoder) value(n *node, v *jsontree.Value, at place) error {
 	if at.depth > schema.MaxDepth || len(e.out) > schema.MaxDecodedBytes || !e.budget.Spend(stepsFor(v)) {
 		e.exhausted = true
-		return misfitf("the value is too large, too deep or too costly to encode; write out defaults, and wrap the values of unions")
+		return mismatchf("the value is too large, too deep or too costly to encode; write out defaults, and wrap the values of unions")
 	}
 	if n.kind == kindUnion {
 		return e.union(n, v, at)
 	}
-	if !n.kind.takesData(v) {
-		return misfitf("expected %s, but found %s", n, v.Kind)
+	if !n.kind.acceptsData(v) {
+		return mismatchf("expected %s, but found %s", n, v.Kind)
 	}
 	switch n.kind {
 	case kindBoolean:
@@ -105,8 +105,8 @@ func stepsFor(v *jsontree.Value) int {
 	return steps
 }
 
-func (k kind) takesData(v *jsontree.Value) bool {
-	return k.takes(v.Kind) || k.isFloating() && namesNonFinite(v.Text)
+func (k kind) acceptsData(v *jsontree.Value) bool {
+	return k.accepts(v.Kind) || k.isFloating() && namesNonFinite(v.Text)
 }
 
 func (e *encoder) union(n *node, v *jsontree.Value, at place) error {
@@ -126,9 +126,9 @@ func (e *encoder) union(n *node, v *jsontree.Value, at place) error {
 func (e *encoder) unwrapped(union *node, v *jsontree.Value, at place) error {
 	e.budget.Spend(len(union.branches))
 	var found *node
-	var misfits []error
+	var mismatches []error
 	for i, branch := range union.branches {
-		if !branch.kind.takesData(v) {
+		if !branch.kind.acceptsData(v) {
 			continue
 		}
 		start := len(e.out)
@@ -137,11 +137,11 @@ func (e *encoder) unwrapped(union *node, v *jsontree.Value, at place) error {
 		case e.exhausted || err == nil && at.inDefault:
 			return err
 		case err != nil:
-			e.budget.Spend(stepsPerMisfit)
+			e.budget.Spend(stepsPerMismatch)
 			e.out = e.out[:start]
-			misfits = append(misfits, err)
+			mismatches = append(mismatches, err)
 		case found != nil:
-			return misfitf("the value fits both %s and %s; choose one, as in {%q: VALUE}", found, branch, found.name)
+			return mismatchf("the value fits both %s and %s; choose one, as in {%q: VALUE}", found, branch, found.name)
 		default:
 			found = branch
 		}
@@ -149,17 +149,17 @@ func (e *encoder) unwrapped(union *node, v *jsontree.Value, at place) error {
 	switch {
 	case found != nil:
 		return nil
-	case len(misfits) == 1:
-		return misfits[0]
+	case len(mismatches) == 1:
+		return mismatches[0]
 	}
-	return misfitf(`found %s that fits no type of the union; to choose one, write {"TYPE": VALUE} with its full name`, v.Kind)
+	return mismatchf(`found %s that fits no type of the union; to choose one, write {"TYPE": VALUE} with its full name`, v.Kind)
 }
 
 func (e *encoder) record(n *node, v *jsontree.Value, at place) error {
 	for _, m := range v.Members {
 		e.budget.Spend(1 + len(m.Key)/bytesPerStep)
 		if n.field(m.Key) == nil && !at.inDefault {
-			return misfitf("the %s has no field %.100q", n, m.Key)
+			return mismatchf("the %s has no field %.100q", n, m.Key)
 		}
 	}
 	for _, f := range n.fields {
@@ -175,7 +175,7 @@ func (e *encoder) field(f *field, v *jsontree.Value, at place) error {
 		return e.value(f.typ, v, at)
 	}
 	if f.defaultValue == nil {
-		return misfitf("the value is missing, and there is no default")
+		return mismatchf("the value is missing, and there is no default")
 	}
 	at.inDefault = true
 	return e.value(f.typ, f.defaultValue, at)
@@ -220,7 +220,7 @@ func (e *encoder) integer(k kind, v *jsontree.Value) error {
 		ok = f == math.Trunc(f) && math.Abs(f) < 1<<53
 	}
 	if !ok || k == kindInt && n != int64(int32(n)) {
-		return misfitf("%.100s is not a whole number of %d bits", v.Text, k.bits())
+		return mismatchf("%.100s is not a whole number of %d bits", v.Text, k.bits())
 	}
 	e.out = binary.AppendVarint(e.out, n)
 	return nil
@@ -229,7 +229,7 @@ func (e *encoder) integer(k kind, v *jsontree.Value) error {
 func (e *encoder) floating(k kind, text string) error {
 	f, err := strconv.ParseFloat(text, k.bits())
 	if err != nil {
-		return misfitf("%.100s is too large for a %s", text, k)
+		return mismatchf("%.100s is too large for a %s", text, k)
 	}
 	if math.IsNaN(f) {
 		// Use Java's bit pattern for NaN, so that a record key has the same bytes as from a Java
@@ -249,11 +249,11 @@ func (e *encoder) bytes(n *node, text string) error {
 	if n.kind == kindBytes {
 		e.count(size)
 	} else if size != n.size {
-		return misfitf("the %s has the size %d, but the string has the length %d", n, n.size, size)
+		return mismatchf("the %s has the size %d, but the string has the length %d", n, n.size, size)
 	}
 	for _, r := range text {
 		if r > unicode.MaxLatin1 {
-			return misfitf(`%q is not a byte; write bytes as the characters \u0000 to \u00FF`, r)
+			return mismatchf(`%q is not a byte; write bytes as the characters \u0000 to \u00FF`, r)
 		}
 		e.out = append(e.out, byte(r))
 	}
@@ -263,7 +263,7 @@ func (e *encoder) bytes(n *node, text string) error {
 func (e *encoder) symbol(n *node, symbol string) error {
 	i, ok := n.positions[symbol]
 	if !ok {
-		return misfitf("the %s has no symbol %.100q", n, symbol)
+		return mismatchf("the %s has no symbol %.100q", n, symbol)
 	}
 	e.count(i)
 	return nil

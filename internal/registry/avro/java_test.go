@@ -35,7 +35,7 @@ func javaCases(t testing.TB) []javaCase {
 	return cases
 }
 
-func TestValidityTextsVerdictsAndDataAreThoseOfJava(t *testing.T) {
+func TestResultsMatchTheJavaLibrary(t *testing.T) {
 	for _, c := range javaCases(t) {
 		s, err := Parse(sourceOf(c.text, c.imports...))
 		if (err != nil) != (c.printed == absent) {

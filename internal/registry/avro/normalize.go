@@ -66,7 +66,7 @@ func (f *field) losesDefault() bool {
 		return false
 	}
 	k := f.typ.firstBranch().kind
-	return !k.takes(v.Kind) || k.isNumber() && !k.isFloating() && !v.IsInteger()
+	return !k.accepts(v.Kind) || k.isNumber() && !k.isFloating() && !v.IsInteger()
 }
 
 // firstBranch returns the first branch of a union, or n itself if n has no branches.
@@ -90,7 +90,7 @@ func normalValue(typ *node, v *jsontree.Value) *jsontree.Value {
 			object.Set(m.Key, normalValue(typ.inner(m.Key), m.Value))
 		}
 		return object
-	case v == nil || typ == nil || !typ.kind.takes(v.Kind):
+	case v == nil || typ == nil || !typ.kind.accepts(v.Kind):
 		return v
 	case typ.kind == kindDouble:
 		return newFloat(v.Float(), 64)

@@ -11,7 +11,7 @@ import (
 
 // affectedVersions returns the filter for the versions that a deletion applies to. The same filter
 // selects the versions whose references block the deletion.
-func concerned(permanent bool) subjects.Filter {
+func affectedVersions(permanent bool) subjects.Filter {
 	if permanent {
 		return subjects.All
 	}
@@ -27,7 +27,7 @@ func (d Decider) DeleteVersion(subject string, number int32, permanent bool) (_ 
 	if v.Deleted && !permanent {
 		return 0, none, Errorf(VersionSoftDeleted, "Version %d of subject '%s' is soft-deleted already. Add permanent=true to remove it.", v.Number, subject)
 	}
-	if err := cmp.Or(d.checkWritable(subject), d.checkUnreferenced(v, concerned(permanent), "")); err != nil {
+	if err := cmp.Or(d.checkWritable(subject), d.checkUnreferenced(v, affectedVersions(permanent), "")); err != nil {
 		return 0, none, err
 	}
 	batch := d.State.NewBatch()
@@ -58,8 +58,8 @@ func (d Decider) DeleteSubject(subject string, permanent bool) (numbers []int32,
 	if err := d.checkWritable(subject); err != nil {
 		return nil, none, err
 	}
-	for v := range d.State.Versions(subject, concerned(permanent)) {
-		if err := d.checkUnreferenced(v, concerned(permanent), subject); err != nil {
+	for v := range d.State.Versions(subject, affectedVersions(permanent)) {
+		if err := d.checkUnreferenced(v, affectedVersions(permanent), subject); err != nil {
 			return nil, none, err
 		}
 		if permanent && !v.Deleted {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestNamesAsBytesAndAsText(t *testing.T) {
+func TestIDsAndGUIDsRoundTripThroughBytesAndText(t *testing.T) {
 	for text, bytes := range map[string]string{
 		"258":                                  "\x00\x00\x00\x01\x02",
 		"30313233-3435-3637-3839-616263646566": "\x010123456789abcdef",

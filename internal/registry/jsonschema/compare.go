@@ -58,7 +58,7 @@ type comparer struct {
 	nesting   int
 	explained map[question]bool
 	path      []string
-	sentences []string
+	messages  []string
 
 	anything, anyString *node // stand-ins for subschemas that a schema omits
 }
@@ -77,7 +77,7 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 		top.policy = lenient
 	}
 	r, w := p.root, writer.(*parsed).root
-	if !top.require(r, w) && len(c.sentences) == 0 {
+	if !top.require(r, w) && len(c.messages) == 0 {
 		// In a cyclic schema, every check may have deferred its message to the next. An
 		// incompatible result needs at least one message.
 		top.refuseType(r.resolved(), w.resolved())
@@ -85,7 +85,7 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 	if err := how.Budget.Err(); err != nil {
 		return nil, err
 	}
-	return c.sentences, nil
+	return c.messages, nil
 }
 
 // decide reports whether q.r covers q.w, and memoizes the result.
@@ -150,7 +150,7 @@ type check struct {
 // finished reports whether the check can stop early, because the budget is exhausted, or the check
 // has failed and needs no further messages.
 func (k *check) finished() bool {
-	return k.Budget.Err() != nil || k.failed && (!k.explaining || len(k.sentences) == schema.MaxMessages)
+	return k.Budget.Err() != nil || k.failed && (!k.explaining || len(k.messages) == schema.MaxMessages)
 }
 
 func (k *check) covers(r, w *node) bool {
@@ -192,7 +192,7 @@ func (k *check) refuse(errorType string, at []string, format string, args ...any
 		return
 	}
 	place := pointer(slices.Concat(k.path, at))
-	k.sentences = append(k.sentences, fmt.Sprintf("%s: at %s, the %s schema %s.", errorType, place, k.Reader, fmt.Sprintf(format, args...)))
+	k.messages = append(k.messages, fmt.Sprintf("%s: at %s, the %s schema %s.", errorType, place, k.Reader, fmt.Sprintf(format, args...)))
 }
 
 func at(path ...string) []string { return path }

@@ -24,7 +24,7 @@ func readPairs(t testing.TB) []pairRow {
 	return rows
 }
 
-func TestPairsHaveTheirVerdicts(t *testing.T) {
+func TestSchemaPairsHaveTheExpectedCompatibility(t *testing.T) {
 	check := func(name, reader, writer, want string) {
 		got := mustCompare(t, reader, writer, strings.HasPrefix(name, "lenient"))
 		for errorType := range strings.SplitSeq(want, ",") {
@@ -40,7 +40,7 @@ func TestPairsHaveTheirVerdicts(t *testing.T) {
 	}
 }
 
-func TestASentenceNamesThePropertyBehindAlternativesAndReferences(t *testing.T) {
+func TestMessageNamesThePropertyInsideAlternativesAndReferences(t *testing.T) {
 	before := `{"properties":{"home":{"oneOf":[{"type":"null"},{"$ref":"#/$defs/a"}]}},"$defs":{"a":{"properties":{"c/o":{"maxLength":9}}}}}`
 	got := mustCompare(t, strings.Replace(before, "9", "5", 1), before, false)
 	want := "MAX_LENGTH_DECREASED: at #/properties/home/oneOf/1/properties/c~1o/maxLength, the new schema has maxLength 5 where the old one has 9."

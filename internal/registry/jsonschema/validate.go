@@ -58,7 +58,7 @@ func (v *validator) giveUp(at *jsontree.Value, format string, args ...any) *mism
 
 // proceed charges one step, and reports whether the validation may continue. check calls it before
 // and after each node, so other methods can spend steps without testing the result.
-func (v *validator) afford(at *jsontree.Value) bool {
+func (v *validator) proceed(at *jsontree.Value) bool {
 	if !v.budget.Spend(1) {
 		v.giveUp(at, "takes too much work; make the document smaller, or the alternatives and patterns of the schema simpler")
 	}
@@ -66,7 +66,7 @@ func (v *validator) afford(at *jsontree.Value) bool {
 }
 
 func (v *validator) check(n *node, value *jsontree.Value) *mismatch {
-	if !v.afford(value) {
+	if !v.proceed(value) {
 		return v.undecided
 	}
 	if v.nesting == maxNesting {
@@ -79,7 +79,7 @@ func (v *validator) check(n *node, value *jsontree.Value) *mismatch {
 		m = v.checkUnevaluated(n.resolved(), value, before)
 	}
 	v.nesting--
-	if !v.afford(value) {
+	if !v.proceed(value) {
 		m = v.undecided
 	}
 	if m != nil {

@@ -30,12 +30,12 @@ var ErrBusy = errors.New("the registry is busy with parsing and comparing schema
 type Pool struct {
 	parse      func(schema.Type, schema.Source) (schema.Parsed, error)
 	processors chan struct{}
-	parsed     *lru.Cache[digest, priced[schema.Parsed]]
-	texts      *lru.Cache[textKey, priced[string]]
+	parsed     *lru.Cache[digest, withCost[schema.Parsed]]
+	texts      *lru.Cache[textKey, withCost[string]]
 }
 
 // withCost is a cached result, together with the number of steps that parsing its source took.
-type priced[T any] struct {
+type withCost[T any] struct {
 	value T
 	steps int
 }
@@ -49,8 +49,8 @@ func NewPool(parse func(schema.Type, schema.Source) (schema.Parsed, error), proc
 	return &Pool{
 		parse:      parse,
 		processors: make(chan struct{}, processors),
-		parsed:     lru.New[digest, priced[schema.Parsed]](parsedCacheBytes),
-		texts:      lru.New[textKey, priced[string]](textCacheBytes),
+		parsed:     lru.New[digest, withCost[schema.Parsed]](parsedCacheBytes),
+		texts:      lru.New[textKey, withCost[string]](textCacheBytes),
 	}
 }
 
@@ -61,7 +61,7 @@ type Job struct {
 	ctx      context.Context
 	budget   *schema.Budget
 	spent    int
-	paid     map[digest]int // the steps charged so far for each source
+	charged  map[digest]int // the steps charged so far for each source
 	failed   map[digest]error
 	compared map[comparisonKey][]string
 }
@@ -70,7 +70,7 @@ type Job struct {
 func (p *Pool) NewJob(ctx context.Context) *Job {
 	return &Job{
 		pool: p, ctx: ctx, budget: schema.NewBudget(),
-		paid: map[digest]int{}, failed: map[digest]error{}, compared: map[comparisonKey][]string{},
+		charged: map[digest]int{}, failed: map[digest]error{}, compared: map[comparisonKey][]string{},
 	}
 }
 
@@ -102,17 +102,17 @@ func (j *Job) Open(t schema.Type, source schema.Source) (*Schema, error) {
 		add(imported.Text)
 	}
 	s.digest = digest(hash.Sum(nil))
-	if j.paid[s.digest] > 0 {
+	if j.charged[s.digest] > 0 {
 		return s, j.Spend(s.sizeBytes / hashedBytesPerStep)
 	}
-	return s, j.payUpTo(s.digest, stepsPerParse+s.sizeBytes/parsedBytesPerStep)
+	return s, j.chargeUpTo(s.digest, stepsPerParse+s.sizeBytes/parsedBytesPerStep)
 }
 
 // chargeUpTo raises the total that the job has been charged for a source to steps. It is also
 // called on cache hits, so that the outcome of a request does not depend on the cache.
-func (j *Job) payUpTo(source digest, steps int) error {
-	owed := max(0, steps-j.paid[source])
-	j.paid[source] += owed
+func (j *Job) chargeUpTo(source digest, steps int) error {
+	owed := max(0, steps-j.charged[source])
+	j.charged[source] += owed
 	return j.Spend(owed)
 }
 

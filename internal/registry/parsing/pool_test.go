@@ -90,7 +90,7 @@ func (c *counting) heavy(_ schema.Type, source schema.Source) (schema.Parsed, er
 	return c, nil
 }
 
-func TestShortTextsPayForTheirPartsWhateverIsCached(t *testing.T) {
+func TestParsingCostIsChargedEvenOnACacheHit(t *testing.T) {
 	pool := NewPool(new(counting).heavy, 1)
 	for _, cache := range []string{"cold", "warm"} {
 		job := pool.NewJob(t.Context())

@@ -16,7 +16,7 @@ type Schema struct {
 	sizeBytes  int
 	// parsed is kept here as well as in the cache, because two large schemas that are compared
 	// could evict each other.
-	parsed priced[schema.Parsed]
+	parsed withCost[schema.Parsed]
 }
 
 type textKey struct {
@@ -45,10 +45,10 @@ func (s *Schema) parse() (schema.Parsed, error) {
 	if s.parsed.value == nil && s.job.failed[s.digest] == nil {
 		s.parsed, s.job.failed[s.digest] = s.load()
 	}
-	return s.parsed.value, cmp.Or(s.job.payUpTo(s.digest, s.parsed.steps), s.job.failed[s.digest])
+	return s.parsed.value, cmp.Or(s.job.chargeUpTo(s.digest, s.parsed.steps), s.job.failed[s.digest])
 }
 
-func (s *Schema) load() (priced[schema.Parsed], error) {
+func (s *Schema) load() (withCost[schema.Parsed], error) {
 	pool := s.job.pool
 	if cached, ok := pool.parsed.Get(s.digest); ok {
 		return cached, nil
@@ -56,7 +56,7 @@ func (s *Schema) load() (priced[schema.Parsed], error) {
 	source := s.source
 	source.Meter = new(schema.Meter)
 	parsed, err := pool.parse(s.schemaType, source)
-	result := priced[schema.Parsed]{parsed, source.Meter.Steps()}
+	result := withCost[schema.Parsed]{parsed, source.Meter.Steps()}
 	if err == nil {
 		pool.parsed.Add(s.digest, result, source.MemoryBytes())
 	}
@@ -86,7 +86,7 @@ func (s *Schema) Formatted(format string) (string, error) {
 func (s *Schema) print(form string, printer func(schema.Parsed) (string, error)) (string, error) {
 	key := textKey{s.digest, form}
 	if cached, ok := s.job.pool.texts.Get(key); ok {
-		return cached.value, s.job.payUpTo(s.digest, cached.steps)
+		return cached.value, s.job.chargeUpTo(s.digest, cached.steps)
 	}
 	var text string
 	err := s.Use(func(p schema.Parsed) (err error) {
@@ -94,7 +94,7 @@ func (s *Schema) print(form string, printer func(schema.Parsed) (string, error))
 		return err
 	})
 	if err == nil {
-		s.job.pool.texts.Add(key, priced[string]{text, s.parsed.steps}, len(text)+len(form))
+		s.job.pool.texts.Add(key, withCost[string]{text, s.parsed.steps}, len(text)+len(form))
 	}
 	return text, err
 }

@@ -11,8 +11,8 @@ import (
 // Messages are matched by name, and fields by number.
 type comparer struct {
 	schema.Comparison
-	sentences []string
-	seen      map[messagePair]bool
+	reasons []string
+	seen    map[messagePair]bool
 	// queue contains the pairs of imported message types that fields refer to. They are compared in
 	// a loop and not recursively, because a chain of such types may be long.
 	queue []usedPair
@@ -47,9 +47,9 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, comparison schema.Compa
 	c.scopes(&r.scope, &w.scope)
 	for i := 0; i < len(c.queue); i++ {
 		used := c.queue[i]
-		before := len(c.sentences)
+		before := len(c.reasons)
 		c.messages(used.reader, used.writer)
-		if len(c.sentences) > before {
+		if len(c.reasons) > before {
 			c.refuse("FIELD_NAMED_TYPE_CHANGED", "the field %s has the type %s, whose definition in the %s schema cannot read that in the %s schema",
 				used.by, used.reader, c.Reader, c.Writer)
 		}
@@ -57,22 +57,22 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, comparison schema.Compa
 	if err := c.Budget.Err(); err != nil {
 		return nil, err
 	}
-	return c.sentences, nil
+	return c.reasons, nil
 }
 
 func (c *comparer) refuse(errorType, format string, args ...any) {
-	if len(c.sentences) < schema.MaxMessages {
-		c.sentences = append(c.sentences, errorType+": "+fmt.Sprintf(format, args...))
+	if len(c.reasons) < schema.MaxMessages {
+		c.reasons = append(c.reasons, errorType+": "+fmt.Sprintf(format, args...))
 	}
 }
 
 func (c *comparer) hasEnded() bool {
-	return len(c.sentences) >= schema.MaxMessages || c.Budget.Err() != nil
+	return len(c.reasons) >= schema.MaxMessages || c.Budget.Err() != nil
 }
 
 // proceed charges the budget for indexing and matching the given number of declarations, and
 // reports whether the comparison should continue.
-func (c *comparer) afford(declarations int) bool {
+func (c *comparer) proceed(declarations int) bool {
 	const stepsEach = 4
 	return !c.hasEnded() && c.Budget.Spend(stepsEach*(1+declarations))
 }
@@ -92,7 +92,7 @@ func byNumber(fields []*field) map[int]*field {
 }
 
 func (c *comparer) scopes(r, w *scope) {
-	if !c.afford(len(r.messages) + len(w.messages)) {
+	if !c.proceed(len(r.messages) + len(w.messages)) {
 		return
 	}
 	name := func(m *message) string { return m.name }
@@ -110,7 +110,7 @@ func (c *comparer) scopes(r, w *scope) {
 
 func (c *comparer) messages(r, w *message) {
 	pair := messagePair{r, w}
-	if r == w || c.seen[pair] || c.hasEnded() || !c.afford(r.size()+w.size()) {
+	if r == w || c.seen[pair] || c.hasEnded() || !c.proceed(r.size()+w.size()) {
 		return
 	}
 	c.seen[pair] = true

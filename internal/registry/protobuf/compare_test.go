@@ -29,7 +29,7 @@ func in2(body string) string {
 }
 func in3(body string) string { return `syntax = "proto3"; ` + in2(body) }
 
-func TestVerdicts(t *testing.T) {
+func TestIncompatibleChangesReportTheirErrorTypes(t *testing.T) {
 	const same = "the same"
 	withReference := func(body string) string { return in3("r.R a = 1;") + "\n== r\npackage r; " + body }
 	for _, c := range []struct{ old, new, backward, forward string }{
@@ -63,7 +63,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-func TestSentencesNameTheFieldInAnIndirectReference(t *testing.T) {
+func TestIncompatibilityNamesTheFieldInAnIndirectReference(t *testing.T) {
 	with := func(typ string) string {
 		return in3("A a = 1;") + "\n== b\nmessage B { optional " + typ + " price = 7; }\n== a\nmessage A { map<string, B> items = 2; }"
 	}

@@ -76,7 +76,7 @@ func unmarshalSerialized(t failer, p schema.Parsed) *descriptorpb.FileDescriptor
 	return &d
 }
 
-func TestASchemaIsTheSameAfterTheWayThroughItsDescriptor(t *testing.T) {
+func TestSchemaRoundTripsThroughItsDescriptor(t *testing.T) {
 	tagged := header + `import public "confluent/meta.proto";
 		message M { int32 a = 1 [(confluent.field_meta).tags = "A", (confluent.field_meta) = {params: {key: "k", value: "v"} tags: "B"}]; }`
 	for _, text := range []string{allKinds, oldKinds, tagged} {

@@ -53,7 +53,7 @@ func TestWellKnownTypesHaveTheirOwnJSON(t *testing.T) {
 	}
 }
 
-func TestTheJSONOfARecord(t *testing.T) {
+func TestRecordsDecodeToTheExpectedJSON(t *testing.T) {
 	for _, c := range []struct{ schema, in, out string }{
 		{in3("int64 b = 2; E a = 1; N n = 3; optional bool o = 4; repeated N r = 5; map<bool, N> m = 6;"), `{}`, `{"a":"Z","b":"0","r":[],"m":{}}`},
 		{in3("repeated double a_b = 1;"), `{"a_b":[1,1e10,"NaN","-Infinity"]}`, `{"aB":[1.0,1.0E10,"NaN","-Infinity"]}`},

@@ -60,7 +60,7 @@ func mustParse(t failer, text string) schema.Parsed {
 }
 
 // The commands after "parse" work on its schema. Every text that they print must be stored as it is. "|" marks the end of a blank line.
-func TestTexts(t *testing.T) {
+func TestPrintedTextsMatchTheGoldenFile(t *testing.T) {
 	var source schema.Source
 	datadriven.RunTest(t, "testdata/texts.txt", func(t *testing.T, d *datadriven.TestData) string {
 		if d.Cmd == "parse" {

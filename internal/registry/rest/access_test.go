@@ -59,7 +59,7 @@ func TestEachRouteNeedsItsPermissionBeforeItLooks(t *testing.T) {
 	}
 }
 
-func TestNoDetourLeadsToTheSubjectsOfOthers(t *testing.T) {
+func TestForbiddenSubjectsCannotBeReachedIndirectly(t *testing.T) {
 	store := storeWith(t,
 		foreign("hidden", 1, 1, fixed(1), ""),
 		foreign("hidden", 2, 2, `"string"`, ""),
@@ -96,7 +96,7 @@ func TestNoDetourLeadsToTheSubjectsOfOthers(t *testing.T) {
 	}
 }
 
-func TestOnePermissionDoesNotLendAnother(t *testing.T) {
+func TestOnePermissionDoesNotImplyAnother(t *testing.T) {
 	store := storeWith(t, foreign("a", 1, 1, fixed(1), ""), foreign("gone", 1, 2, fixed(2), `,"deleted":true`))
 	u := &user{may: func(op registry.Operation, _ string) bool { return op == registry.Write || op == registry.AlterConfigs }}
 	play(t, rest.Options{Store: store, Guard: u}, `

@@ -71,7 +71,7 @@ func parseNumber(name, text string) (int32, error) {
 }
 
 // filterMap applies convert to each item, and yields the results for which keep is true.
-func pick[T, U any](items iter.Seq[T], convert func(T) (result U, keep bool)) iter.Seq[U] {
+func filterMap[T, U any](items iter.Seq[T], convert func(T) (result U, keep bool)) iter.Seq[U] {
 	return func(yield func(U) bool) {
 		for item := range items {
 			result, keep := convert(item)

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-func TestScenarios(t *testing.T) {
+func TestResponsesMatchTheScenarios(t *testing.T) {
 	server := httptest.NewServer(registrytest.NewHandler())
 	defer server.Close()
 	registrytest.Run(t, server.URL)

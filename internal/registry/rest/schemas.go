@@ -94,7 +94,7 @@ func listUses(c *call, show func(*subjects.Version) any) (any, error) {
 	}
 	uses := d.Readable(d.State.Uses(subjects.ContextOf(found.Subject), found.ID))
 	previous := ""
-	return page(c, unlimited, pick(uses, func(v *subjects.Version) (any, bool) {
+	return page(c, unlimited, filterMap(uses, func(v *subjects.Version) (any, bool) {
 		isFirst := v.Subject != previous
 		previous = v.Subject
 		return show(v), isFirst && c.filter().Admits(v)
@@ -142,7 +142,7 @@ func listIDsOfGUID(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return page(c, unlimited, pick(d.InEachContext(guid), func(v *subjects.Version) (contextID, bool) {
+	return page(c, unlimited, filterMap(d.InEachContext(guid), func(v *subjects.Version) (contextID, bool) {
 		return contextID{subjects.ContextName(subjects.ContextOf(v.Subject)), v.ID}, true
 	}))
 }
@@ -159,7 +159,7 @@ func listSchemas(c *call) (any, error) {
 	}
 	names := mergeSorted(d.State.Subjects(prefix, c.filter()), slices.Sorted(maps.Keys(aliases)))
 	ruleType := c.query.Get("ruleType")
-	return page(c, maxSchemas, pick(c.versionsOf(d, names), func(v *subjects.Version) (schemaAnswer, bool) {
+	return page(c, maxSchemas, filterMap(c.versionsOf(d, names), func(v *subjects.Version) (schemaAnswer, bool) {
 		a := answerOf(v)
 		a.Aliases = aliases[v.Subject]
 		return a, ruleType == "" || v.RuleSet.HasType(ruleType)
@@ -169,9 +169,9 @@ func listSchemas(c *call) (any, error) {
 // versionsOf yields the versions of the named subjects that the client may read, filtered by the
 // query parameters "deleted" and "latestOnly".
 func (c *call) versionsOf(d decide.Decider, names iter.Seq[string]) iter.Seq[*subjects.Version] {
-	names = pick(names, func(subject string) (string, bool) { return subject, c.caller.May(registry.Read, subject) })
+	names = filterMap(names, func(subject string) (string, bool) { return subject, c.caller.May(registry.Read, subject) })
 	if c.flag("latestOnly") {
-		return pick(names, func(subject string) (*subjects.Version, bool) {
+		return filterMap(names, func(subject string) (*subjects.Version, bool) {
 			v := d.State.Highest(subject, c.filter())
 			return v, v != nil
 		})

@@ -176,7 +176,7 @@ func listContexts(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return page(c, unlimited, pick(slices.Values(d.State.Contexts()), func(context string) (string, bool) {
+	return page(c, unlimited, filterMap(slices.Values(d.State.Contexts()), func(context string) (string, bool) {
 		name := subjects.ContextName(context)
 		return name, strings.HasPrefix(name, c.query.Get("contextPrefix")) && maySee(d, context)
 	}))

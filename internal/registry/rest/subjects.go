@@ -22,7 +22,7 @@ func listSubjects(c *call) (any, error) {
 	if c.flag("deletedOnly") {
 		filter = subjects.Deleted
 	}
-	return page(c, unlimited, pick(d.State.Subjects(prefix, filter), func(subject string) (string, bool) {
+	return page(c, unlimited, filterMap(d.State.Subjects(prefix, filter), func(subject string) (string, bool) {
 		onlyPartlyDeleted := filter == subjects.Deleted && d.State.Has(subject, subjects.Live)
 		return subject, !onlyPartlyDeleted && c.caller.May(registry.Describe, subject)
 	}))
@@ -44,7 +44,7 @@ func listVersions(c *call) (any, error) {
 	if err := d.CheckExists(c.scope, existing); err != nil {
 		return nil, err
 	}
-	return page(c, unlimited, pick(d.State.Versions(c.scope, shown), func(v *subjects.Version) (int32, bool) {
+	return page(c, unlimited, filterMap(d.State.Versions(c.scope, shown), func(v *subjects.Version) (int32, bool) {
 		if negate && v.Deleted {
 			return -v.Number, true
 		}
@@ -89,7 +89,7 @@ func listReferrers(c *call) (any, error) {
 		return nil, err
 	}
 	var previous *subjects.Version
-	return page(c, maxSchemas, pick(d.Readable(d.State.Referrers(target, c.filter())), func(v *subjects.Version) (int32, bool) {
+	return page(c, maxSchemas, filterMap(d.Readable(d.State.Referrers(target, c.filter())), func(v *subjects.Version) (int32, bool) {
 		repeats := previous != nil && previous.ID == v.ID && subjects.ContextOf(previous.Subject) == subjects.ContextOf(v.Subject)
 		previous = v
 		return v.ID, !repeats

@@ -19,13 +19,13 @@ const hostsKey = "schema.registry.allowed.hosts"
 // that seems to come from its own origin results from DNS rebinding, and is refused too. A GET
 // changes nothing, and a page can read the response only through DNS rebinding, which the check of
 // the Host header stops.
-type browsers struct {
+type browserFilter struct {
 	hosts   []string // the names allowed in the Host header; nil allows all
 	origins []string // hosts whose pages may send requests, such as a user interface with a proxy
 }
 
 // whyRefused returns the reason to refuse a request, or "" if the request is allowed.
-func (b browsers) whyRefused(r *http.Request) string {
+func (b browserFilter) whyRefused(r *http.Request) string {
 	switch {
 	case b.hosts != nil && !web.AllowsHost(b.hosts, r):
 		return "The schema registry does not answer under this name. Use localhost or its address, or add the name to " + hostsKey + "."
@@ -35,7 +35,7 @@ func (b browsers) whyRefused(r *http.Request) string {
 	return ""
 }
 
-func (b browsers) isFromOtherPage(r *http.Request) bool {
+func (b browserFilter) isFromOtherPage(r *http.Request) bool {
 	if origin := r.Header.Get("Origin"); origin != "" {
 		u, err := url.Parse(origin)
 		return err != nil || u.Host == "" || !slices.ContainsFunc(b.origins, func(host string) bool { return strings.EqualFold(host, u.Hostname()) })

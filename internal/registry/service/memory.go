@@ -19,11 +19,11 @@ const (
 )
 
 // memoryBudget counts the bytes that requests hold in memory, up to sharedBytes.
-type room struct{ used atomic.Int64 }
+type memoryBudget struct{ used atomic.Int64 }
 
 // take reserves bytes, and reports whether they fit. If the budget is otherwise unused, any size
 // fits, so that even the largest response can eventually be sent.
-func (r *room) take(bytes int) bool {
+func (r *memoryBudget) take(bytes int) bool {
 	used := r.used.Add(int64(bytes))
 	if used > sharedBytes && used != int64(bytes) {
 		r.free(bytes)
@@ -32,13 +32,13 @@ func (r *room) take(bytes int) bool {
 	return true
 }
 
-func (r *room) free(bytes int) { r.used.Add(-int64(bytes)) }
+func (r *memoryBudget) free(bytes int) { r.used.Add(-int64(bytes)) }
 
 // limitMemory wraps a handler, and responds with 503, which clients retry, if a request body or
 // response exceeds the memory budget. A body is counted as it arrives, so a large Content-Length
 // alone reserves nothing. A response is counted until the client has read it.
 func limitMemory(next http.Handler) http.Handler {
-	var bodies, answers room
+	var bodies, answers memoryBudget
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		e := &exchange{ResponseWriter: w, body: r.Body, bodies: &bodies, answers: &answers, status: http.StatusOK}
 		if r.ContentLength < 0 || r.ContentLength > ownBytes {
@@ -57,13 +57,13 @@ func limitMemory(next http.Handler) http.Handler {
 type exchange struct {
 	http.ResponseWriter
 	body            io.Reader
-	bodies, answers *room
+	bodies, answers *memoryBudget
 
 	readBytes  int
 	takenBytes int // the bytes reserved from the bodies budget
 	status     int // the HTTP status, held back until the response is known to fit
 	begun      bool
-	noRoom     bool
+	overBudget bool
 }
 
 func (e *exchange) Read(b []byte) (int, error) {
@@ -73,7 +73,7 @@ func (e *exchange) Read(b []byte) (int, error) {
 		return n, err
 	}
 	if !e.bodies.take(n) {
-		e.noRoom = true
+		e.overBudget = true
 		return 0, http.ErrAbortHandler
 	}
 	e.takenBytes += n
@@ -84,8 +84,8 @@ func (e *exchange) WriteHeader(status int) { e.status = status }
 
 func (e *exchange) Write(b []byte) (int, error) {
 	large := len(b) > ownBytes
-	e.noRoom = e.noRoom || large && !e.answers.take(len(b))
-	if e.noRoom {
+	e.overBudget = e.overBudget || large && !e.answers.take(len(b))
+	if e.overBudget {
 		return 0, http.ErrAbortHandler
 	}
 	if large {
@@ -105,7 +105,7 @@ func (e *exchange) begin() {
 
 func (e *exchange) finish() {
 	switch {
-	case !e.noRoom:
+	case !e.overBudget:
 		e.begin()
 	case e.begun:
 		// Abort the connection, so that the client does not mistake the truncated response for a

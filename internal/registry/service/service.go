@@ -65,7 +65,7 @@ type Service struct {
 	o        Options
 	address  *listeners.HTTPPort
 	port     *web.Port // nil before Open
-	browsers browsers
+	browsers browserFilter
 	guard    *access.Guard // nil before Start
 
 	serving sync.RWMutex // guards api; read-locked during each request, so that Close can wait
@@ -99,7 +99,7 @@ func (s *Service) Open(ctx context.Context) error {
 		return err
 	}
 	allowed := s.o.Live.Load().List(hostsKey)
-	s.browsers = browsers{hosts: s.address.Hosts(allowed), origins: allowed}
+	s.browsers = browserFilter{hosts: s.address.Hosts(allowed), origins: allowed}
 	server := &http.Server{
 		Handler: http.HandlerFunc(s.serve), MaxHeaderBytes: maxHeaderBytes,
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: transferTimeout, WriteTimeout: requestTimeout, IdleTimeout: idleTimeout,

@@ -73,24 +73,24 @@ func (s *Store) saveIDs(state *subjects.State) {
 		return
 	}
 	sent := s.saved.Load().byContext
-	news := map[string]int32{}
+	unsaved := map[string]int32{}
 	for context, id := range state.HighestIDs() {
 		// Do not save an id that only marks a skipped range. The topic may have no record of it
 		// yet, so other readers would report it as lost.
 		guid, _ := state.Retired(context, id)
-		if !guid.IsLost() && id > max(sent[context], image.SchemaID(context)) && len(news) < contextsAtOnce {
-			news[context] = id
+		if !guid.IsLost() && id > max(sent[context], image.SchemaID(context)) && len(unsaved) < contextsAtOnce {
+			unsaved[context] = id
 		}
 	}
-	failing := len(news) > 0 && s.tellController(image, news) != nil
-	if !failing && len(news) > 0 {
+	failing := len(unsaved) > 0 && s.sendIDs(image, unsaved) != nil
+	if !failing && len(unsaved) > 0 {
 		sent = maps.Clone(sent)
-		maps.Copy(sent, news)
+		maps.Copy(sent, unsaved)
 	}
 	s.saved.Store(&savedIDs{byContext: sent, failing: failing})
 }
 
-func (s *Store) tellController(image *metadata.Image, ids map[string]int32) error {
+func (s *Store) sendIDs(image *metadata.Image, ids map[string]int32) error {
 	req := request.NewAllocateProducerIDs(s.o.NodeID, -1)
 	if self := image.Broker(s.o.NodeID); self != nil {
 		req.BrokerEpoch = self.Epoch

@@ -20,7 +20,9 @@ import (
 // found no other registry. Readers that see it stop requiring that check.
 const aloneHeader = "gregor.alone"
 
-func saysAlone(r record.Record) bool { return len(r.Headers) == 1 && r.Headers[0].Key == aloneHeader }
+func hasAloneHeader(r record.Record) bool {
+	return len(r.Headers) == 1 && r.Headers[0].Key == aloneHeader
+}
 
 // isOfOtherWriter reports whether a record seems to be written by a program other than gregor's
 // registry. Confluent's registry writes a NOOP record before its first change, and Karapace adds a

@@ -103,8 +103,8 @@ func TestInAnOutageOnlyRecentAnswersAndItWaitsOnce(t *testing.T) {
 				t.Fatalf("a schema from before the outage is not served: %v", err)
 			}
 		}
-		if took := time.Since(began); took > outage {
-			t.Errorf("ten lookups took %v, want at most %v", took, outage)
+		if took := time.Since(began); took > outageTimeout {
+			t.Errorf("ten lookups took %v, want at most %v", took, outageTimeout)
 		}
 		if _, err := b.Current(b.limited()); !errors.Is(err, registry.ErrNoLeader) || !strings.Contains(err.Error(), "connection refused") {
 			t.Errorf("the error is %v, want ErrNoLeader with its cause", err)

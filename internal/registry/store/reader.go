@@ -202,7 +202,7 @@ func (r *reader) applyRecords(b record.Batch) {
 		if rec.Offset < r.position.Offset {
 			continue
 		}
-		r.hasOtherWriter = (r.hasOtherWriter || isOfOtherWriter(b, rec)) && !saysAlone(rec)
+		r.hasOtherWriter = (r.hasOtherWriter || isOfOtherWriter(b, rec)) && !hasAloneHeader(rec)
 		if err := r.machine.Apply(subjects.Record{Key: rec.Key, Value: rec.Value, Offset: rec.Offset, TimestampMs: rec.Timestamp}); err != nil {
 			r.skip(rec.Offset, err)
 		}

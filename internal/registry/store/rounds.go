@@ -50,7 +50,7 @@ func (s *Store) run() {
 // repeatRound retries a round until it succeeds or the store is closed.
 func (s *Store) repeatRound(r *reader) {
 	since := time.Now()
-	s.silence.Store(&silence{since: since})
+	s.pending.Store(&pendingRound{since: since})
 	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
 	for {
 		err := s.round(r)
@@ -58,7 +58,7 @@ func (s *Store) repeatRound(r *reader) {
 		if err == nil {
 			return
 		}
-		s.silence.Store(&silence{since: since, cause: err})
+		s.pending.Store(&pendingRound{since: since, cause: err})
 		if !pauses.Wait(s.ctx) {
 			return
 		}
@@ -96,7 +96,7 @@ func (s *Store) round(r *reader) error {
 	v.hasOtherWriter = r.hasOtherWriter
 	v.state = r.state
 	v.end = r.position.Offset
-	s.silence.Store(nil)
+	s.pending.Store(nil)
 	s.publish(v)
 	if r.hasLostIDs {
 		r.hasLostIDs = false

@@ -24,10 +24,10 @@ const (
 	lease = 20 * time.Millisecond
 	// outageTimeout is how long rounds may go without success before Recent stops waiting, and
 	// returns the last known state.
-	outage = time.Second
+	outageTimeout = time.Second
 	// firstLoadTimeout is how long Recent waits for the first state. Recent applies it itself, so
 	// that callers need no timer on their fast path.
-	firstLoad = 5 * time.Second
+	firstLoadTimeout = 5 * time.Second
 )
 
 var errClosed = fmt.Errorf("%w: this broker is stopping", registry.ErrNoLeader)
@@ -64,8 +64,8 @@ type Store struct {
 	wanted    chan struct{} // signals that a caller is waiting for a new round
 	rounds    atomic.Uint64 // the number of rounds started so far
 	view      atomic.Pointer[view]
-	silence   atomic.Pointer[silence] // nil from a successful round until the next round starts
-	lastRound time.Time               // when the last round started; used only by the goroutine of run
+	pending   atomic.Pointer[pendingRound] // nil from a successful round until the next round starts
+	lastRound time.Time                    // when the last round started; used only by the goroutine of run
 
 	// writing is held by the one write of this broker that has requested or holds the leader's
 	// turn.
@@ -86,7 +86,7 @@ type view struct {
 }
 
 // pendingRound describes a round that has not succeeded yet, including its retries.
-type silence struct {
+type pendingRound struct {
 	since time.Time
 	cause error // the error of the last attempt; nil during the first attempt
 }
@@ -142,7 +142,7 @@ func (s *Store) Current(ctx context.Context) (*subjects.State, error) {
 func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	v := s.view.Load()
 	if v.state == nil {
-		ctx, cancel := context.WithTimeout(ctx, firstLoad)
+		ctx, cancel := context.WithTimeout(ctx, firstLoadTimeout)
 		defer cancel()
 		return s.Current(ctx)
 	}
@@ -154,8 +154,8 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	if age < lease {
 		return v.state, nil
 	}
-	timeout := outage
-	if pending := s.silence.Load(); pending != nil {
+	timeout := outageTimeout
+	if pending := s.pending.Load(); pending != nil {
 		timeout -= time.Since(pending.since)
 	}
 	if timeout > 0 {
@@ -189,7 +189,7 @@ func (s *Store) nextView(ctx context.Context) (view, error) {
 }
 
 func (s *Store) whyNoView() error {
-	if pending := s.silence.Load(); pending != nil && pending.cause != nil {
+	if pending := s.pending.Load(); pending != nil && pending.cause != nil {
 		return fmt.Errorf("%w: %v", registry.ErrNoLeader, pending.cause)
 	}
 	return fmt.Errorf("%w: this broker is still reading %s; try again", registry.ErrTimeout, s.o.Topic)

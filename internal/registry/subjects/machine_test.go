@@ -157,7 +157,7 @@ func TestDamagedRecordsAreSkippedAndKeepTheirIDs(t *testing.T) {
 	}
 }
 
-func TestRepairsCorrectAReaderThatSawOnlyTheIntruder(t *testing.T) {
+func TestRepairsCorrectAReaderThatSawOnlyTheConflictingSchema(t *testing.T) {
 	intruder := schemaLine("a", 1, 1, "intruder")
 	repairs := load(schemaLine("a", 1, 1, "owner"), intruder).change(func(_ *State, b *Batch) { b.SetMode("a", ReadOnly) })
 	wantLines(t, versionsOf(load(append([]string{intruder}, repairs...)...).State()), "a/1 id=1 owner deleted=false")

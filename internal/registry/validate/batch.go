@@ -101,7 +101,7 @@ func (c *batchCheck) visitHeader(s *side, value []byte) {
 
 func (c *batchCheck) endRecord() {
 	for i := range c.sides {
-		if reason := c.judge(i); reason != "" {
+		if reason := c.whyRefused(i); reason != "" {
 			c.refused = append(c.refused, record.RecordError{Index: c.index, Reason: reason, Err: record.ErrInvalidRecord})
 			break
 		}
@@ -109,8 +109,8 @@ func (c *batchCheck) endRecord() {
 	c.index++
 }
 
-// judge returns why the key or the value of the current record is refused, or "".
-func (c *batchCheck) judge(side int) string {
+// whyRefused returns why the key or the value of the current record is refused, or "".
+func (c *batchCheck) whyRefused(side int) string {
 	s, names := &c.sides[side], &sideNames[side]
 	switch {
 	case !s.isChecked:

@@ -77,7 +77,7 @@ func value(data []byte, headers ...[]byte) record.Record {
 	return r
 }
 
-func TestRecords(t *testing.T) {
+func TestRecordsPassOnlyWithASchemaOfTheirSubject(t *testing.T) {
 	state := exampleState(t)
 	v := New(fixedStore{state})
 	defer v.Close()

@@ -12,10 +12,10 @@ const (
 	maxWait = 20 * time.Second
 	// After a failed check, its slot stays occupied for penaltyFactor times the duration of the
 	// check. Wrong passwords can therefore keep a processor busy for only a quarter of the time.
-	restFactor = 3
+	penaltyFactor = 3
 	// maxPenalty caps the pause after a failed check, in case the check was slow only because the
 	// machine stalled.
-	maxRest = 200 * time.Millisecond
+	maxPenalty = 200 * time.Millisecond
 )
 
 var errBusy = errors.New("too many passwords are waiting to be checked")
@@ -28,8 +28,8 @@ var errBusy = errors.New("too many passwords are waiting to be checked")
 // time. So however many wrong passwords a source sends, it is ahead of another source by at most
 // one check. The same holds for the user names of one source. Failures are not counted, so an
 // attacker cannot lock a user out.
-type turns struct {
-	places chan struct{}
+type hashLimiter struct {
+	slots chan struct{}
 
 	mu     sync.Mutex
 	queues map[string]*queue // contains only the queues that have a waiting or running check
@@ -40,20 +40,20 @@ type queue struct {
 	users int // the number of checks in the queue; guarded by hashLimiter.mu
 }
 
-func newTurns(places int) *turns {
-	return &turns{places: make(chan struct{}, places), queues: map[string]*queue{}}
+func newHashLimiter(slots int) *hashLimiter {
+	return &hashLimiter{slots: make(chan struct{}, slots), queues: map[string]*queue{}}
 }
 
 // take waits for a free slot, calls check, and returns its error. It returns errBusy if the wait
 // times out or ctx ends.
-func (t *turns) take(ctx context.Context, source, name string, check func() error) error {
+func (t *hashLimiter) take(ctx context.Context, source, name string, check func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	ofName, leaveName := t.join(source + " " + name)
 	defer leaveName()
 	ofSource, leaveSource := t.join(source)
 	defer leaveSource()
-	for _, head := range []chan struct{}{ofName, ofSource, t.places} {
+	for _, head := range []chan struct{}{ofName, ofSource, t.slots} {
 		select {
 		case head <- struct{}{}:
 			defer func() { <-head }()
@@ -65,12 +65,12 @@ func (t *turns) take(ctx context.Context, source, name string, check func() erro
 	err := check()
 	if err != nil {
 		// The pause ignores ctx. Otherwise an attacker could skip it by disconnecting.
-		time.Sleep(min(restFactor*time.Since(began), maxRest))
+		time.Sleep(min(penaltyFactor*time.Since(began), maxPenalty))
 	}
 	return err
 }
 
-func (t *turns) join(key string) (head chan struct{}, leave func()) {
+func (t *hashLimiter) join(key string) (head chan struct{}, leave func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	q := t.queues[key]

@@ -8,15 +8,15 @@ import (
 
 // mismatch is the error for data or JSON that does not match the schema. Its message is formatted
 // lazily, because the search for a union's branch discards most of these errors.
-type misfit struct {
+type mismatch struct {
 	format string
 	args   []any
 	fields []string // the names of the enclosing fields, innermost first
 }
 
-func misfitf(format string, args ...any) error { return &misfit{format: format, args: args} }
+func mismatchf(format string, args ...any) error { return &mismatch{format: format, args: args} }
 
-func (m *misfit) Error() string {
+func (m *mismatch) Error() string {
 	text := fmt.Sprintf(m.format, m.args...)
 	if len(m.fields) == 0 {
 		return text
@@ -28,7 +28,7 @@ func (m *misfit) Error() string {
 
 // inField adds f to the field path of err, if err is a mismatch.
 func inField(f *field, err error) error {
-	if m, ok := err.(*misfit); ok {
+	if m, ok := err.(*mismatch); ok {
 		m.fields = append(m.fields, f.name)
 	}
 	return err

@@ -12,10 +12,10 @@ import (
 	"gregor/test/kit"
 )
 
-func TestWrongPasswordsGetAQuarterOfAPlaceAndDoNotHoldUpOthers(t *testing.T) {
+func TestWrongPasswordsAreThrottledAndDoNotDelayOtherClients(t *testing.T) {
 	const guesses, cost = 100, 5 * time.Millisecond
 	kit.Bubble(t, func(t *testing.T) {
-		all := newTurns(1)
+		all := newHashLimiter(1)
 		var checked atomic.Int32
 		wrong := func() error {
 			checked.Add(1)
