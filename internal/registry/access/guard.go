@@ -75,7 +75,8 @@ func (g *Guard) current() *policy {
 	if old.values == v {
 		return old
 	}
-	// The new policy inherits secured. Otherwise removing the last listener that requires logins
+	// The new policy stays secured if the old policy was secured.
+	// Otherwise removing the last listener that requires logins
 	// would silently open a running registry to anonymous clients.
 	next := readPolicy(v, g.o.Own, old.secured)
 	if next.err == nil && next.sasl != nil {

@@ -21,7 +21,8 @@ import (
 type policy uint8
 
 const (
-	// exact allows no such change. It applies wherever matching a subschema can make a document
+	// exact requires the reader to accept all documents of the writer.
+	// It applies wherever matching a subschema can make a document
 	// invalid, such as under "not".
 	exact policy = iota
 	// strict is Confluent's default. A property with a default may become required, the branches of a oneOf are assumed not to overlap,
