@@ -115,7 +115,7 @@ func (n *node) checkBrokerProps(name string, props map[string]string, named map[
 		// Refuse an invalid cordoned.log.dirs only if this request sets it. The stored value may
 		// name a directory that was since removed from log.dirs, and must not block other changes
 		// or its own deletion.
-		if err := n.config.Load().CheckCordoned(props); err != nil && named[cordonKey] && props[cordonKey] != "" {
+		if err := n.config.Load().CheckCordoned(props); err != nil && named[config.CordonKey] && props[config.CordonKey] != "" {
 			return invalidBrokerConfig(err)
 		}
 	}

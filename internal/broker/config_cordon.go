@@ -4,16 +4,10 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
-
-const (
-	cordonKey = "cordoned.log.dirs"
-	// cordonMarkPrefix is the prefix of the marker settings that `gregor decommission` stores to
-	// distinguish its own value of cordoned.log.dirs from a value that the operator has set.
-	cordonMarkPrefix = "decommission.cordon."
 )
 
 // asCordonRemoval reports whether res only deletes cordoned.log.dirs of a fenced or unregistered
@@ -28,7 +22,7 @@ func asCordonRemoval(image *metadata.Image, res kmsg.IncrementalAlterConfigsRequ
 		return res, false
 	}
 	deletion := res.Configs[0]
-	if deletion.Name != cordonKey || deletion.Op != kmsg.IncrementalAlterConfigOpDelete {
+	if deletion.Name != config.CordonKey || deletion.Op != kmsg.IncrementalAlterConfigOpDelete {
 		return res, false
 	}
 	id, err := strconv.ParseInt(res.ResourceName, 10, 32)
@@ -41,13 +35,13 @@ func asCordonRemoval(image *metadata.Image, res kmsg.IncrementalAlterConfigsRequ
 	stored := image.Config(metadata.BrokerConfig, res.ResourceName)
 	res.Configs = []kmsg.IncrementalAlterConfigsRequestResourceConfig{deletion}
 	for _, name := range sortedKeys(stored) {
-		if strings.HasPrefix(name, cordonMarkPrefix) {
+		if strings.HasPrefix(name, config.CordonMarkPrefix) {
 			deletion.Name = name
 			res.Configs = append(res.Configs, deletion)
 		}
 	}
 	// `gregor decommission` writes "*" only if the operator had not cordoned any directory.
-	cordon, isCordoned := stored[cordonKey]
+	cordon, isCordoned := stored[config.CordonKey]
 	hasMarks := len(res.Configs) > 1
 	return res, !isCordoned || cordon == "*" && hasMarks
 }

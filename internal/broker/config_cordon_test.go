@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,25 +12,25 @@ import (
 
 func TestOnlyTheCordonOfADecommissionIsDeletedForAnotherBroker(t *testing.T) {
 	const (
-		mark       = cordonMarkPrefix + "0badf00d"
+		mark       = config.CordonMarkPrefix + "0badf00d"
 		protection = "listener.name.ssl.ssl.client.auth"
 	)
-	ours := map[string]string{cordonKey: "*", mark: "true", protection: "required"}
+	ours := map[string]string{config.CordonKey: "*", mark: "true", protection: "required"}
 	for name, c := range map[string]struct {
 		broker  string // see worldOf
 		stored  map[string]string
 		deleted []string
 		want    []string // nil: the request is checked as in Kafka
 	}{
-		"fenced":                {"3", ours, []string{cordonKey}, []string{cordonKey, mark}},
-		"unregistered":          {"9", ours, []string{cordonKey}, []string{cordonKey, mark}},
-		"without a cordon":      {"3", nil, []string{cordonKey}, []string{cordonKey}},
-		"running":               {"2", ours, []string{cordonKey}, nil},
-		"all brokers":           {"", nil, []string{cordonKey}, nil},
+		"fenced":                {"3", ours, []string{config.CordonKey}, []string{config.CordonKey, mark}},
+		"unregistered":          {"9", ours, []string{config.CordonKey}, []string{config.CordonKey, mark}},
+		"without a cordon":      {"3", nil, []string{config.CordonKey}, []string{config.CordonKey}},
+		"running":               {"2", ours, []string{config.CordonKey}, nil},
+		"all brokers":           {"", nil, []string{config.CordonKey}, nil},
 		"another setting":       {"3", ours, []string{protection}, nil},
-		"also another setting":  {"3", ours, []string{cordonKey, protection}, nil},
-		"the operator's cordon": {"3", map[string]string{cordonKey: "*"}, []string{cordonKey}, nil},
-		"partly the operator's": {"3", map[string]string{cordonKey: "/a,/b", mark: "true"}, []string{cordonKey}, nil},
+		"also another setting":  {"3", ours, []string{config.CordonKey, protection}, nil},
+		"the operator's cordon": {"3", map[string]string{config.CordonKey: "*"}, []string{config.CordonKey}, nil},
+		"partly the operator's": {"3", map[string]string{config.CordonKey: "/a,/b", mark: "true"}, []string{config.CordonKey}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tb := worldOf(t)

@@ -123,29 +123,36 @@ func (v *Values) logDirsAsWritten() []string {
 
 // CordonedLogDirs returns the log directories that get no new replicas (KIP-1066).
 func (v *Values) CordonedLogDirs() []string {
-	if cordoned := v.List(cordonedKey); !slices.Equal(cordoned, []string{"*"}) {
+	if cordoned := v.List(CordonKey); !slices.Equal(cordoned, []string{"*"}) {
 		return decodeDirs(cordoned)
 	}
 	return v.LogDirs()
 }
 
-const cordonedKey = "cordoned.log.dirs"
+// CordonKey is the broker setting that lists the log directories that get no new replicas (KIP-1066).
+const CordonKey = "cordoned.log.dirs"
+
+// CordonMarkPrefix starts the name of a dynamic broker setting which records that gregor
+// decommission, and not the operator, has cordoned a directory. Such a mark is set and deleted in
+// the same request as the cordon. The rest of the name identifies the directory, because brokers
+// hide the values of unknown settings.
+const CordonMarkPrefix = "decommission.cordon."
 
 // CheckCordoned checks cordoned.log.dirs, with the changes in props, against the log directories of this node.
 func (v *Values) CheckCordoned(props map[string]string) error {
-	cordoned := v.List(cordonedKey)
-	if text, ok := props[cordonedKey]; ok {
+	cordoned := v.List(CordonKey)
+	if text, ok := props[CordonKey]; ok {
 		cordoned = splitList(text)
 	}
 	if slices.Equal(cordoned, []string{"*"}) {
 		return nil
 	}
 	if slices.Contains(cordoned, "*") {
-		return verbatimError(cordonedKey, "When %s is set to *, it must not contain other values", cordonedKey)
+		return verbatimError(CordonKey, "When %s is set to *, it must not contain other values", CordonKey)
 	}
 	for _, dir := range cordoned {
 		if !slices.Contains(v.LogDirs(), DecodeDir(dir)) {
-			return verbatimError(cordonedKey, "All entries in %s must be present in log.dirs or log.dir. Missing entries : %s", cordonedKey, dir)
+			return verbatimError(CordonKey, "All entries in %s must be present in log.dirs or log.dir. Missing entries : %s", CordonKey, dir)
 		}
 	}
 	return nil

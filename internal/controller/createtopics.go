@@ -286,7 +286,7 @@ func (m *machine) checkNewPartition(brokers []int32, replicas int) *apiError {
 // registered.
 func (m *machine) checkNotCordoned(brokers []int32) *apiError {
 	for _, id := range brokers {
-		if isCordoned(m.hard.image.Broker(id)) {
+		if m.hard.image.Broker(id).IsCordoned() {
 			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
 		}
 	}
@@ -336,7 +336,7 @@ func (m *machine) newPartition(replicas []int32) (*metadata.Partition, bool) {
 func (m *machine) placeable() []*metadata.Broker {
 	var brokers []*metadata.Broker
 	for b := range m.hard.image.Brokers() {
-		if !b.ShuttingDown && !isCordoned(b) {
+		if !b.ShuttingDown && !b.IsCordoned() {
 			brokers = append(brokers, b)
 		}
 	}

@@ -148,15 +148,10 @@ func (m *machine) defaultDir(id int32) metadata.UUID {
 	return metadata.DirUnassigned
 }
 
-// isCordoned reports whether all log directories of a broker are cordoned.
-func isCordoned(b *metadata.Broker) bool {
-	return len(b.Dirs) > 0 && len(difference(b.Dirs, b.CordonedDirs)) == 0
-}
-
-// cordonedBrokers returns the ids of the brokers for which isCordoned holds, in order.
+// cordonedBrokers returns the ids of the brokers whose directories are all cordoned, in order.
 func (m *machine) cordonedBrokers() (ids []int32) {
 	for b := range m.hard.image.Brokers() {
-		if isCordoned(b) {
+		if b.IsCordoned() {
 			ids = append(ids, b.ID)
 		}
 	}

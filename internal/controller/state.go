@@ -146,8 +146,7 @@ func (h *hardState) lead(broker int32, n int) {
 
 // isActive reports whether a broker may lead and be in an ISR.
 func (h *hardState) isActive(id int32) bool {
-	b := h.image.Broker(id)
-	return b != nil && !b.Fenced && !b.ShuttingDown
+	return h.image.Broker(id).IsActive()
 }
 
 // softState is the state that is not in the log, and is lost in a failover: heartbeats, log reports

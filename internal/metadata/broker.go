@@ -92,3 +92,12 @@ type Controller struct {
 	Endpoints   []Endpoint
 	Features    map[string]VersionRange
 }
+
+// IsActive reports whether the broker is registered, unfenced and not shutting down. b may be nil.
+func (b *Broker) IsActive() bool { return b != nil && !b.Fenced && !b.ShuttingDown }
+
+// IsCordoned reports whether all online log directories of the broker are cordoned.
+func (b *Broker) IsCordoned() bool {
+	isOpen := func(dir UUID) bool { return !slices.Contains(b.CordonedDirs, dir) }
+	return len(b.Dirs) > 0 && !slices.ContainsFunc(b.Dirs, isOpen)
+}

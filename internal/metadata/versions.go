@@ -21,7 +21,7 @@ const (
 	levelTokens         int16 = 14 // 3.6-IV2: delegation tokens
 	levelDirectories    int16 = 17 // 3.7-IV2: log directories (KIP-858)
 	LevelELR            int16 = 23 // 4.0-IV1: eligible leader replicas (KIP-966)
-	levelCordonedDirs   int16 = 30 // 4.3-IV0: cordoned log directories (KIP-1066)
+	LevelCordonedDirs   int16 = 30 // 4.3-IV0: cordoned log directories (KIP-1066)
 	levelAddressRanges  int16 = 32 // 4.4-IV1: address ranges in ACLs (KIP-1276)
 	levelUnregistration int16 = 33 // 4.4-IV2: controllers can be unregistered (KIP-1312)
 	levelISRShrinkEpoch int16 = 12 // below 3.6-IV0, removing a replica from the ISR increases the leader epoch
@@ -76,7 +76,7 @@ func (i *Image) VersionFor(r Record) int16 {
 	switch r := r.(type) {
 	case *RegisterBrokerRecord:
 		switch {
-		case level >= levelCordonedDirs:
+		case level >= LevelCordonedDirs:
 			return 4
 		case level >= levelDirectories:
 			return 3
@@ -86,7 +86,7 @@ func (i *Image) VersionFor(r Record) int16 {
 		return 1
 	case *BrokerRegistrationChangeRecord:
 		switch { // like Kafka, use the lowest version that has the fields
-		case r.CordonedLogDirs != nil && level >= levelCordonedDirs:
+		case r.CordonedLogDirs != nil && level >= LevelCordonedDirs:
 			return 3
 		case len(r.LogDirs) > 0 && level >= levelDirectories:
 			return 2

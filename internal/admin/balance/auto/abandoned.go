@@ -58,7 +58,7 @@ func (b *Balancer) awaitAbandoned() {
 
 func (b *Balancer) isLowestBroker(image *metadata.Image) bool {
 	for broker := range image.Brokers() {
-		if isUp(broker) {
+		if broker.IsActive() {
 			return broker.ID == b.o.NodeID
 		}
 	}

@@ -99,7 +99,7 @@ func (w *worker) checkNothingMoves() error {
 func replaceableTopics(image *metadata.Image, dead int32) (movable []string, left error) {
 	running := 0
 	for b := range image.Brokers() {
-		if isUp(b) {
+		if b.IsActive() {
 			running++
 		}
 	}

@@ -30,7 +30,7 @@ func (w *worker) takeSurvey(image *metadata.Image) {
 	}
 	s := policy.Survey{Leftovers: w.leftovers != nil && w.cleanedUp == nil}
 	for b := range image.Brokers() {
-		if !isUp(b) {
+		if !b.IsActive() {
 			continue
 		}
 		err := w.surveyBroker(b, &s)
@@ -60,7 +60,7 @@ func leftovers(image *metadata.Image) (found []string) {
 	}
 	slices.Sort(found)
 	for b := range image.Brokers() {
-		if isUp(b) {
+		if b.IsActive() {
 			found = append(found, strconv.Itoa(int(b.ID)))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"gregor/internal/admin/balance/auto/policy"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 )
 
@@ -97,9 +98,9 @@ func (t *tally) observe(image *metadata.Image) policy.Observation {
 		o.Brokers = append(o.Brokers, policy.Broker{
 			ID:    b.ID,
 			Epoch: b.Epoch,
-			Down:  !isUp(b),
+			Down:  !b.IsActive(),
 			// Check the setting too, because b.CordonedDirs changes only with the next heartbeat.
-			Cordoned: settings["cordoned.log.dirs"] == "*" || allDirsCordoned(b),
+			Cordoned: settings[config.CordonKey] == "*" || b.IsCordoned(),
 			Replicas: t.replicas[b.ID],
 			Lost:     t.lost[b.ID],
 			State:    policy.State(settings[stateKey]),
@@ -116,13 +117,6 @@ func (t *tally) observe(image *metadata.Image) policy.Observation {
 	t.reassigned = false
 	t.changed = false
 	return o
-}
-
-func isUp(b *metadata.Broker) bool { return b != nil && !b.Fenced && !b.ShuttingDown }
-
-func allDirsCordoned(b *metadata.Broker) bool {
-	isOpen := func(dir metadata.UUID) bool { return !slices.Contains(b.CordonedDirs, dir) }
-	return len(b.Dirs) > 0 && !slices.ContainsFunc(b.Dirs, isOpen)
 }
 
 // changesBrokers reports whether a delta changes any broker registration or broker setting.

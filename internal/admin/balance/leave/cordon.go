@@ -17,19 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-const (
-	cordonKey   = "cordoned.log.dirs"
-	allDirs     = "*"
-	cordonLevel = 30 // cordonLevel is metadata.version 4.3-IV0, which adds cordons (KIP-1066).
-
-	// markPrefix begins the name of a dynamic setting which says that this package has cordoned a directory, and not the operator. It
-	// is set and deleted in one request with the cordon. The directory is in the name, because brokers hide the values of settings
-	// that they do not know. gregor's brokers know this prefix too, see ForgetCordon.
-	markPrefix = "decommission.cordon."
-)
+// allDirs is the value of cordoned.log.dirs that cordons every directory.
+const allDirs = "*"
 
 // ErrNoCordon says that the cluster is too old for a cordon.
-var ErrNoCordon = errors.New(cordonKey + " needs metadata.version 4.3 or later")
+var ErrNoCordon = errors.New(config.CordonKey + " needs metadata.version 4.3 or later")
 
 // settings contains the settings of one broker, by name.
 type settings map[string]request.Config
@@ -73,7 +65,7 @@ func (s settings) dirsIn(value string) []string {
 func (s settings) cordoned() []string {
 	stored, ok := s.cordonFrom(kmsg.ConfigSourceDynamicBrokerConfig)
 	if !ok {
-		stored = s.value(cordonKey)
+		stored = s.value(config.CordonKey)
 	}
 	return s.dirsIn(stored)
 }
@@ -85,7 +77,7 @@ func (s settings) cordonedInFile() []string {
 }
 
 func (s settings) cordonFrom(source kmsg.ConfigSource) (value string, ok bool) {
-	for _, synonym := range s[cordonKey].ConfigSynonyms {
+	for _, synonym := range s[config.CordonKey].ConfigSynonyms {
 		if synonym.Source == source && synonym.Value != nil {
 			return *synonym.Value, true
 		}
@@ -99,7 +91,7 @@ func (s settings) isMarked(dir string) bool {
 }
 
 func markOf(dir string) string {
-	return fmt.Sprintf("%s%08x", markPrefix, crc32.ChecksumIEEE([]byte(dir)))
+	return fmt.Sprintf("%s%08x", config.CordonMarkPrefix, crc32.ChecksumIEEE([]byte(dir)))
 }
 
 // cordoning returns the edits that cordon and mark dirs, or nil if dirs are already cordoned.
@@ -156,13 +148,13 @@ func (s settings) forgetting(dir string) []request.ConfigEdit {
 func (s settings) cordonOf(dirs []string) request.ConfigEdit {
 	dirs = s.inLogDirs(dirs)
 	if slices.Equal(dirs, s.inLogDirs(s.cordonedInFile())) {
-		return request.DeleteConfig(cordonKey)
+		return request.DeleteConfig(config.CordonKey)
 	}
 	return setCordon(config.JoinDirs(dirs...))
 }
 
 func setCordon(value string) request.ConfigEdit {
-	return request.SetConfig(cordonKey, value)
+	return request.SetConfig(config.CordonKey, value)
 }
 
 // inLogDirs returns the elements of dirs that are in log.dirs, in the order of log.dirs.
@@ -201,7 +193,7 @@ func cordon(ctx context.Context, broker kmsg.Requestor, id int32, entry string) 
 
 // CanCordon reports whether a cluster with the given feature levels supports cordons.
 func CanCordon(features map[string]int16) bool {
-	return features[metadata.MetadataVersionFeature] >= cordonLevel
+	return features[metadata.MetadataVersionFeature] >= metadata.LevelCordonedDirs
 }
 
 // Cordon keeps new replicas away from a running broker. The requestor must be connected to that
@@ -214,7 +206,7 @@ func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 // not cordoned. A controller always accepts the request. A gregor broker accepts it only if Execute
 // set the whole cordon, and also deletes the marks.
 func ForgetCordon(ctx context.Context, to kmsg.Requestor, id int32) error {
-	return alter(ctx, to, id, []request.ConfigEdit{request.DeleteConfig(cordonKey)})
+	return alter(ctx, to, id, []request.ConfigEdit{request.DeleteConfig(config.CordonKey)})
 }
 
 // forgetCordon calls ForgetCordon on each running broker in turn, until a broker accepts or finally
@@ -235,12 +227,12 @@ func (m *members) forgetCordon(ctx context.Context, client run.Client, id int32)
 // set it. Cordons of individual directories are kept.
 func Uncordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 	s, err := readSettings(ctx, broker, id)
-	if err != nil || s.value(cordonKey) != allDirs || s[cordonKey].Source != kmsg.ConfigSourceDynamicBrokerConfig {
+	if err != nil || s.value(config.CordonKey) != allDirs || s[config.CordonKey].Source != kmsg.ConfigSourceDynamicBrokerConfig {
 		return err
 	}
 	changes := s.uncordoning(s.marked(s.logDirs()))
 	if len(changes) == 0 {
-		changes = []request.ConfigEdit{request.DeleteConfig(cordonKey)}
+		changes = []request.ConfigEdit{request.DeleteConfig(config.CordonKey)}
 	}
 	return alter(ctx, broker, id, changes)
 }
@@ -249,5 +241,5 @@ func Uncordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 func UncordonCommand(id int32) string { return uncordonCommand("--bootstrap-server", id) }
 
 func uncordonCommand(bootstrap string, id int32) string {
-	return fmt.Sprintf("kafka-configs %s HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", bootstrap, id, cordonKey)
+	return fmt.Sprintf("kafka-configs %s HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", bootstrap, id, config.CordonKey)
 }

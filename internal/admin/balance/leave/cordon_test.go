@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/config"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,7 +14,7 @@ import (
 // describe returns the settings of a broker with three directories, from the cordon in its file and its dynamic settings.
 func describe(inFile string, dynamic map[string]string) settings {
 	synonyms := []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Value: &inFile, Source: kmsg.ConfigSourceStaticBrokerConfig}}
-	s := settings{"log.dirs": {Value: new("/a, /b,/c")}, cordonKey: {Value: &inFile, ConfigSynonyms: synonyms}}
+	s := settings{"log.dirs": {Value: new("/a, /b,/c")}, config.CordonKey: {Value: &inFile, ConfigSynonyms: synonyms}}
 	for name, value := range dynamic {
 		s[name] = kmsg.DescribeConfigsResponseResourceConfig{Value: &value, ConfigSynonyms: synonyms}
 	}
@@ -48,13 +49,13 @@ func TestCordonIsTakenBackToWhatTheOperatorHad(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			before := map[string]string{}
 			if c.operators != "" {
-				before[cordonKey] = c.operators
+				before[config.CordonKey] = c.operators
 			}
 			dynamic := maps.Clone(before)
 			apply(dynamic, describe(c.inFile, dynamic).cordoning(c.dirs))
 			s := describe(c.inFile, dynamic)
-			if dynamic[cordonKey] != c.want {
-				t.Errorf("the cordon is %q, want %q", dynamic[cordonKey], c.want)
+			if dynamic[config.CordonKey] != c.want {
+				t.Errorf("the cordon is %q, want %q", dynamic[config.CordonKey], c.want)
 			}
 			if again := s.cordoning(c.dirs); len(again) > 0 {
 				t.Errorf("a second run changes %v, want nothing", again)
@@ -69,15 +70,15 @@ func TestCordonIsTakenBackToWhatTheOperatorHad(t *testing.T) {
 
 // Apache Kafka shows such a cordon only as a synonym, and applies no other dynamic setting of the broker until it is gone.
 func TestCordonThatIsNotInForceIsRemoved(t *testing.T) {
-	dynamic := map[string]string{cordonKey: "/b,/gone", markOf("/gone"): "true"}
+	dynamic := map[string]string{config.CordonKey: "/b,/gone", markOf("/gone"): "true"}
 	stored := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Value: new("/b,/gone"), Source: kmsg.ConfigSourceDynamicBrokerConfig}
 	s := describe("", nil)
-	s[cordonKey] = kmsg.DescribeConfigsResponseResourceConfig{
+	s[config.CordonKey] = kmsg.DescribeConfigsResponseResourceConfig{
 		Value:          new(""),
 		ConfigSynonyms: []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{stored},
 	}
 	apply(dynamic, s.forgetting("/gone/"))
-	if want := map[string]string{cordonKey: "/b"}; !maps.Equal(dynamic, want) {
+	if want := map[string]string{config.CordonKey: "/b"}; !maps.Equal(dynamic, want) {
 		t.Errorf("the settings are %v, want %v", dynamic, want)
 	}
 }
@@ -105,7 +106,7 @@ func TestADirectoryWithACommaIsFoundAndCordoned(t *testing.T) {
 	s := settings{"log.dirs": {Value: new("/a,file:///Acme%2CInc")}}
 	dynamic := map[string]string{}
 	apply(dynamic, s.cordoning(entriesFor(s.logDirs(), "/Acme,Inc")))
-	if got := dynamic[cordonKey]; got != "file:///Acme%2CInc" {
+	if got := dynamic[config.CordonKey]; got != "file:///Acme%2CInc" {
 		t.Errorf("the cordon is %q, want the entry of log.dirs", got)
 	}
 }

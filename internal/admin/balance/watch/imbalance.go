@@ -39,8 +39,7 @@ func imbalance(image *metadata.Image, self int32) (found []health.Problem) {
 func eligible(image *metadata.Image) []share {
 	var shares []share
 	for b := range image.Brokers() {
-		cordoned := len(b.CordonedDirs) > 0 && len(b.CordonedDirs) >= len(b.Dirs)
-		if b.Fenced || b.ShuttingDown || cordoned {
+		if !b.IsActive() || b.IsCordoned() {
 			continue
 		}
 		s := share{broker: b.ID}

@@ -62,3 +62,14 @@ func TestImbalanceIsCountedOnceForEachImage(t *testing.T) {
 	add(minIdleGap, 2)
 	problems.Want(t, look)
 }
+
+func TestBrokerWhoseCordonedDiskHasFailedCanStillTakeReplicas(t *testing.T) {
+	open, failed := metadata.UUID{1}, metadata.UUID{2}
+	image := after(t, metadata.NewImage("c"),
+		&metadata.RegisterBrokerRecord{BrokerID: 1, LogDirs: []metadata.UUID{open, failed}},
+		&metadata.BrokerRegistrationChangeRecord{BrokerID: 1, CordonedLogDirs: []metadata.UUID{failed}},
+		&metadata.BrokerRegistrationChangeRecord{BrokerID: 1, LogDirs: []metadata.UUID{open}})
+	if got := eligible(image); len(got) != 1 {
+		t.Errorf("got the eligible brokers %v, want broker 1", got)
+	}
+}
