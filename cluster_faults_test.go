@@ -43,7 +43,7 @@ func leaderOf(t *testing.T, c *gregor.Cluster) *gregor.Node {
 	return n
 }
 
-func TestDrop(t *testing.T) {
+func TestDropLosesOnlyTheSelectedMessages(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, gregor.ClusterConfig{TLS: true})
 	cl := connect(t, c, kgo.DisableIdempotentWrite(), kgo.ClientID("app"))
@@ -76,7 +76,7 @@ func TestDrop(t *testing.T) {
 	}
 }
 
-func TestDelay(t *testing.T) {
+func TestDelayHoldsMessagesBack(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, gregor.ClusterConfig{Nodes: 1})
 	slow, fast := connect(t, c), connect(t, c)
@@ -211,7 +211,7 @@ func TestIsolatedLeaderLosesUnreplicatedRecords(t *testing.T) {
 	kit.Must(t, kit.Whole(kit.Context(t), kadm.NewClient(connect(t, c, kgo.SeedBrokers(old.Addr()))), 3))
 }
 
-func TestFullDisk(t *testing.T) {
+func TestFullDiskRefusesRecords(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, gregor.ClusterConfig{Nodes: 1})
 	n, cl := c.Node(1), connect(t, c, kgo.DisableIdempotentWrite(), kgo.RecordRetries(1))

@@ -70,7 +70,7 @@ func briefly(t *testing.T) context.Context {
 	return ctx
 }
 
-func TestUsersAndACLs(t *testing.T) {
+func TestClusterEnforcesLoginsAndACLs(t *testing.T) {
 	t.Parallel()
 	const user, password = "a b", `"; \n ${env:HOME} // x`
 	for _, withTLS := range []bool{false, true} {

@@ -33,7 +33,7 @@ func text(s *string) string {
 	return *s
 }
 
-func TestMetadataVersions(t *testing.T) {
+func TestMetadataIsServedInEachVersion(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir(), "auto.create.topics.enable=true", "num.partitions=2")
 	admin := kadm.NewClient(kit.Client(t, n.Addr("")))
@@ -100,7 +100,7 @@ func versioned(t *testing.T, n *Node, key kmsg.Key, version int16) *kgo.Client {
 	return kit.Client(t, n.Addr(""), kgo.WithHooks(), kgo.MaxVersions(versionsWith(key, version)))
 }
 
-func TestMetadataByID(t *testing.T) {
+func TestMetadataFindsTopicsByID(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir())
 	c := kit.Client(t, n.Addr(""))
@@ -120,7 +120,7 @@ func TestMetadataByID(t *testing.T) {
 	}
 }
 
-func TestAutoCreation(t *testing.T) {
+func TestAutoCreationFollowsTheSettings(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir(), "num.partitions=4")
 	c := kit.Client(t, n.Addr(""))
@@ -155,7 +155,7 @@ func TestAutoCreation(t *testing.T) {
 	}
 }
 
-func TestListeners(t *testing.T) {
+func TestClientsGetTheAddressesOfTheirListener(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir(), "listeners=INSIDE://127.0.0.1:0,OUTSIDE://127.0.0.1:0", "listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT",
 		"inter.broker.listener.name=INSIDE", "advertised.listeners=INSIDE://127.0.0.1:0")
@@ -248,7 +248,7 @@ func TestTopicConfigsTakeEffect(t *testing.T) {
 	}
 }
 
-func TestAlterBroker(t *testing.T) {
+func TestAlteredBrokerSettingsSurviveARestart(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	dir := t.TempDir()
@@ -320,7 +320,7 @@ func TestAlterBroker(t *testing.T) {
 	_ = ctx
 }
 
-func TestDescribeConfigs(t *testing.T) {
+func TestConfigsAreDescribed(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir(), "ssl.key.password=secret", "some.plugin=secret")
 	c := kit.Client(t, n.Addr(""))
@@ -367,7 +367,7 @@ func TestDescribeConfigs(t *testing.T) {
 	}
 }
 
-func TestDescribeTopicPartitions(t *testing.T) {
+func TestTopicPartitionsAreDescribed(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir())
 	c := kit.Client(t, n.Addr(""))
@@ -410,7 +410,7 @@ func TestDescribeTopicPartitions(t *testing.T) {
 	}
 }
 
-func TestDescribeClusterAndDirs(t *testing.T) {
+func TestClusterAndDirsAreDescribed(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir())
 	c := kit.Client(t, n.Addr(""))

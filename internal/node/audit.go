@@ -32,6 +32,6 @@ func (n *Node) openAuditTopic() {
 	n.audit.OpenTopic(audittopic.New(audittopic.Options{
 		Name: name, NodeID: n.NodeID(), ReplicationFactor: int16(n.live.Load().Int("offsets.topic.replication.factor")),
 		Image: n.Image, Replicas: n.broker.replicas, Links: n.brokerDialer().Links("audit", n.logs.Part("broker")),
-		Create: n.createOwnTopic,
+		Create: n.sendToController,
 	}))
 }

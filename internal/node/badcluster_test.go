@@ -45,8 +45,8 @@ func (c *cluster) refused(id int, extra []string, want ...string) {
 	}
 }
 
-// TestNodeIDInUse: a second process with the id of a running node is refused, and the first one continues.
-func TestNodeIDInUse(t *testing.T) {
+// TestSecondProcessWithANodeIDIsRefused: a second process with the id of a running node is refused, and the first one continues.
+func TestSecondProcessWithANodeIDIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.run()
@@ -70,9 +70,9 @@ func TestNodeIDInUse(t *testing.T) {
 	}
 }
 
-// TestOtherClustersVoter: a node whose directories belong to another cluster is refused. The message has both cluster
+// TestVoterOfAnotherClusterIsRefused: a node whose directories belong to another cluster is refused. The message has both cluster
 // ids.
-func TestOtherClustersVoter(t *testing.T) {
+func TestVoterOfAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.run()
@@ -86,9 +86,9 @@ func TestOtherClustersVoter(t *testing.T) {
 	c.run()
 }
 
-// TestWipedVoter: a voter restarts with an empty disk. It copies everything from the others, no data is lost, and it
+// TestWipedVoterRejoinsWithoutLoss: a voter restarts with an empty disk. It copies everything from the others, no data is lost, and it
 // becomes a voter again.
-func TestWipedVoter(t *testing.T) {
+func TestWipedVoterRejoinsWithoutLoss(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	c := newCluster(t, 3)
@@ -143,9 +143,9 @@ func TestWipedVoter(t *testing.T) {
 	}
 }
 
-// TestAdvertisedListener: the broker connects to its advertised address. It warns if nobody answers, and stops if
+// TestBrokerChecksItsAdvertisedAddress: the broker connects to its advertised address. It warns if nobody answers, and stops if
 // another broker answers.
-func TestAdvertisedListener(t *testing.T) {
+func TestBrokerChecksItsAdvertisedAddress(t *testing.T) {
 	t.Parallel()
 	start := func(advertised string) (*Node, *kit.Buffer, error) {
 		out := &kit.Buffer{}
@@ -180,8 +180,8 @@ func TestAdvertisedListener(t *testing.T) {
 	}
 }
 
-// TestClockAnHourOff: a node whose clock is wrong by an hour works, and logs a warning.
-func TestClockAnHourOff(t *testing.T) {
+// TestNodeWithAWrongClockWorksAndWarns: a node whose clock is wrong by an hour works, and logs a warning.
+func TestNodeWithAWrongClockWorksAndWarns(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	out := &kit.Buffer{}

@@ -44,9 +44,9 @@ func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	return client, links.Close
 }
 
-// sayWhoBalances logs which node runs automatic balancing. An operator who has enabled balancing on
+// logBalancerNode logs which node runs automatic balancing. An operator who has enabled balancing on
 // a dedicated controller would otherwise search that controller's log for the decisions.
-func (n *Node) sayWhoBalances() {
+func (n *Node) logBalancerNode() {
 	v := n.live.Load()
 	if !v.Roles().Broker && v.Bool(auto.EnableKey) {
 		n.log.Info("automatic balancing is on; this node is only a controller, so the running broker with the lowest id acts for it, and logs the decisions")

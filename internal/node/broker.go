@@ -127,8 +127,8 @@ func (n *Node) metadataDisk() (disk collect.Disk, separate bool) {
 	return disk, err == nil
 }
 
-// createOwnTopic sends a request to the active controller on behalf of this node, not of a client.
-func (n *Node) createOwnTopic(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
+// sendToController sends a request to the active controller on behalf of this node, not of a client.
+func (n *Node) sendToController(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
 	from := broker.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
 	n.plane.Forwarder().Do(ctx, from, req, done)
 }

@@ -122,9 +122,9 @@ func (p prefixed) Write(b []byte) (int, error) {
 	return len(b), err
 }
 
-// TestThreeNodes starts a cluster with empty directories. The nodes agree on a cluster id, replicate records, and
+// TestThreeEmptyNodesFormACluster starts a cluster with empty directories. The nodes agree on a cluster id, replicate records, and
 // continue without one of them.
-func TestThreeNodes(t *testing.T) {
+func TestThreeEmptyNodesFormACluster(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	c := newCluster(t, 3)
@@ -163,8 +163,8 @@ func TestThreeNodes(t *testing.T) {
 	}
 }
 
-// TestDedicatedRoles has three controllers and three brokers, which know only some of the controllers' addresses.
-func TestDedicatedRoles(t *testing.T) {
+// TestDedicatedBrokersSurviveTheStopOfEachController has three controllers and three brokers, which know only some of the controllers' addresses.
+func TestDedicatedBrokersSurviveTheStopOfEachController(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	c := newCluster(t, 6)

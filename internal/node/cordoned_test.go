@@ -16,7 +16,7 @@ import (
 
 // A cordoned directory keeps its replicas and gets no new ones, whether it was cordoned at the start or later. If all
 // directories are cordoned, the controller places no replicas on this broker (KIP-1066).
-func TestCordonedDirectories(t *testing.T) {
+func TestCordonedDirectoriesGetNoNewReplicas(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	root := t.TempDir()

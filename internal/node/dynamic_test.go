@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestDynamicQuorum extends a quorum of one controller that keeps its voters in the metadata log (KIP-853).
+// TestDynamicQuorumOutlivesItsFirstVoter extends a quorum of one controller that keeps its voters in the metadata log (KIP-853).
 // Controllers that were formatted without voters are observers until they are added. The quorum works on without the
 // first controller.
-func TestDynamicQuorum(t *testing.T) {
+func TestDynamicQuorumOutlivesItsFirstVoter(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	c := newCluster(t, 3, "controller.quorum.voters=")
@@ -66,9 +66,9 @@ func TestDynamicQuorum(t *testing.T) {
 	}
 }
 
-// TestStartsCluster starts the configuration that comes with Apache Kafka, in an empty directory. It has only the
+// TestOwnBootstrapAddressStartsACluster starts the configuration that comes with Apache Kafka, in an empty directory. It has only the
 // node itself as bootstrap server, so the node starts a new cluster. After a restart it is the same cluster.
-func TestStartsCluster(t *testing.T) {
+func TestOwnBootstrapAddressStartsACluster(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	c := newCluster(t, 1, "controller.quorum.voters=")

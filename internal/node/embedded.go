@@ -40,7 +40,7 @@ func (n *Node) SetPasswords(ctx context.Context, passwords map[string]string) er
 			})
 		}
 		answered := make(chan kmsg.Response, 1)
-		n.createOwnTopic(ctx, req, func(resp kmsg.Response) { answered <- resp })
+		n.sendToController(ctx, req, func(resp kmsg.Response) { answered <- resp })
 		resp, ok := (<-answered).(*kmsg.AlterUserSCRAMCredentialsResponse)
 		if !ok || len(resp.Results) != len(passwords) {
 			return fmt.Errorf("the active controller did not store the passwords of %d users", len(passwords))

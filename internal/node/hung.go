@@ -11,12 +11,12 @@ import (
 
 func (n *Node) hangTimeout() time.Duration { return n.live.Load().Millis("log.dir.hang.timeout.ms") }
 
-// maxDiskPatience is the longest time for which one disk delays a change of the metadata.
-const maxDiskPatience = 3 * time.Second
+// maxDiskTimeout is the longest time for which one disk delays a change of the metadata.
+const maxDiskTimeout = 3 * time.Second
 
-// diskPatience returns how long an operation that involves all disks waits for a single disk.
-func (n *Node) diskPatience() time.Duration {
-	return min(cmp.Or(n.hangTimeout()/5, maxDiskPatience), maxDiskPatience)
+// diskTimeout returns how long an operation that involves all disks waits for a single disk.
+func (n *Node) diskTimeout() time.Duration {
+	return min(cmp.Or(n.hangTimeout()/5, maxDiskTimeout), maxDiskTimeout)
 }
 
 // hangChanged is called when the disk of a log directory has begun or ceased to hang.
@@ -32,7 +32,7 @@ func (n *Node) hangChanged(hung bool) {
 	// Close the connections that are blocked on the disk. New requests no longer reach the disk, so
 	// after this pause every blocked connection has been silent for at least the length of the
 	// pause.
-	silence := n.diskPatience() / 2
+	silence := n.diskTimeout() / 2
 	time.Sleep(silence)
 	if closed := n.broker.server.Server().CloseStuck(silence); closed > 0 {
 		n.log.Info("closed the connections that may wait for a hung disk", "connections", closed)
@@ -86,7 +86,7 @@ func (s *stopper) try(step func(context.Context) error) error {
 		select {
 		case err := <-result:
 			return err
-		case <-time.After(s.node.diskPatience() / 2):
+		case <-time.After(s.node.diskTimeout() / 2):
 		}
 		if s.diskHangs() {
 			renewed, cancel := context.WithTimeout(context.WithoutCancel(ctx), handoverTime)

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/network/listeners"
 )
 
-// TestStartedTwice starts a broker with the properties of a running one. The error says that port and directory are
+// TestSecondStartNamesTheRunningProcess starts a broker with the properties of a running one. The error says that port and directory are
 // in use, by which process, and which settings another broker needs.
-func TestStartedTwice(t *testing.T) {
+func TestSecondStartNamesTheRunningProcess(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux shows which process uses a port")
 	}

@@ -14,7 +14,7 @@ import (
 
 // Listeners open and close while the broker runs. Clients can use the new ones, and they are open again after a
 // restart.
-func TestListenersAtRunTime(t *testing.T) {
+func TestListenersOpenAndCloseAtRunTime(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	first, second := fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t)), fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))

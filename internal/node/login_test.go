@@ -44,7 +44,7 @@ func produce(t *testing.T, n *Node, with sasl.Mechanism) error {
 	return c.ProduceSync(kit.Context(t), kgo.StringRecord("hello")).FirstErr()
 }
 
-func TestLogin(t *testing.T) {
+func TestLoginNeedsValidCredentials(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t)
 	admin := kit.Client(t, n.Addr("PLAINTEXT"))
@@ -110,7 +110,7 @@ func (r *raw) metadata() bool {
 	return err == nil
 }
 
-func TestNothingBeforeLogin(t *testing.T) {
+func TestNothingIsServedBeforeLogin(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t, "sasl.server.max.receive.size=1000", "connection.failed.authentication.delay.ms=1")
 	dialRaw(t, n).Ask(0, kmsg.NewPtrApiVersionsRequest())
@@ -160,7 +160,7 @@ func TestOldClientsLogin(t *testing.T) {
 }
 
 // A session ends after connections.max.reauth.ms, unless the client logs in again, as the same user (KIP-368).
-func TestLoginAgain(t *testing.T) {
+func TestSessionEndsWithoutReauthentication(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t, "connections.max.reauth.ms=3000", "connection.failed.authentication.delay.ms=1")
 	login := func(c *raw, user string) *kmsg.SASLAuthenticateResponse {
@@ -232,8 +232,8 @@ func TestNodesLogIn(t *testing.T) {
 	}
 }
 
-// TestUsersOfFormat: the users that a directory was formatted with can log in from the start, and still after it.
-func TestUsersOfFormat(t *testing.T) {
+// TestUsersFromFormatCanLogIn: the users that a directory was formatted with can log in from the start, and still after it.
+func TestUsersFromFormatCanLogIn(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	c, err := authsasl.NewScramCredential(authsasl.ScramSHA512, "admin-secret", []byte("salt"), 4096)

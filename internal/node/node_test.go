@@ -61,8 +61,8 @@ func stop(t *testing.T, n *Node) {
 	}
 }
 
-// TestProduceAndConsume: records can be consumed after a restart, and a group continues at its committed offset.
-func TestProduceAndConsume(t *testing.T) {
+// TestRecordsAndOffsetsSurviveARestart: records can be consumed after a restart, and a group continues at its committed offset.
+func TestRecordsAndOffsetsSurviveARestart(t *testing.T) {
 	dir, ctx := t.TempDir(), kit.Context(t)
 	n := run(t, dir)
 	c := kit.Client(t, n.Addr(""))
@@ -190,7 +190,7 @@ func tree(t *testing.T, dir string) (files []string) {
 	return files
 }
 
-func TestTwoNodesInOneProcess(t *testing.T) {
+func TestTwoNodesRunInOneProcess(t *testing.T) {
 	ctx := kit.Context(t)
 	a, b := run(t, t.TempDir(), "node.id=1"), run(t, t.TempDir(), "node.id=2")
 	for _, n := range []*Node{a, b} {
@@ -208,7 +208,7 @@ func TestTwoNodesInOneProcess(t *testing.T) {
 	}
 }
 
-func TestSeveralDirectories(t *testing.T) {
+func TestBrokerUsesSeveralDirectories(t *testing.T) {
 	ctx := kit.Context(t)
 	root := t.TempDir()
 	a, b, m := filepath.Join(root, "a"), filepath.Join(root, "b"), filepath.Join(root, "meta")

@@ -24,7 +24,7 @@ func unsignedToken(user string, expires time.Time) string {
 }
 
 // A client logs in with a token, and may stay until the token expires.
-func TestOAuthLogin(t *testing.T) {
+func TestOAuthLoginLastsUntilTheTokenExpires(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t, "sasl.enabled.mechanisms=OAUTHBEARER", "connection.failed.authentication.delay.ms=1",
 		"listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;")
@@ -56,7 +56,7 @@ func TestOAuthLogin(t *testing.T) {
 }
 
 // The holder of a delegation token logs in as the token's owner, until the token is removed.
-func TestDelegationTokenLogin(t *testing.T) {
+func TestDelegationTokenLogsInAsItsOwner(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t, "delegation.token.secret.key=secret")
 	alice := kit.Client(t, n.Addr(""), kgo.SASL(plain.Auth{User: "alice", Pass: "alice-secret"}.AsMechanism()))

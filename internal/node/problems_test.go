@@ -17,7 +17,7 @@ import (
 
 // A broker distinguishes a ZooKeeper that is down from a ZooKeeper that has lost its data, and
 // writes nothing to the latter.
-func TestZooKeeperDownAndWithoutItsData(t *testing.T) {
+func TestDownAndEmptyZooKeeperAreDistinguished(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
 	n := run(t, t.TempDir(), z.connect(), "broker.id=1", "zookeeper.session.timeout.ms=60000")
@@ -62,7 +62,7 @@ func TestCertificatesForZooKeeperAreWatched(t *testing.T) {
 }
 
 // The last node of a quorum has no leader and no answer to its heartbeats, until the others are back.
-func TestNodeWithoutAMajority(t *testing.T) {
+func TestNodeWithoutAMajorityReportsProblems(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "broker.heartbeat.interval.ms=50", "controller.quorum.election.timeout.ms=200")
 	c.run()
@@ -74,7 +74,7 @@ func TestNodeWithoutAMajority(t *testing.T) {
 	kit.AwaitProblems(t, last.problems.ReportTo)
 }
 
-func TestClockOfAControllerDiffers(t *testing.T) {
+func TestWrongClockOfAControllerIsAProblem(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.run()

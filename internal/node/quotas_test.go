@@ -20,7 +20,7 @@ func (t *throttled) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bo
 }
 
 // The quota of a user who logs in holds as soon as it is set, for all clients of the user, and for nobody else.
-func TestQuotaOfUser(t *testing.T) {
+func TestUserQuotaThrottlesOnlyThatUser(t *testing.T) {
 	t.Parallel()
 	for name, props := range map[string][]string{"controller": nil, "ZooKeeper": {startZooKeeper(t).connect(), "broker.id=1", "offsets.topic.replication.factor=1"}} {
 		t.Run(name, func(t *testing.T) {

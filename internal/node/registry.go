@@ -39,7 +39,7 @@ func (n *Node) newSchemas() {
 		Allocate: func(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
 			n.plane.Forwarder().Do(ctx, broker.Caller{Principal: "User:gregor"}, req, done)
 		},
-		Create:        n.createOwnTopic,
+		Create:        n.sendToController,
 		CleanupPolicy: func() ([]string, error) { return n.cleanupPolicy(topic) },
 		Problems:      &n.problems,
 		Logger:        n.logs.Part("registry"),

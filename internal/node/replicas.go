@@ -25,7 +25,7 @@ func (n *Node) newReplicas() {
 		TopicConfig:   n.dynamicConfig.TopicConfig,
 		SharedCleanup: controller.SharedCleanup,
 		Logger:        n.logs.Part("replica"),
-		DiskTimeout:   n.diskPatience(),
+		DiskTimeout:   n.diskTimeout(),
 		SeveralDisks:  len(n.live.Load().LogDirs()) > 1,
 		OnLeader: func(topic string, partition, epoch int32, p *replica.Partition) {
 			switch topic {

@@ -34,7 +34,7 @@ func stores(t *testing.T) (props []string, client *tls.Config) {
 }
 
 // Three nodes whose clients, brokers and controllers all have to show certificates.
-func TestClusterWithTLS(t *testing.T) {
+func TestClusterReplicatesOverMutualTLS(t *testing.T) {
 	t.Parallel()
 	props, secured := stores(t)
 	c := newCluster(t, 3, append(props, "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL", "ssl.client.auth=required",
@@ -60,7 +60,7 @@ func TestClusterWithTLS(t *testing.T) {
 }
 
 // A missing certificate is reported before the port is opened.
-func TestListenerWithoutCertificate(t *testing.T) {
+func TestListenerWithoutCertificateIsRefused(t *testing.T) {
 	t.Parallel()
 	_, err := start(t, t.TempDir(), "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL", "inter.broker.listener.name=SAFE")
 	if err == nil || !strings.Contains(err.Error(), "ssl.keystore.location") {

@@ -43,9 +43,9 @@ func (n *Node) findSetAside() (found []setAside) {
 	return found
 }
 
-// searchPatience is how long callers wait for a scan of the disks, measured from the start of the
+// searchTimeout is how long callers wait for a scan of the disks, measured from the start of the
 // scan.
-const searchPatience = time.Second
+const searchTimeout = time.Second
 
 // diskSearch scans the disks for set-aside data whenever the node's problems are requested, because
 // another process may remove that data at any time. At most one scan runs at a time. If a disk is
@@ -61,7 +61,7 @@ type diskSearch struct {
 func (s *diskSearch) report(search func() []setAside, report health.Report) {
 	done, began := s.start(search)
 	if done != nil {
-		timer := time.NewTimer(searchPatience - time.Since(began))
+		timer := time.NewTimer(searchTimeout - time.Since(began))
 		defer timer.Stop()
 		select {
 		case <-done:

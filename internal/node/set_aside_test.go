@@ -25,8 +25,8 @@ func TestHangingDiskDelaysOnlyTheFirstQuestion(t *testing.T) {
 		if directories, bytes := s.total(); directories != 2 || bytes != 7 {
 			t.Errorf("the gauges have %d directories and %d bytes, want 2 and 7", directories, bytes)
 		}
-		if waited := time.Since(began); waited != searchPatience {
-			t.Errorf("three questions took %v, want %v", waited, searchPatience)
+		if waited := time.Since(began); waited != searchTimeout {
+			t.Errorf("three questions took %v, want %v", waited, searchTimeout)
 		}
 	})
 }

@@ -96,7 +96,7 @@ func requestTopic(t *testing.T, via *Node, name string, on ...*Node) {
 	for _, n := range on {
 		replicas = append(replicas, n.NodeID())
 	}
-	via.createOwnTopic(t.Context(), &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
+	via.sendToController(t.Context(), &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
 		Topic: name, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
 	}}}, func(kmsg.Response) {})
 }

@@ -153,7 +153,7 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	// Answer Hello requests before sending any. Nodes that start together wait for each other's
 	// responses in Join, and would otherwise deadlock.
-	n.member.Greet()
+	n.member.OpenStartupServer()
 	// Join comes before the directories are locked or formatted. An unmounted disk looks like an
 	// empty directory. If the node formatted it and were then refused, the next start would take
 	// the new meta.properties as proof that the operator wants a new cluster.
@@ -184,7 +184,7 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
 		return err
 	}
-	if err := n.plane.Controller().AddControllerPublisher(ctx, n.member.RememberTopics()); err != nil {
+	if err := n.plane.Controller().AddControllerPublisher(ctx, n.member.NodeStatePublisher()); err != nil {
 		return err
 	}
 	if n.live.Load().Roles().Broker {
@@ -193,7 +193,7 @@ func (n *Node) start(ctx context.Context) error {
 		}
 	}
 	n.watchStorage()
-	n.sayWhoBalances()
+	n.logBalancerNode()
 	if err := n.monitoring.Start(ctx, n.monitoredParts()); err != nil {
 		return err
 	}

@@ -142,7 +142,7 @@ func (n *Node) feedOptions(plugins *config.Values) feed.Options {
 		links := n.brokerDialer().Links("tiered-metadata", n.logs.Part("broker"))
 		return links.To, links.Close
 	}
-	o.Create = n.createOwnTopic
+	o.Create = n.sendToController
 	o.FS = n.disk
 	o.Dirs = n.onlineDirs
 	o.Changed = n.tiering.catalogChanged

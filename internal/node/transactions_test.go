@@ -65,7 +65,7 @@ func committed(t *testing.T, cl *kgo.Client, n int) (values []string) {
 	return values
 }
 
-func TestTransactions(t *testing.T) {
+func TestOnlyCommittedTransactionsAreRead(t *testing.T) {
 	t.Parallel()
 	for name, opts := range transactionVersions {
 		t.Run(name, func(t *testing.T) {
@@ -84,7 +84,7 @@ func TestTransactions(t *testing.T) {
 }
 
 // A second producer with the same transactional id fences the first one, whose open transaction is aborted.
-func TestFencing(t *testing.T) {
+func TestSecondProducerFencesTheFirst(t *testing.T) {
 	t.Parallel()
 	for name, opts := range transactionVersions {
 		t.Run(name, func(t *testing.T) {
@@ -111,7 +111,7 @@ func TestFencing(t *testing.T) {
 	}
 }
 
-func TestTransactionThatTakesTooLong(t *testing.T) {
+func TestTransactionThatTakesTooLongIsAborted(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir(), "transaction.abort.timed.out.transaction.cleanup.interval.ms=50")
 	makeTopic(t, kit.Client(t, n.Addr("")), 2, 1, "t")
@@ -136,7 +136,7 @@ func TestTransactionThatTakesTooLong(t *testing.T) {
 }
 
 // Offsets sent in a transaction take effect when it commits, not when it aborts.
-func TestOffsetsInTransactions(t *testing.T) {
+func TestTransactionalOffsetsApplyOnlyOnCommit(t *testing.T) {
 	t.Parallel()
 	for name, opts := range transactionVersions {
 		t.Run(name, func(t *testing.T) {
@@ -239,7 +239,7 @@ func TestTransactionsSurviveMoves(t *testing.T) {
 	}
 }
 
-func TestListAndDescribeTransactions(t *testing.T) {
+func TestTransactionsAreListedAndDescribed(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir())
 	makeTopic(t, kit.Client(t, n.Addr("")), 2, 1, "t")

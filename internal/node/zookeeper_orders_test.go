@@ -59,9 +59,9 @@ func (o orderer) awaitEmptied(path, empty string) {
 	})
 }
 
-// TestOrdersInZooKeeper: the controller carries out what people and old tools write below /admin in ZooKeeper, and
+// TestOrdersInZooKeeperAreCarriedOut: the controller carries out what people and old tools write below /admin in ZooKeeper, and
 // then removes it.
-func TestOrdersInZooKeeper(t *testing.T) {
+func TestOrdersInZooKeeperAreCarriedOut(t *testing.T) {
 	z := startZooKeeper(t)
 	nodes := []*Node{
 		run(t, t.TempDir(), z.connect(), "broker.id=0", "auto.leader.rebalance.enable=false"),

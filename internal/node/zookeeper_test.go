@@ -142,9 +142,9 @@ func startOver(t *testing.T, c *cable, dir string, props ...string) (*Node, erro
 	return n, err
 }
 
-// TestThreeBrokersOnZooKeeper: a cluster without a controller quorum. Clients are told which broker is the
+// TestThreeBrokersFormAClusterOnZooKeeper: a cluster without a controller quorum. Clients are told which broker is the
 // controller. The requests of a quorum are not served. Brokers reach the controller at its own listener.
-func TestThreeBrokersOnZooKeeper(t *testing.T) {
+func TestThreeBrokersFormAClusterOnZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
 	var nodes []*Node
@@ -239,9 +239,9 @@ func TestBrokerIDIsGenerated(t *testing.T) {
 	}
 }
 
-// TestDirectoryOfAnotherZooKeeper: a directory that belongs to another cluster than the one in ZooKeeper is refused
+// TestDirectoryOfAnotherZooKeeperIsRefused: a directory that belongs to another cluster than the one in ZooKeeper is refused
 // and not changed. So is a directory that belongs to any cluster if ZooKeeper is empty.
-func TestDirectoryOfAnotherZooKeeper(t *testing.T) {
+func TestDirectoryOfAnotherZooKeeperIsRefused(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
 	dir := t.TempDir()
@@ -291,10 +291,10 @@ func TestStartsBeforeZooKeeper(t *testing.T) {
 	}
 }
 
-// TestControllerLosesZooKeeper: only the active controller loses ZooKeeper. When its session expires another one
+// TestControllerWithoutZooKeeperIsReplaced: only the active controller loses ZooKeeper. When its session expires another one
 // takes over. The old one does not know yet, but cannot change anything, and becomes a follower when it finds out.
 // Producers continue all the time.
-func TestControllerLosesZooKeeper(t *testing.T) {
+func TestControllerWithoutZooKeeperIsReplaced(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
 	cables := make([]*cable, 3)
@@ -356,10 +356,10 @@ func TestControllerLosesZooKeeper(t *testing.T) {
 	})
 }
 
-// TestBrokerLosesZooKeeper: only one broker loses ZooKeeper. It still reaches the controller but receives no
+// TestBrokerWithoutZooKeeperIsFenced: only one broker loses ZooKeeper. It still reaches the controller but receives no
 // metadata, so it is fenced and leads nothing until it has reconnected. If all brokers lose ZooKeeper together, none
 // is fenced, then or later.
-func TestBrokerLosesZooKeeper(t *testing.T) {
+func TestBrokerWithoutZooKeeperIsFenced(t *testing.T) {
 	t.Parallel()
 	const session = 3 * time.Second
 	z := startZooKeeper(t)
@@ -449,8 +449,8 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 	})
 }
 
-// TestControlPlaneListener: if control.plane.listener.name is set, the controller answers brokers only there.
-func TestControlPlaneListener(t *testing.T) {
+// TestControllerAnswersOnlyOnTheControlPlaneListener: if control.plane.listener.name is set, the controller answers brokers only there.
+func TestControllerAnswersOnlyOnTheControlPlaneListener(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
 	props := func(id int) []string {

@@ -19,8 +19,8 @@ import (
 type use struct {
 	// what describes the first evidence found, for error messages. It is empty for an unused
 	// directory.
-	what   string
-	memory *membership.Memory
+	what      string
+	nodeState *membership.NodeState
 }
 
 // useOf searches dir for partitions, a metadata log with records, and the node state file of
@@ -33,8 +33,8 @@ func useOf(dir string) (u use, err error) {
 	if err != nil {
 		return u, err
 	}
-	u.memory, err = membership.ReadMemory(vfs.OS{}, dir)
-	if err != nil && !errors.Is(err, membership.ErrDamagedMemory) {
+	u.nodeState, err = membership.ReadNodeState(vfs.OS{}, dir)
+	if err != nil && !errors.Is(err, membership.ErrDamagedNodeState) {
 		return u, err
 	}
 	for _, e := range entries {
@@ -54,8 +54,8 @@ func useOf(dir string) (u use, err error) {
 			return u, nil
 		}
 	}
-	if u.memory != nil {
-		u.what = "the file " + membership.MemoryFile + " of cluster " + u.memory.ClusterID
+	if u.nodeState != nil {
+		u.what = "the file " + membership.NodeStateFile + " of cluster " + u.nodeState.ClusterID
 	}
 	return u, nil
 }
@@ -86,13 +86,13 @@ func hasRecords(dir string) (bool, error) {
 // id. Other ids would assign the data to another cluster or node. The file also supplies the
 // directory id, without which the directory's replicas and its vote would count as lost.
 func checkUsed(dir string, u use, f options, nodeID int32) error {
-	switch m := u.memory; {
+	switch m := u.nodeState; {
 	case m == nil:
 		return fmt.Errorf("%s has %s, but no meta.properties. It is not formatted, because its data could get the ids of another cluster or node. "+
 			"Put meta.properties back, or start the node without formatting: it says what it needs. To begin anew, move the content of the directory elsewhere.", dir, u.what)
 	case m.ClusterID != f.clusterID || m.NodeID != nodeID:
 		return fmt.Errorf("%s has no meta.properties, but belongs to node %d of cluster %s, as %s says. It is not formatted for node %d of cluster %s. "+
-			"Correct the ids. To begin anew, move the content of the directory elsewhere.", dir, m.NodeID, m.ClusterID, membership.MemoryFile, nodeID, f.clusterID)
+			"Correct the ids. To begin anew, move the content of the directory elsewhere.", dir, m.NodeID, m.ClusterID, membership.NodeStateFile, nodeID, f.clusterID)
 	}
 	return nil
 }

@@ -79,8 +79,8 @@ func TestFormatRefusesWhatWouldLoseData(t *testing.T) {
 
 func TestFormatRestoresRememberedIDs(t *testing.T) {
 	file, a, _ := twoDisks(t, "a/__cluster_metadata-0/00000000000000000000.log")
-	memory := &membership.Memory{ClusterID: guardedID, NodeID: 1, DirectoryID: membership.ID{1, 2, 3}}
-	if err := membership.WriteMemory(vfs.OS{}, a, memory); err != nil {
+	nodeState := &membership.NodeState{ClusterID: guardedID, NodeID: 1, DirectoryID: membership.ID{1, 2, 3}}
+	if err := membership.WriteNodeState(vfs.OS{}, a, nodeState); err != nil {
 		t.Fatal(err)
 	}
 	code, _, text := storage(t, "format", "-c", file, "-t", "T3BlcmF0b3JDaGVja3MwMg", "--standalone")
@@ -88,7 +88,7 @@ func TestFormatRestoresRememberedIDs(t *testing.T) {
 		t.Errorf("with another cluster id: exit code %d, %q; want a refusal", code, text)
 	}
 	code, _, text = storage(t, "format", "-c", file, "-t", guardedID, "--standalone")
-	if m := metaOf(t, a); code != 0 || m == nil || m.DirectoryID != memory.DirectoryID {
+	if m := metaOf(t, a); code != 0 || m == nil || m.DirectoryID != nodeState.DirectoryID {
 		t.Errorf("exit code %d, %q, meta.properties %+v; want the remembered directory id", code, text, m)
 	}
 	if snapshots, _ := filepath.Glob(filepath.Join(a, logfile.MetadataTopicDir, "*.checkpoint")); len(snapshots) > 0 {

@@ -165,7 +165,7 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 				if err := checkUsed(dir, u, f, nodeID); err != nil {
 					return err
 				}
-				restored[dir] = u.memory.DirectoryID
+				restored[dir] = u.nodeState.DirectoryID
 			}
 			empty = append(empty, dir)
 		case m.ClusterID != f.clusterID && m.ClusterID != "":

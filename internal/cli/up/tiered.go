@@ -23,12 +23,12 @@ func (s *start) store() string { return s.dir + clusterdir.StoreSuffix }
 func (s *start) formerDir() string {
 	for _, name := range []string{"", string(clusterdir.Plain) + "1", string(clusterdir.Secured) + "1"} {
 		// Ignore a damaged file here. The broker reports it when it starts.
-		memory, _ := membership.ReadMemory(vfs.OS{}, filepath.Join(s.dir, name))
-		if memory == nil {
+		nodeState, _ := membership.ReadNodeState(vfs.OS{}, filepath.Join(s.dir, name))
+		if nodeState == nil {
 			continue
 		}
-		for _, known := range memory.Directories {
-			if known.ID == memory.DirectoryID {
+		for _, known := range nodeState.Directories {
+			if known.ID == nodeState.DirectoryID {
 				return filepath.Clean(strings.TrimSuffix(known.Path, name))
 			}
 		}

@@ -110,7 +110,7 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 			Seen:            q.o.Member.Seen(),
 		},
 		FetchTimeout:    v.Millis("controller.quorum.fetch.timeout.ms"),
-		ResponseTimeout: patienceWithLeader(v),
+		ResponseTimeout: leaderTimeout(v),
 	}
 	if !q.o.Member.Alone() {
 		o.Bootstrap = q.o.Member.Quorum().Bootstrap
@@ -183,7 +183,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 	q.o.Problems.Watch(q.server.Server().ReportProblems)
 	q.o.Problems.Watch(q.server.ReportProblems)
 	q.probeBrokersWith(q.server)
-	q.o.Member.StopGreeting()
+	q.o.Member.CloseStartupServer()
 	q.o.Listeners.ServeController(q.server)
 }
 
@@ -232,10 +232,10 @@ func (q *quorum) Probes() (p Probes) {
 	return p
 }
 
-// patienceWithLeader returns how long a non-voting node waits for a response from a controller. A
+// leaderTimeout returns how long a non-voting node waits for a response from a controller. A
 // broker must find the next controller before its session expires, so a short
 // broker.session.timeout.ms shortens the default.
-func patienceWithLeader(v *config.Values) time.Duration {
+func leaderTimeout(v *config.Values) time.Duration {
 	const key = "controller.quorum.fetch.timeout.ms"
 	if v.Source(key) != config.SourceDefault {
 		return v.Millis(key)

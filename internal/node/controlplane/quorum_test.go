@@ -7,7 +7,7 @@ import (
 	"gregor/internal/config"
 )
 
-func TestAShortSessionShortensOnlyTheDefaultPatienceWithAController(t *testing.T) {
+func TestAShortSessionShortensOnlyTheDefaultLeaderTimeout(t *testing.T) {
 	const session = "broker.session.timeout.ms"
 	for want, settings := range map[time.Duration]map[string]string{
 		2 * time.Second:        {},
@@ -19,8 +19,8 @@ func TestAShortSessionShortensOnlyTheDefaultPatienceWithAController(t *testing.T
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := patienceWithLeader(v); got != want {
-			t.Errorf("the patience is %v with %v, want %v", got, settings, want)
+		if got := leaderTimeout(v); got != want {
+			t.Errorf("the timeout is %v with %v, want %v", got, settings, want)
 		}
 	}
 }

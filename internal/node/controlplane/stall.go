@@ -7,13 +7,13 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// publishPatience is how long the broker may take to apply one change of the metadata before it
+// publishTimeout is how long the broker may take to apply one change of the metadata before it
 // counts as stalled. It is much longer than the replicas' wait for a hung data disk.
-const publishPatience = 15 * time.Second
+const publishTimeout = 15 * time.Second
 
 // Stall implements Plane.
 func (p *parts) Stall() *membership.Stall {
-	if since := p.controller.PublishingSince(); !since.IsZero() && time.Since(since) > publishPatience {
+	if since := p.controller.PublishingSince(); !since.IsZero() && time.Since(since) > publishTimeout {
 		return &membership.Stall{Since: since, Cause: "the broker has not finished applying a change of the metadata; one of its disks may hang"}
 	}
 	return nil

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	voterPatience = 3 * time.Second // how long each voter gets to show that it has caught up
-	voterPoll     = 50 * time.Millisecond
+	voterTimeout = 3 * time.Second // how long each voter gets to show that it has caught up
+	voterPoll    = 50 * time.Millisecond
 )
 
 type voterState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
@@ -29,7 +29,7 @@ func (q *quorum) silentVoter() error {
 	if q.o.Live.Load().Roles().Controller && !q.journal.Status().Votes {
 		return errors.New("this controller does not vote; it must catch up with the metadata log, or be added with gregor metadata-quorum add-controller")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), voterPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), voterTimeout)
 	defer cancel()
 	state, err := forward.DescribeQuorum(ctx, q.forwarder)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
@@ -49,7 +49,7 @@ func (q *quorum) silentVoter() error {
 			return nil
 		}
 		finding = fmt.Errorf("controller %d is behind", voters[i].ReplicaID)
-		if calledMs-voters[i].LastCaughtUpTimestamp > voterPatience.Milliseconds() || !clock.Sleep(ctx, voterPoll) {
+		if calledMs-voters[i].LastCaughtUpTimestamp > voterTimeout.Milliseconds() || !clock.Sleep(ctx, voterPoll) {
 			break
 		}
 	}

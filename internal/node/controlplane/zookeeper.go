@@ -29,7 +29,7 @@ type zooKeeper struct {
 	mirror    *zk.Mirror
 	broker    *broker.Broker
 
-	// The following fields are used by giveWayWhenUnreached.
+	// The following fields are used by resignWhenUnreachable.
 	heard        atomic.Bool // another broker has sent a heartbeat or a registration
 	watching     sync.WaitGroup
 	stopWatching context.CancelFunc
@@ -159,7 +159,7 @@ func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
 	z.o.Listeners.ServeBroker(z.broker, z.o.Member.LeaveBrokerListeners())
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	z.stopWatching = stop
-	z.watching.Go(func() { z.giveWayWhenUnreached(serving) })
+	z.watching.Go(func() { z.resignWhenUnreachable(serving) })
 	return z.o.Member.RegisterInZooKeeper(ctx, z.client, z.directory)
 }
 

@@ -37,10 +37,10 @@ type silence struct {
 	self   int32
 	leader int32
 	ticks  int // ticks since the last leader change, heartbeat or probe
-	// gaveWay is set when this controller resigns, and keeps it from resigning again, so that
+	// resigned is set when this controller resigns, and keeps it from resigning again, so that
 	// unreachable controllers do not rotate forever. It is cleared when a broker reaches this
 	// controller, or when another controller stays active for settledTicks.
-	gaveWay bool
+	resigned bool
 }
 
 // tick advances the time, and reports whether to probe the other brokers now. leader is the active
@@ -53,11 +53,11 @@ func (s *silence) tick(leader int32, heard bool) bool {
 		s.leader = leader
 		s.ticks = 0
 	case leader != s.self:
-		s.gaveWay = s.gaveWay && s.ticks < settledTicks
+		s.resigned = s.resigned && s.ticks < settledTicks
 	case heard:
-		s.gaveWay = false
+		s.resigned = false
 		s.ticks = 0
-	case s.ticks >= silentTicks && !s.gaveWay:
+	case s.ticks >= silentTicks && !s.resigned:
 		s.ticks = 0
 		return true
 	}
@@ -78,12 +78,12 @@ func toleratedSilence(session, heartbeat time.Duration) time.Duration {
 	return max(session/2, heartbeat+heartbeat/4, 100*time.Millisecond)
 }
 
-// giveWayWhenUnreached resigns as the active controller whenever the other brokers are healthy but
+// resignWhenUnreachable resigns as the active controller whenever the other brokers are healthy but
 // cannot reach it. It runs until ctx ends.
-func (z *zooKeeper) giveWayWhenUnreached(ctx context.Context) {
+func (z *zooKeeper) resignWhenUnreachable(ctx context.Context) {
 	v := z.o.Live.Load()
-	patience := toleratedSilence(v.Millis("broker.session.timeout.ms"), v.Millis("broker.heartbeat.interval.ms"))
-	ticker := time.NewTicker(patience / silentTicks)
+	timeout := toleratedSilence(v.Millis("broker.session.timeout.ms"), v.Millis("broker.heartbeat.interval.ms"))
+	ticker := time.NewTicker(timeout / silentTicks)
 	defer ticker.Stop()
 	s := silence{self: z.o.Member.ID().NodeID, leader: -1}
 	for {
@@ -96,10 +96,10 @@ func (z *zooKeeper) giveWayWhenUnreached(ctx context.Context) {
 		if z.client.Contact() <= 0 {
 			leader = -1
 		}
-		if s.tick(leader, z.heard.Swap(false)) && z.hasWitnesses(ctx, patience/2) && !z.heard.Load() {
+		if s.tick(leader, z.heard.Swap(false)) && z.hasWitnesses(ctx, timeout/2) && !z.heard.Load() {
 			z.o.Logs.Part("controller").Warn("no heartbeat reaches this controller although the other brokers run, so it gives way to one of them; check firewalls and advertised.listeners",
 				"address", z.o.Listeners.Addr(z.o.Listeners.Configured.ControlPlane))
-			s.gaveWay = true
+			s.resigned = true
 			z.resign(ctx)
 		}
 	}

@@ -8,9 +8,9 @@ import (
 func TestControllerAsksBeforeTheOldestSessionEnds(t *testing.T) {
 	const session = 9 * time.Second
 	for _, heartbeat := range []time.Duration{2 * time.Second, session / 3, session * 2 / 5} {
-		patience := toleratedSilence(session, heartbeat)
-		if latest := heartbeat + patience + patience/silentTicks; patience <= heartbeat || latest >= session {
-			t.Errorf("with a heartbeat every %v, the controller tolerates %v of silence, and asks %v into a session of %v", heartbeat, patience, latest, session)
+		timeout := toleratedSilence(session, heartbeat)
+		if latest := heartbeat + timeout + timeout/silentTicks; timeout <= heartbeat || latest >= session {
+			t.Errorf("with a heartbeat every %v, the controller tolerates %v of silence, and asks %v into a session of %v", heartbeat, timeout, latest, session)
 		}
 	}
 }
@@ -35,7 +35,7 @@ func TestControllerGivesWayOnlyOnce(t *testing.T) {
 		for range step.ticks {
 			if s.tick(step.leader, step.heard) {
 				got = true
-				s.gaveWay = true
+				s.resigned = true
 			}
 		}
 		if got != step.givesWay {

@@ -10,9 +10,9 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// hearingPatience is how long an unresponsive coordinator can delay the rulings of the other
+// hearingTimeout is how long an unresponsive coordinator can delay the rulings of the other
 // coordinators.
-const hearingPatience = txn.InquiryTimeout + time.Second
+const hearingTimeout = txn.InquiryTimeout + time.Second
 
 // hearing contains the merged responses of the transaction coordinators to one round of inquiries.
 type hearing struct {
@@ -21,7 +21,7 @@ type hearing struct {
 }
 
 // hear asks all coordinators about transactions in doubt. It waits until each transaction has a
-// ruling, all coordinators have responded, or hearingPatience has passed. ask must not block.
+// ruling, all coordinators have responded, or hearingTimeout has passed. ask must not block.
 func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry, chan<- txn.Answer)) hearing {
 	shards, anyOlder := coordinatorsIn(image)
 	h := hearing{txn.Answer{Rulings: map[int]txn.Ruling{}, Complete: shards[metadata.NoLeader] == nil}, anyOlder}
@@ -30,7 +30,7 @@ func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry
 	for _, broker := range slices.Sorted(maps.Keys(shards)) {
 		ask(broker, txn.Inquiry{Shards: shards[broker], Doubts: doubts}, answers)
 	}
-	timeout := time.After(hearingPatience)
+	timeout := time.After(hearingTimeout)
 	for left := len(shards); left > 0 && len(h.Rulings) < len(doubts); left-- {
 		select {
 		case a := <-answers:

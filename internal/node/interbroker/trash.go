@@ -13,9 +13,9 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// listPatience is how long after the deletion of a topic a producer waits for the topic's brokers
+// listTimeout is how long after the deletion of a topic a producer waits for the topic's brokers
 // to report their open transactions.
-const listPatience = 5 * time.Second
+const listTimeout = 5 * time.Second
 
 // trashEnds implements txn.Trash. It asks the controller to store the outcomes ("ends") of
 // transactions that have written to deleted topics. It sends one request at a time, and considers
@@ -127,7 +127,7 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 // DelaysWrites implements txn.Trash. Before transaction version 2, the producer epoch does not
 // change between transactions. So a leader that has missed the deletion would add the producer's
 // next records to the transaction whose end is already stored. The records therefore wait until
-// that leader has reported its open transactions or, after listPatience, until the stored end is
+// that leader has reported its open transactions or, after listTimeout, until the stored end is
 // marked as in doubt.
 func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.TopicPartition) (wait bool) {
 	t.mu.Lock()
@@ -139,7 +139,7 @@ func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.Topic
 				continue
 			}
 			doubt := logreport.TxnEnd{TopicID: topic.id, Partition: name.Partition, LeaderEpoch: p.Comeback.LeaderEpoch, ProducerID: producer.ID, Outcome: logreport.InDoubt}
-			if time.Since(topic.seen) >= listPatience {
+			if time.Since(topic.seen) >= listTimeout {
 				t.store(doubt)
 			}
 			wait = true

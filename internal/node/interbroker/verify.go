@@ -34,8 +34,8 @@ func (t *Transactions) Verify(v replica.Verification, done func([]error)) {
 // short pauses.
 func (t *Transactions) verify(v replica.Verification) []error {
 	values := t.live.Load()
-	patience := values.Millis("add.partitions.to.txn.retry.backoff.max.ms")
-	if !v.Add || patience == 0 {
+	timeout := values.Millis("add.partitions.to.txn.retry.backoff.max.ms")
+	if !v.Add || timeout == 0 {
 		return t.ask(v, 0)
 	}
 	pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
@@ -46,7 +46,7 @@ func (t *Transactions) verify(v replica.Verification) []error {
 	if stillEnding(errs) && time.Since(began) < pause/4 {
 		errs = t.ask(v, maxLanes)
 	}
-	for stillEnding(errs) && time.Since(began)+pause < patience {
+	for stillEnding(errs) && time.Since(began)+pause < timeout {
 		time.Sleep(pause)
 		errs = t.ask(v, 0)
 	}

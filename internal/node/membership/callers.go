@@ -11,24 +11,24 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// greeted records what a client of the startup server has claimed about itself. Such a claim can
+// recordCaller records what a client of the startup server has claimed about itself. Such a claim can
 // make the start wait or fail, so it counts only if the principal may act as a node.
 //
 // The node has no ACLs yet, so it authorizes as a new cluster without ACLs would: it trusts super
 // users, and everybody if there is no authorizer or allow.everyone.if.no.acl.found is set.
-func (m *Member) greeted(principal string, c Caller) {
+func (m *Member) recordCaller(principal string, c Caller) {
 	if m.mayKnowProblems(principal) || m.o.Live.Load().Bool("allow.everyone.if.no.acl.found") {
 		m.peers.called(c)
 	}
 }
 
-// witnesses are the nodes of this cluster that have sent or answered a Hello within callerLasts.
+// witnesses are the nodes of this cluster that have sent or answered a Hello within callerTTL.
 type witnesses struct {
 	mu     sync.Mutex
-	byNode map[int32]testimony
+	byNode map[int32]witness
 }
 
-type testimony struct {
+type witness struct {
 	seen journal.Mark
 	at   time.Time
 }
@@ -45,13 +45,13 @@ func (m *Member) noteWitness(who peer.Identity) {
 	w.forgetSilent()
 	delete(w.byNode, who.NodeID)
 	if len(w.byNode) < maxCallers {
-		w.byNode[who.NodeID] = testimony{journal.Mark{Offset: who.SeenOffset, Epoch: who.SeenEpoch, TimestampMs: who.SeenTimestampMs}, time.Now()}
+		w.byNode[who.NodeID] = witness{journal.Mark{Offset: who.SeenOffset, Epoch: who.SeenEpoch, TimestampMs: who.SeenTimestampMs}, time.Now()}
 	}
 }
 
-// forgetSilent removes the nodes that have been silent for callerLasts. The caller must hold mu.
+// forgetSilent removes the nodes that have been silent for callerTTL. The caller must hold mu.
 func (w *witnesses) forgetSilent() {
-	maps.DeleteFunc(w.byNode, func(_ int32, t testimony) bool { return time.Since(t.at) > callerLasts })
+	maps.DeleteFunc(w.byNode, func(_ int32, t witness) bool { return time.Since(t.at) > callerTTL })
 }
 
 // Witnesses returns the nodes of this cluster that have exchanged a Hello with this node in the

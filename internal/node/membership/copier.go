@@ -26,17 +26,17 @@ const copyTimePerPartition = 50 * time.Microsecond
 
 // copier keeps the MetadataCopyFile of a broker on ZooKeeper up to date, in the background.
 type copier struct {
-	k       *keeper
-	changed chan struct{} // wakes run when a new copy is needed
-	failing bool
-	writers dirWriters
+	stateWriter *stateWriter
+	changed     chan struct{} // wakes run when a new copy is needed
+	failing     bool
+	writers     dirWriters
 }
 
 // KeepMetadataCopy starts to maintain the MetadataCopyFile, and returns the publisher that triggers
 // its updates. A broker on ZooKeeper must call it after LogsOpened.
 func (m *Member) KeepMetadataCopy() metadata.Publisher {
-	c := &copier{k: m.keeper, changed: make(chan struct{}, 1), writers: dirWriters{}}
-	m.keeper.copier = c
+	c := &copier{stateWriter: m.stateWriter, changed: make(chan struct{}, 1), writers: dirWriters{}}
+	m.stateWriter.copier = c
 	m.background.Go(c.run)
 	return c
 }
@@ -76,8 +76,8 @@ func changesDefinitions(delta *metadata.Delta) bool {
 }
 
 func (c *copier) run() {
-	ctx := c.k.m.ctx
-	for wait := rememberAfter; ; {
+	ctx := c.stateWriter.m.ctx
+	for wait := writeDelay; ; {
 		select {
 		case <-c.changed:
 		case <-ctx.Done():
@@ -88,26 +88,26 @@ func (c *copier) run() {
 		}
 		began := time.Now()
 		c.write()
-		wait = max(rememberAfter, copyPauseFactor*time.Since(began))
+		wait = max(writeDelay, copyPauseFactor*time.Since(began))
 		if c.failing {
 			// Retry after a fixed pause. A multiple of a hung disk's timeout would delay the copies
 			// on the healthy disks.
-			wait = helloRepeat
+			wait = warnInterval
 			wake.Up(c.changed)
 		}
 	}
 }
 
 func (c *copier) write() {
-	o, image := c.k.m.o, c.k.image()
+	o, image := c.stateWriter.m.o, c.stateWriter.image()
 	if image.Offset() < 0 {
 		return
 	}
 	warned := c.failing
 	c.failing = false
-	ctx, cancel := context.WithTimeout(context.Background(), dirPatience+time.Duration(image.NumPartitions())*copyTimePerPartition)
+	ctx, cancel := context.WithTimeout(context.Background(), dirTimeout+time.Duration(image.NumPartitions())*copyTimePerPartition)
 	defer cancel()
-	dirs := c.k.onlineLogDirs()
+	dirs := c.stateWriter.onlineLogDirs()
 	errs := c.writers.writeAll(ctx, dirs, func(d logdirs.Dir) error { return c.writeIn(d.Path, image) })
 	for i, d := range dirs {
 		err := errs[i]
@@ -123,7 +123,7 @@ func (c *copier) write() {
 // aside instead of overwritten: if the recovery did not read this broker's directories, that copy
 // may be the only record of later topics, settings and ACLs.
 func (c *copier) writeIn(dir string, image *metadata.Image) error {
-	o := c.k.m.o
+	o := c.stateWriter.m.o
 	aside, err := metalog.SetAsideBeforeRecovery(o.Disk, filepath.Join(dir, MetadataCopyFile), image.Epoch())
 	if err != nil {
 		return err

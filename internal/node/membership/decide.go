@@ -34,7 +34,7 @@ var cases = []startCase{
 	{"a cluster that was begun beside an older one", Refuse, begunBesideOlderCluster},
 	{"a metadata log that is not used", Serve, unusedMetadataLog},
 	{"meta.properties is missing beside data", Serve, missingMetaProperties},
-	{"the memory is damaged", Serve, damagedMemory},
+	{"the node state is damaged", Serve, damagedNodeState},
 
 	// The controllers. See decide_quorum.go, decide_voters.go and decide_recovered.go.
 	{"a static voter without controller.quorum.voters", Refuse, staticVotersRemoved},

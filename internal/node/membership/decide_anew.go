@@ -61,7 +61,7 @@ func (m *Member) BeginAnew() string { return newSituation(m.facts).beginAnew() }
 // by mistake. A service manager restarts such a node, and it must not serve then either. The flag
 // no longer applies once a recovery has replaced the metadata log.
 func begunBesideOlderCluster(s *situation) *Finding {
-	if s.own.Memory == nil || !s.own.Memory.SecondCluster || s.own.MetadataLog.LastEpoch >= metalog.RecoveryEpochGap {
+	if s.own.State == nil || !s.own.State.SecondCluster || s.own.MetadataLog.LastEpoch >= metalog.RecoveryEpochGap {
 		return nil
 	}
 	return s.secondCluster()
@@ -70,7 +70,7 @@ func begunBesideOlderCluster(s *situation) *Finding {
 func (s *situation) secondCluster() *Finding {
 	return because("this node has begun a new cluster, because %s had no metadata log, but then a running node has called that knows it as a controller of an existing one", s.own.Path).
 		advise("mount the disk with the old metadata log; if it is lost, move this node's directories away, and then name the other voters in controller.quorum.bootstrap.servers, "+
-			"or run %s if there are none; to keep the new cluster, stop the old nodes and delete %s", recoverCommand, filepath.Join(s.own.Path, MemoryFile)).orBeginAnew(s)
+			"or run %s if there are none; to keep the new cluster, stop the old nodes and delete %s", recoverCommand, filepath.Join(s.own.Path, NodeStateFile)).orBeginAnew(s)
 }
 
 // mostControllersAreEmpty reports whether this node has been part of a cluster that cannot elect a leader, because too many

@@ -28,8 +28,8 @@ func (disks Disks) claims() (claims []claim) {
 		}
 	}
 	for i, d := range disks {
-		if d.Memory != nil {
-			claims = append(claims, claim{&disks[i], filepath.Join(d.Path, MemoryFile), d.Memory.ClusterID, d.Memory.NodeID})
+		if d.State != nil {
+			claims = append(claims, claim{&disks[i], filepath.Join(d.Path, NodeStateFile), d.State.ClusterID, d.State.NodeID})
 		}
 		if d.Meta == nil && d.hasMetadata() {
 			claims = append(claims, claim{&disks[i], filepath.Join(d.Path, metalog.TopicDir, "quorum-state"), d.MetadataLog.ClusterID, noNodeID})
@@ -41,16 +41,16 @@ func (disks Disks) claims() (claims []claim) {
 // rewritten reports whether the directory's meta.properties contradicts its node state. That
 // happens if meta.properties was edited, or was deleted before the directory was formatted again.
 func (d *Directory) rewritten() bool {
-	if d.Meta == nil || d.Memory == nil {
+	if d.Meta == nil || d.State == nil {
 		return false
 	}
-	return d.Meta.ClusterID != "" && d.Meta.ClusterID != d.Memory.ClusterID || d.Meta.NodeID != noNodeID && d.Meta.NodeID != d.Memory.NodeID
+	return d.Meta.ClusterID != "" && d.Meta.ClusterID != d.State.ClusterID || d.Meta.NodeID != noNodeID && d.Meta.NodeID != d.State.NodeID
 }
 
 // undoRewrite returns the advice for a directory whose meta.properties contradicts its node state.
 func undoRewrite(d *Directory) string {
 	return fmt.Sprintf("%s was changed since the last start: delete that file, and the node writes it again with its old ids, cluster %s and node.id=%d",
-		logfile.MetaPropertiesPath(d.Path), d.Memory.ClusterID, d.Memory.NodeID)
+		logfile.MetaPropertiesPath(d.Path), d.State.ClusterID, d.State.NodeID)
 }
 
 // neededDirectoryUnreadable matches if the metadata directory or all log directories are
@@ -69,7 +69,7 @@ func neededDirectoryUnreadable(s *situation) *Finding {
 	}
 	found := because("%v", ExplainDir(d.Err, setting))
 	if errors.Is(d.Err, log.ErrCorrupt) {
-		return found.advise("or delete it, if the directory has a file %s", MemoryFile)
+		return found.advise("or delete it, if the directory has a file %s", NodeStateFile)
 	}
 	return found
 }
@@ -77,9 +77,9 @@ func neededDirectoryUnreadable(s *situation) *Finding {
 func otherKindOfCluster(s *situation) *Finding {
 	for _, d := range s.Disks {
 		meta, file := d.Meta, logfile.MetaPropertiesPath(d.Path)
-		if meta == nil && d.Memory != nil {
-			meta, file = &logfile.MetaProperties{Version: 1}, filepath.Join(d.Path, MemoryFile)
-			if d.Memory.ZooKeeper {
+		if meta == nil && d.State != nil {
+			meta, file = &logfile.MetaProperties{Version: 1}, filepath.Join(d.Path, NodeStateFile)
+			if d.State.ZooKeeper {
 				meta.Version = 0
 			}
 		}
@@ -164,7 +164,7 @@ func (s *situation) otherMetadataLog() *Directory {
 // disk where they are ignored once the mistake is corrected.
 func swappedWithMetadataDir(s *situation) *Finding {
 	other := s.otherMetadataLog()
-	wasLogDir := len(s.own.Topics) > 0 || s.own.Memory != nil
+	wasLogDir := len(s.own.Topics) > 0 || s.own.State != nil
 	if other == nil || !other.ForLogs || s.own.ForLogs || s.own.hasMetadata() || !wasLogDir {
 		return nil
 	}
@@ -192,7 +192,7 @@ func twoMetadataLogs(s *situation) *Finding {
 	if other == nil || !s.onlyVoter() || s.Settings.MetadataDirSet {
 		return nil
 	}
-	if known := s.memory.directory(s.own.id()); known != nil && known.MetadataLog {
+	if known := s.state.directory(s.own.id()); known != nil && known.MetadataLog {
 		return nil
 	}
 	return because("there are two metadata logs: that in %s ends at offset %d, that in %s at offset %d",
@@ -216,8 +216,8 @@ func onlyVoterWithoutLog(s *situation) *Finding {
 		return nil
 	}
 	was := ""
-	if i := slices.IndexFunc(s.memory.Directories, func(k KnownDirectory) bool { return k.MetadataLog }); i >= 0 {
-		was = " (it was in " + s.memory.Directories[i].Path + ")"
+	if i := slices.IndexFunc(s.state.Directories, func(k KnownDirectory) bool { return k.MetadataLog }); i >= 0 {
+		was = " (it was in " + s.state.Directories[i].Path + ")"
 	}
 	return because("%s has no metadata log%s, but %s shows that this node has been part of a cluster, and the settings name no other voter", s.own.Path, was, s.past.Path).
 		advise("mount the disk with the metadata log, or correct log.dirs, metadata.log.dir or the controller.quorum settings; if that log is lost for good, run %s", recoverCommand).orBeginAnew(s)
@@ -227,7 +227,7 @@ func onlyVoterWithoutLog(s *situation) *Finding {
 // records. This must be detected before the log is opened, because the voter would lead at once and
 // append to the stale log.
 func onlyVoterWithOlderLog(s *situation) *Finding {
-	held, seen := s.own.MetadataLog, s.memory.Seen
+	held, seen := s.own.MetadataLog, s.state.Seen
 	if !s.onlyVoter() || seen.IsZero() || held.Damaged || held.EndOffset > seen.Offset && !held.Contradicts {
 		return nil
 	}
@@ -263,12 +263,12 @@ func missingMetaProperties(s *situation) *Finding {
 	return because("%s has data but no meta.properties; the node writes that file again when it knows its cluster", d.Path)
 }
 
-func damagedMemory(s *situation) *Finding {
-	d := s.Disks.first(func(d *Directory) bool { return d.MemoryErr != nil })
+func damagedNodeState(s *situation) *Finding {
+	d := s.Disks.first(func(d *Directory) bool { return d.StateErr != nil })
 	if d == nil {
 		return nil
 	}
-	return because("ignoring what a directory remembers of its cluster, so this start cannot use it to detect older metadata: %v", d.MemoryErr)
+	return because("ignoring what a directory remembers of its cluster, so this start cannot use it to detect older metadata: %v", d.StateErr)
 }
 
 // directoryChanged matches if a disk was mounted or unmounted while the node waited. All earlier

@@ -129,9 +129,9 @@ func (p Peer) String() string {
 // situation contains the facts, and values that several cases derive from them.
 type situation struct {
 	Facts
-	memory *Memory    // the newest node state of all directories; never nil
-	own    *Directory // the configured metadata directory; an empty Directory on ZooKeeper
-	past   *Directory // a directory that shows earlier membership in a cluster, or nil
+	state *NodeState // the newest node state of all directories; never nil
+	own   *Directory // the configured metadata directory; an empty Directory on ZooKeeper
+	past  *Directory // a directory that shows earlier membership in a cluster, or nil
 
 	nodeID        int32 // from the settings or a directory; noNodeID if unknown
 	nodeIDFrom    string
@@ -140,7 +140,7 @@ type situation struct {
 }
 
 func newSituation(f Facts) *situation {
-	s := &situation{Facts: f, memory: f.Disks.memory(), past: f.Disks.withPast(), nodeID: f.Settings.NodeID, clusterID: f.Settings.ClusterID}
+	s := &situation{Facts: f, state: f.Disks.state(), past: f.Disks.withPast(), nodeID: f.Settings.NodeID, clusterID: f.Settings.ClusterID}
 	s.nodeIDFrom, s.clusterIDFrom = "the configuration (node.id)", "the configuration (cluster.id)"
 	s.own = f.Disks.first(func(d *Directory) bool { return d.ForMetadata })
 	if s.own == nil {

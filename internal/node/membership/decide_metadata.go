@@ -90,7 +90,7 @@ func (s *situation) whyOlder() string {
 	if s.Metadata == nil || !s.Settings.Roles.Broker {
 		return ""
 	}
-	seen, known, b := s.memory.Seen, s.memory.Registration, s.registration()
+	seen, known, b := s.state.Seen, s.state.Registration, s.registration()
 	epoch := max(known.BrokerEpoch, s.Disks.epochOfOtherProgram())
 	switch {
 	case !seen.IsZero() && s.Metadata.Offset() < seen.Offset:
@@ -101,8 +101,8 @@ func (s *situation) whyOlder() string {
 		return fmt.Sprintf("it ends at offset %d, but this broker has registered at offset %d", s.Metadata.Offset(), epoch)
 	case b != nil && (b.Epoch < epoch || b.Epoch == known.BrokerEpoch && ID(b.Incarnation) != known.Incarnation):
 		return fmt.Sprintf("it lacks the registration of this broker at offset %d", epoch)
-	case s.Metadata.NextProducerID() < s.memory.NextProducerID:
-		return fmt.Sprintf("its next producer id is %d, but those up to %d are in use", s.Metadata.NextProducerID(), s.memory.NextProducerID)
+	case s.Metadata.NextProducerID() < s.state.NextProducerID:
+		return fmt.Sprintf("its next producer id is %d, but those up to %d are in use", s.Metadata.NextProducerID(), s.state.NextProducerID)
 	}
 	return ""
 }
@@ -118,8 +118,8 @@ func (disks Disks) epochOfOtherProgram() (epoch int64) {
 	hasPartitions := disks.first(func(d *Directory) bool { return len(d.Topics) > 0 }) != nil
 	for _, d := range disks {
 		isLater := hasPartitions
-		if d.Memory != nil {
-			isLater = d.CleanStopEpoch > d.Memory.Registration.BrokerEpoch
+		if d.State != nil {
+			isLater = d.CleanStopEpoch > d.State.Registration.BrokerEpoch
 		}
 		if isLater && !d.id().IsZero() {
 			epoch = max(epoch, d.CleanStopEpoch)
@@ -150,7 +150,7 @@ func controllersHaveOlderMetadata(s *situation) *Finding {
 
 // OlderCopies returns the log directories that were replaced by an older copy of themselves, according to the current metadata.
 func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks) {
-	newest, b := disks.memory(), image.Broker(nodeID)
+	newest, b := disks.state(), image.Broker(nodeID)
 	for _, d := range disks {
 		if !d.ForLogs || d.id().IsZero() {
 			continue
@@ -179,7 +179,7 @@ func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks
 // with their own epoch when they stop. Without the marker, the directory is treated as after an
 // unclean stop anyway.
 func (d *Directory) unusedSince(r KnownRegistration, byOtherProgram bool) bool {
-	m := d.Memory
+	m := d.State
 	switch {
 	case m != nil && (m.registeredAs(r.Incarnation) || m.Registration.BrokerEpoch >= r.BrokerEpoch):
 		return false
@@ -209,7 +209,7 @@ func (s *situation) olderCopies() Disks {
 // reuse the offsets of acknowledged records.
 func olderCopyOfOnlyReplica(s *situation) *Finding {
 	for _, d := range s.olderCopies() {
-		if d.Memory != nil && d.Memory.OlderCopyAccepted {
+		if d.State != nil && d.State.OlderCopyAccepted {
 			continue
 		}
 		if only := s.onlyReplicasIn(d); len(only) > 0 {
@@ -252,8 +252,8 @@ func (s *situation) absentRegisteredIDs() (ids []ID) {
 		}
 	}
 	if len(ids) == 0 && s.Metadata != nil && s.Settings.Roles.Broker {
-		for _, known := range s.memory.Directories {
-			if known.BrokerEpoch > 0 && known.KnownRegistration == s.memory.Registration {
+		for _, known := range s.state.Directories {
+			if known.BrokerEpoch > 0 && known.KnownRegistration == s.state.Registration {
 				ids = append(ids, known.ID)
 			}
 		}
@@ -269,7 +269,7 @@ func (s *situation) missingDirectories() (names []string) {
 			continue
 		}
 		name := id.String()
-		if known := s.memory.directory(id); known != nil {
+		if known := s.state.directory(id); known != nil {
 			name = known.Path
 		}
 		names = append(names, name)

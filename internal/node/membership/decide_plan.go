@@ -72,13 +72,13 @@ func (s *situation) directoryIDs() map[string][16]byte {
 		if d.Meta != nil || d.Err != nil || d.isEmpty() {
 			continue
 		}
-		known := slices.IndexFunc(s.memory.Directories, func(k KnownDirectory) bool { return k.Path == d.Path && s.Disks.withID(k.ID) == nil })
+		known := slices.IndexFunc(s.state.Directories, func(k KnownDirectory) bool { return k.Path == d.Path && s.Disks.withID(k.ID) == nil })
 		voter := slices.IndexFunc(d.MetadataLog.Voters, func(v journal.Voter) bool { return v.ID == s.nodeID })
 		switch {
 		case !d.id().IsZero():
 			ids[d.Path] = d.id()
 		case known >= 0:
-			ids[d.Path] = s.memory.Directories[known].ID
+			ids[d.Path] = s.state.Directories[known].ID
 		case voter >= 0 && d.hasMetadata() && !d.MetadataLog.Observer:
 			ids[d.Path] = d.MetadataLog.Voters[voter].DirectoryID
 		default:

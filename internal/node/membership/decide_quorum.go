@@ -71,7 +71,7 @@ func (s *situation) onlyVoter() bool {
 // lostLogOfOnlyVoter reports whether the metadata log is gone, and the node state shows that this
 // node was the only voter.
 func (s *situation) lostLogOfOnlyVoter() bool {
-	return !s.own.hasMetadata() && s.past != nil && s.memory.Voter && len(s.memory.Voters) == 1
+	return !s.own.hasMetadata() && s.past != nil && s.state.Voter && len(s.state.Voters) == 1
 }
 
 // foundsAlone reports whether this node is about to begin a new metadata log by itself.
@@ -122,13 +122,13 @@ func (s *situation) isOtherCluster(id string) bool {
 }
 
 // matchingControllers returns the answers of the controllers that match the settings.
-func (s *situation) matchingControllers() (fellows []peer.Identity) {
+func (s *situation) matchingControllers() (matching []peer.Identity) {
 	for _, p := range s.controllers() {
 		if who, ok := s.heard(p.Addr); ok && s.mismatch(p) == "" {
-			fellows = append(fellows, who)
+			matching = append(matching, who)
 		}
 	}
-	return fellows
+	return matching
 }
 
 // agreedClusterID returns this node's cluster id, or else the id that it may adopt from ZooKeeper

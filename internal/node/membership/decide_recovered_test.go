@@ -22,7 +22,7 @@ func votesIn(id, seenEpoch int32, quorum ...int32) change {
 	return answersAs(id, peer.Identity{NodeID: id, ClusterID: "ours", Controller: true, HasLog: true, SeenEpoch: seenEpoch, Quorum: quorum})
 }
 
-var secondCluster = inBoth(func(d *Directory) { d.Memory.SecondCluster = true })
+var secondCluster = inBoth(func(d *Directory) { d.State.SecondCluster = true })
 
 var recoveredExamples = []example{
 	{"the former voters have not been asked", ofThree, recoveredHere, waits("former voters")},
@@ -32,7 +32,7 @@ var recoveredExamples = []example{
 	{"a former voter was recovered too", ofThree, all(recoveredHere, votesIn(2, 3, 2), silent(3)), refuses("2@c2:9093", "two leaders", "/a/__cluster_metadata-0")},
 	{"a former voter leads a quorum without this node", ofThree, all(recoveredHere, silent(2),
 		answersAs(3, peer.Identity{NodeID: 3, ClusterID: "ours", Controller: true, SeenEpoch: 3, Quorum: []int32{2, 3}, Leads: true})), refuses("two leaders")},
-	{"a second cluster", onlyVoter, all(ranWith(1), secondCluster), refuses("has begun a new cluster", "/a/"+MemoryFile, "(this node has /a /b)")},
+	{"a second cluster", onlyVoter, all(ranWith(1), secondCluster), refuses("has begun a new cluster", "/a/"+NodeStateFile, "(this node has /a /b)")},
 	{"a second cluster was recovered", ofThree, all(recoveredHere, secondCluster, silent(2, 3)), serves("ours")},
 	{"that one has taken another back", ofThree, all(recoveredHere, silent(2), votesIn(3, recoveredEpoch-5, 2, 3)), refuses("3@c3:9093", "two leaders")},
 }

@@ -101,13 +101,13 @@ func ranWith(voters ...int32) change {
 		for i := range f.Disks[:2] {
 			d := &f.Disks[i]
 			d.Topics, d.CleanStop, d.CleanStopEpoch, d.LockedBy = []string{"orders"}, true, lastRun.BrokerEpoch, 100
-			d.Memory = &Memory{
+			d.State = &NodeState{
 				Sequence: 9, ClusterID: "ours", NodeID: 1, DirectoryID: d.Meta.DirectoryID, ZooKeeper: f.Settings.ZooKeeper != nil,
 				Directories: []KnownDirectory{{idA, "/a", true, lastRun}, {idB, "/b", false, lastRun}},
 				VotersEpoch: 3, Seen: lastSeen, NextProducerID: 2000, Registration: lastRun, ProcessID: 100, Stopped: true,
 			}
 			for _, id := range voters {
-				d.Memory.Voters = append(d.Memory.Voters, KnownVoter{id, fmt.Sprintf("c%d:9093", id)})
+				d.State.Voters = append(d.State.Voters, KnownVoter{id, fmt.Sprintf("c%d:9093", id)})
 			}
 		}
 		if f.Settings.ZooKeeper == nil {
@@ -149,10 +149,10 @@ func all(changes ...change) change {
 func inBoth(edit func(*Directory)) change { return all(in("/a", edit), in("/b", edit)) }
 
 var (
-	withoutMemory = inBoth(func(d *Directory) { d.Memory = nil })
-	withoutMeta   = inBoth(func(d *Directory) { d.Meta = nil })
+	withoutNodeState = inBoth(func(d *Directory) { d.State = nil })
+	withoutMeta      = inBoth(func(d *Directory) { d.Meta = nil })
 	// killed is a last run that ended with kill -9.
-	killed = inBoth(func(d *Directory) { d.CleanStop, d.CleanStopEpoch, d.Memory.Stopped = false, -1, false })
+	killed = inBoth(func(d *Directory) { d.CleanStop, d.CleanStopEpoch, d.State.Stopped = false, -1, false })
 )
 
 // answers says what controller id answers: "" if it is new, "ours" if it knows that cluster, "ours+log" if it also has a log, and

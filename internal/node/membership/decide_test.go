@@ -36,36 +36,36 @@ const recoverAdvice = "gregor recover --config FILE"
 var directoryExamples = []example{
 	{"the first start of a single node", single, all(), serves("new alone")},
 	{"a restart of a single node", single, ranWith(1), serves("ours alone")},
-	{"directories of a released version", single, all(ranWith(1), withoutMemory), serves("ours alone")},
+	{"directories of a released version", single, all(ranWith(1), withoutNodeState), serves("ours alone")},
 	{"a formatted single node", single, formatted, serves("ours alone")},
 	{"the second disk is dead", single, all(ranWith(1), unreadable("/b")), serves("ours alone")},
 	{"the disk with the metadata is dead", single, all(ranWith(1), unreadable("/a")), refuses("input/output error", "log.dirs")},
 	{"all disks are dead", onZK, all(unreadable("/a"), unreadable("/b")), refuses("input/output error")},
 	{"one disk is empty and the other dead", single, unreadable("/b"), refuses("cannot tell whether /b")},
-	{"meta.properties is damaged", single, in("/a", func(d *Directory) { d.Err = log.ErrCorrupt }), refuses("delete it", MemoryFile)},
+	{"meta.properties is damaged", single, in("/a", func(d *Directory) { d.Err = log.ErrCorrupt }), refuses("delete it", NodeStateFile)},
 	{"zookeeper.connect was removed", single, all(ranWith(1), inBoth(func(d *Directory) { d.Meta.Version = 0 })), refuses("set zookeeper.connect")},
-	{"zookeeper.connect was added, and meta.properties deleted", onZK, all(ranWith(), withoutMeta, inBoth(func(d *Directory) { d.Memory.ZooKeeper = false })),
+	{"zookeeper.connect was added, and meta.properties deleted", onZK, all(ranWith(), withoutMeta, inBoth(func(d *Directory) { d.State.ZooKeeper = false })),
 		refuses("remove zookeeper.connect")},
 	{"cluster.id was changed", single + " cluster.id=other", ranWith(1), refuses("/a belongs to cluster ours", "says cluster other")},
-	{"a disk of another cluster", single, all(ranWith(1), in("/b", func(d *Directory) { d.Memory, d.Meta.ClusterID = nil, "other" })), refuses("/b belongs to cluster other")},
+	{"a disk of another cluster", single, all(ranWith(1), in("/b", func(d *Directory) { d.State, d.Meta.ClusterID = nil, "other" })), refuses("/b belongs to cluster other")},
 	{"formatted again with another id", single, all(ranWith(1), inBoth(func(d *Directory) { d.Meta.ClusterID = "other" })), refuses("delete that file", "cluster ours")},
 	{"node.id was changed", single + " node.id=2", ranWith(1), refuses("belongs to node 1", "set node.id=1")},
 	{"node.id was changed in meta.properties too", single + " node.id=2", all(ranWith(1), inBoth(func(d *Directory) { d.Meta.NodeID = 2 })), refuses("delete that file", "node.id=1")},
 	{"node.id was changed, and meta.properties deleted", single + " node.id=2", all(ranWith(1), withoutMeta), refuses("belongs to node 1")},
 	{"no node.id", strings.Replace(ofThree, "node.id=1", "", 1), all(), refuses("node.id is not set")},
-	{"no broker.id, and no file with it", single + " zookeeper.connect=z", all(ranWith(), withoutMeta, withoutMemory), refuses("set broker.id")},
+	{"no broker.id, and no file with it", single + " zookeeper.connect=z", all(ranWith(), withoutMeta, withoutNodeState), refuses("set broker.id")},
 	{"a copy beside its original", single, all(ranWith(1), in("/b", func(d *Directory) { d.Meta.DirectoryID = idA })), refuses("/a and /b have the same directory id")},
 	{"log.dirs was reordered", "log.dirs=/b,/a", ranWith(1), refuses("set metadata.log.dir=/a")},
 	{"log.dirs was reordered, as advised", "log.dirs=/b,/a metadata.log.dir=/a", ranWith(1), serves("ours alone")},
 	{"log.dirs of a broker was reordered", brokerOf3 + " log.dirs=/b,/a", ranWith(2, 3, 4), serves("ours", "/a has a metadata log that is not used")},
 	{"a broker's two disks were swapped", brokerOf3 + " log.dirs=/a metadata.log.dir=/b", ranWith(2, 3, 4), refuses("/a has the metadata log and /b was a log directory")},
 	{"a broker's metadata log gets a new disk", brokerOf3 + " metadata.log.dir=/c", ranWith(2, 3, 4), serves("ours", "not used")},
-	{"two metadata logs", single, all(ranWith(1), withoutMemory, secondLog), refuses("two metadata logs", "set metadata.log.dir")},
-	{"two metadata logs, and the memory knows which", single, all(ranWith(1), secondLog), serves("ours alone", "not used")},
+	{"two metadata logs", single, all(ranWith(1), withoutNodeState, secondLog), refuses("two metadata logs", "set metadata.log.dir")},
+	{"two metadata logs, and the node state knows which", single, all(ranWith(1), secondLog), serves("ours alone", "not used")},
 	{"the disk with the metadata is not mounted", single, all(ranWith(1), emptied("/a")), refuses("/a has no metadata log (it was in /a)", "mount the disk", recoverAdvice)},
-	{"the same with directories of a released version", single, all(ranWith(1), withoutMemory, emptied("/a")), refuses("has no metadata log")},
+	{"the same with directories of a released version", single, all(ranWith(1), withoutNodeState, emptied("/a")), refuses("has no metadata log")},
 	{"the same on a node that had only just registered", single, all(ranWith(), emptied("/a"), in("/b", func(d *Directory) {
-		d.Topics, d.Memory = nil, &Memory{ClusterID: "ours", NodeID: 1, NextIncarnation: ID{1}}
+		d.Topics, d.State = nil, &NodeState{ClusterID: "ours", NodeID: 1, NextIncarnation: ID{1}}
 	})), refuses("has no metadata log")},
 	{"the same with cluster.id", onlyVoter + " cluster.id=ours", all(ranWith(1), emptied("/a"), listened), refuses("has no metadata log")},
 	{"the same with a bootstrap server", bySelf, all(ranWith(1), emptied("/a"), listened), refuses("has no metadata log")},
@@ -73,13 +73,13 @@ var directoryExamples = []example{
 	{"the metadata log was restored", single, all(ranWith(1), in("/a", func(d *Directory) { d.MetadataLog.EndOffset = 90 })), refuses("older than what this node has seen", recoverAdvice)},
 	{"the metadata log is of another history", single, all(ranWith(1), in("/a", func(d *Directory) { d.MetadataLog.Contradicts = true })), refuses("of another history")},
 	{"meta.properties was deleted", single, all(ranWith(1), withoutMeta), serves("ours /a=a /b=b alone", "no meta.properties")},
-	{"the same, and the sibling remembers", single, all(ranWith(1), in("/b", func(d *Directory) { d.Meta, d.Memory = nil, nil })), serves("ours /b=b alone", "no meta.properties")},
-	{"the same, and the quorum remembers", byThree, all(ranWith(1), logNames(1, 2, 3), withoutMeta, withoutMemory), serves("ours /a=a", "no meta.properties")},
-	{"the same, and the registration remembers", brokerOf3, all(ranWith(2, 3, 4), withoutMemory, in("/b", func(d *Directory) { d.Meta = nil }), current()), serves("ours /b=b", "no meta.properties")},
-	{"the same, and nobody remembers", single, all(ranWith(1), withoutMeta, withoutMemory, withoutClusterInLog), refuses("set cluster.id")},
-	{"the same, and the other voters know", ofThree, all(ranWith(1, 2, 3), withoutMeta, withoutMemory, withoutClusterInLog, answers(2, "ours+log"), silent(3)), serves("ours", "no meta.properties")},
-	{"the same, and they are silent", ofThree, all(ranWith(1, 2, 3), withoutMeta, withoutMemory, withoutClusterInLog, silent(2, 3)), waits("knows the cluster id")},
-	{"the memory is damaged", single, all(ranWith(1), withoutMemory, in("/a", func(d *Directory) { d.MemoryErr = ErrDamagedMemory })), serves("ours alone", "ignoring what a directory remembers")},
+	{"the same, and the sibling remembers", single, all(ranWith(1), in("/b", func(d *Directory) { d.Meta, d.State = nil, nil })), serves("ours /b=b alone", "no meta.properties")},
+	{"the same, and the quorum remembers", byThree, all(ranWith(1), logNames(1, 2, 3), withoutMeta, withoutNodeState), serves("ours /a=a", "no meta.properties")},
+	{"the same, and the registration remembers", brokerOf3, all(ranWith(2, 3, 4), withoutNodeState, in("/b", func(d *Directory) { d.Meta = nil }), current()), serves("ours /b=b", "no meta.properties")},
+	{"the same, and nobody remembers", single, all(ranWith(1), withoutMeta, withoutNodeState, withoutClusterInLog), refuses("set cluster.id")},
+	{"the same, and the other voters know", ofThree, all(ranWith(1, 2, 3), withoutMeta, withoutNodeState, withoutClusterInLog, answers(2, "ours+log"), silent(3)), serves("ours", "no meta.properties")},
+	{"the same, and they are silent", ofThree, all(ranWith(1, 2, 3), withoutMeta, withoutNodeState, withoutClusterInLog, silent(2, 3)), waits("knows the cluster id")},
+	{"the node state is damaged", single, all(ranWith(1), withoutNodeState, in("/a", func(d *Directory) { d.StateErr = ErrDamagedNodeState })), serves("ours alone", "ignoring what a directory remembers")},
 }
 
 var (
@@ -159,9 +159,9 @@ var quorumExamples = []example{
 	{"one voter was added", ofThree + ",4@c4:9093", ranWith(1, 2, 3), serves("ours old[1 2 3]")},
 	{"one voter was removed", ofTwo, ranWith(1, 2, 3), serves("ours old[1 2 3]")},
 	{"one of three names only itself", onlyVoter, ranWith(1, 2, 3), refuses("were [1 2 3], but the settings say [1]", recoverAdvice)},
-	{"the same with directories of a released version", single, all(ranWith(1, 2, 3), withoutMemory), refuses("were [1 2 3]", "1@HOST:PORT")},
+	{"the same with directories of a released version", single, all(ranWith(1, 2, 3), withoutNodeState), refuses("were [1 2 3]", "1@HOST:PORT")},
 	{"one of two names only itself", onlyVoter, ranWith(1, 2), refuses("were [1 2]")},
-	{"a broker is made the only voter", onlyVoter, all(ranWith(2, 3, 4), withoutMemory), refuses("a copy of that of other controllers")},
+	{"a broker is made the only voter", onlyVoter, all(ranWith(2, 3, 4), withoutNodeState), refuses("a copy of that of other controllers")},
 	{"three become five", ofFive, all(ranWith(1, 2, 3), answers(2, "ours+log", 1, 2, 3), answers(4, "", 1, 2, 3, 4, 5)), waits("only [1] do")},
 	{"and a second old voter confirms it", ofFive, all(ranWith(1, 2, 3), answers(2, "ours+log", 1, 2, 3, 4, 5)), serves("ours old[1 2 3]")},
 	{"one becomes three", ofThree, ranWith(1), serves("ours newcomers[2 3] old[1]")},
@@ -197,9 +197,9 @@ var (
 	}
 	otherHistory = func(f *Facts) { f.OtherHistory = true }
 	olderSecond  = in("/b", func(d *Directory) {
-		d.CleanStopEpoch, d.Memory.Sequence, d.Memory.Registration = 20, 3, KnownRegistration{20, ID{20}}
+		d.CleanStopEpoch, d.State.Sequence, d.State.Registration = 20, 3, KnownRegistration{20, ID{20}}
 	})
-	olderAccepted = inBoth(func(d *Directory) { d.Memory.OlderCopyAccepted = true })
+	olderAccepted = inBoth(func(d *Directory) { d.State.OlderCopyAccepted = true })
 )
 
 var metadataExamples = []example{
@@ -219,17 +219,17 @@ var metadataExamples = []example{
 	{"and a snapshot hides that", brokerOf3, all(broker, current(restored, func(c *cluster) { c.offset = 500 })), waits("lacks the registration")},
 	{"and another process has registered at the same offset", brokerOf3, all(broker, current(func(c *cluster) { c.registration.Incarnation = ID{9} })), waits("lacks the registration")},
 	{"and only producer ids show it", brokerOf3, all(broker, current(func(c *cluster) { c.nextProducerID = 1000 })), waits("next producer id is 1000")},
-	{"and the broker is of a released version", brokerOf3, all(broker, withoutMemory, current(restored)), waits("registered at offset 50")},
-	{"the only voter was restored", single, all(ranWith(1), withoutMemory, current(restored)), refuses("metadata log in /a is older", recoverAdvice)},
+	{"and the broker is of a released version", brokerOf3, all(broker, withoutNodeState, current(restored)), waits("registered at offset 50")},
+	{"the only voter was restored", single, all(ranWith(1), withoutNodeState, current(restored)), refuses("metadata log in /a is older", recoverAdvice)},
 
 	{"the broker's directories were restored", brokerOf3, all(broker, current(ranAgain)), refuses("/a is an older copy", "only replica of orders-0", recoverAdvice)},
 	{"from a copy of the running broker", brokerOf3, all(broker, killed, current(ranAgain)), refuses("older copy")},
-	{"from a copy of a released version", brokerOf3, all(broker, withoutMemory, current(ranAgain)), refuses("older copy")},
+	{"from a copy of a released version", brokerOf3, all(broker, withoutNodeState, current(ranAgain)), refuses("older copy")},
 	{"one of them was restored", brokerOf3, all(broker, olderSecond, current()), refuses("/b is an older copy", "orders-1")},
 	{"and only its sibling knows", brokerOf3, all(broker, olderSecond, current(func(c *cluster) { c.registration = KnownRegistration{} })), refuses("/b is an older copy")},
 	{"there are other replicas", brokerOf3, all(broker, current(ranAgain, replicated)), serves("ours unclean", "older copy")},
 	{"the operator has accepted it", brokerOf3, all(broker, olderAccepted, current(ranAgain)), serves("ours unclean", "older copy")},
-	{"the broker was killed while it registered", brokerOf3, all(broker, killed, inBoth(func(d *Directory) { d.Memory.NextIncarnation = ID{95} }), current(ranAgain)), serves("ours")},
+	{"the broker was killed while it registered", brokerOf3, all(broker, killed, inBoth(func(d *Directory) { d.State.NextIncarnation = ID{95} }), current(ranAgain)), serves("ours")},
 	{"another program has run and stopped", brokerOf3, all(broker, inBoth(func(d *Directory) { d.CleanStopEpoch = 95 }), current(ranAgain)), serves("ours")},
 	{"another program has run and was killed", brokerOf3, all(broker, inBoth(func(d *Directory) { d.CleanStop, d.CleanStopEpoch = false, -1 }), current(ranAgain)), serves("ours")},
 	{"this version was killed, and then an older one", brokerOf3, all(broker, killed, inBoth(func(d *Directory) { d.LockedBy++ }), current(ranAgain)), serves("ours")},
@@ -262,7 +262,7 @@ var zooKeeperExamples = []example{
 	{"the path of another cluster", onZK, all(ranWith(), zooKeeperHas(zk.Cluster{ID: "other", HasLog: true})), refuses("holds cluster other", "correct zookeeper.connect")},
 	{"an empty path", onZK, all(formatted, zooKeeperHas(zk.Cluster{})), refuses("has no cluster")},
 	{"an empty path, with cluster.id", onZK + " cluster.id=ours", all(ranWith(), zooKeeperHas(zk.Cluster{})), refuses("has no cluster", recoverAdvice)},
-	{"an empty path, and meta.properties deleted", onZK, all(ranWith(), withoutMeta, withoutMemory, zooKeeperHas(zk.Cluster{})), refuses("has no cluster")},
+	{"an empty path, and meta.properties deleted", onZK, all(ranWith(), withoutMeta, withoutNodeState, zooKeeperHas(zk.Cluster{})), refuses("has no cluster")},
 	{"the log was deleted", onZK, all(ranWith(), zooKeeperHas(zk.Cluster{ID: "ours"})), refuses("no metadata log in /gregor")},
 	{"restored, with the same definitions", onZK, all(onItsZooKeeper, current(restored, having(retention, anACL, aUser, aQuota)), copied(having(retention, anACL, aUser, aQuota))),
 		serves("ours forget unclean", "has the same topics")},
@@ -282,8 +282,8 @@ var zooKeeperExamples = []example{
 	{"restored, and the broker has no copy", onZK, all(onItsZooKeeper, current(restored)), refuses("has no " + MetadataCopyFile)},
 }
 
-// TestDecide checks the decision in each scene, and that each row of the table decides or warns in one of them.
-func TestDecide(t *testing.T) {
+// TestEachSceneGetsItsVerdict checks the decision in each scene, and that each row of the table decides or warns in one of them.
+func TestEachSceneGetsItsVerdict(t *testing.T) {
 	reached := map[string]bool{}
 	for _, e := range slices.Concat(directoryExamples, firstStartExamples, quorumExamples, recoveredExamples, metadataExamples, zooKeeperExamples) {
 		d := Decide(scene(t, e.properties, []change{e.facts}))

@@ -39,12 +39,12 @@ func (s *situation) oldVoters() (ids []int32) {
 	switch {
 	case !s.own.hasMetadata() || len(held.Voters) > 0:
 		return nil
-	case len(s.memory.Voters) == 0 && held.Observer:
+	case len(s.state.Voters) == 0 && held.Observer:
 		return nil
-	case len(s.memory.Voters) == 0 || held.LastEpoch > s.memory.VotersEpoch && !held.Observer:
+	case len(s.state.Voters) == 0 || held.LastEpoch > s.state.VotersEpoch && !held.Observer:
 		return held.LastVoters
 	}
-	for _, v := range s.memory.Voters {
+	for _, v := range s.state.Voters {
 		ids = append(ids, v.ID)
 	}
 	slices.Sort(ids)
@@ -83,8 +83,8 @@ func (s *situation) oldVotersSetting() string {
 	var list []string
 	for _, id := range s.oldVoters() {
 		addr := "HOST:PORT"
-		if i := slices.IndexFunc(s.memory.Voters, func(v KnownVoter) bool { return v.ID == id && v.Address != "" }); i >= 0 {
-			addr = s.memory.Voters[i].Address
+		if i := slices.IndexFunc(s.state.Voters, func(v KnownVoter) bool { return v.ID == id && v.Address != "" }); i >= 0 {
+			addr = s.state.Voters[i].Address
 		}
 		list = append(list, fmt.Sprintf("%d@%s", id, addr))
 	}
@@ -250,10 +250,10 @@ func votersNotAgreed(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil
 	}
-	others, fellows := s.controllers(), s.matchingControllers()
+	others, matching := s.controllers(), s.matchingControllers()
 	id := s.agreedClusterID()
 	inOtherCluster := func(who peer.Identity) bool { return who.ClusterID != "" && who.ClusterID != id }
-	running := 1 + len(fellows)
+	running := 1 + len(matching)
 	for _, p := range others {
 		// A controller of Apache Kafka reports no identity until there is a leader, which may need
 		// this node's vote.
@@ -262,10 +262,10 @@ func votersNotAgreed(s *situation) *Finding {
 		}
 	}
 	switch {
-	case slices.ContainsFunc(fellows, inOtherCluster):
+	case slices.ContainsFunc(matching, inOtherCluster):
 	case s.own.Meta != nil && id != "" && s.allTried(others) && running >= majorityOf(len(others)+1):
 		return nil
-	case len(fellows) == len(others) && (id != "" || s.nodeID == s.configuredVoters()[0]):
+	case len(matching) == len(others) && (id != "" || s.nodeID == s.configuredVoters()[0]):
 		return nil
 	}
 	return because("waiting for the other voters to agree on a cluster, whose id the voter with the lowest id creates; asked %s", s.statusOf(others)).

@@ -31,7 +31,7 @@ func zooKeeperHasNoCluster(s *situation) *Finding {
 		found = because("%s has been part of cluster %s, but ZooKeeper at %s has no cluster", s.past.Path, cmp.Or(s.clusterID, "(unknown)"), connect)
 	case s.ZooKeeper.ID == "" && s.clusterID != "" && s.Settings.ClusterID == "":
 		found = because("%s belongs to cluster %s, but ZooKeeper at %s has no cluster", s.clusterIDFrom, s.clusterID, connect)
-	case s.memory.hasPast():
+	case s.state.hasPast():
 		found = because("%s has been part of a cluster, but ZooKeeper at %s has no metadata log in /gregor", s.past.Path, connect)
 	default:
 		return nil

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/storage/log/logdirs"
 )
 
-// dirPatience is how long a write to all directories waits for the slowest directory.
-const dirPatience = 5 * time.Second
+// dirTimeout is how long a write to all directories waits for the slowest directory.
+const dirTimeout = 5 * time.Second
 
 var errDirSilent = errors.New("the disk does not answer")
 

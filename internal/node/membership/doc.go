@@ -28,7 +28,7 @@
 //
 // # Vocabulary
 //
-//   - The node state ([Memory]) is a file in each directory that records the node's ids, its
+//   - The node state ([NodeState]) is a file in each directory that records the node's ids, its
 //     directories, and the newest metadata that it has seen.
 //   - The survey is the read-only inspection of the directories at the start.
 //   - Hello is gregor's own request with which two nodes exchange their identities. The startup

@@ -97,8 +97,8 @@ func (m *Member) watchFounding() {
 				if c.running && m.mayGiveUp(f) {
 					// Store the flag before failing. The node now has a metadata log, so after a
 					// restart nothing else would keep it from serving the second cluster.
-					m.keeper.change(func(memory *Memory) { memory.SecondCluster = true })
-					m.keeper.write()
+					m.stateWriter.change(func(state *NodeState) { state.SecondCluster = true })
+					m.stateWriter.write()
 					m.o.Fail(s.secondCluster().err())
 					return
 				}
@@ -108,7 +108,7 @@ func (m *Member) watchFounding() {
 					m.warn(*found)
 				}
 				m.o.Problems.Set(health.DoubtfulSetting, subject, found.String())
-				silence = time.After(2 * helloRepeat)
+				silence = time.After(2 * warnInterval)
 			case <-silence:
 				m.o.Problems.Clear(health.DoubtfulSetting, subject)
 				silence = nil
@@ -124,7 +124,7 @@ func (m *Member) mayGiveUp(f *founding) bool {
 	if len((*m.journal.Load()).Status().Voters) > 1 {
 		return false
 	}
-	for range m.keeper.image().Topics() {
+	for range m.stateWriter.image().Topics() {
 		return time.Since(f.at) < youngCluster
 	}
 	return true

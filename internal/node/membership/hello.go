@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	helloTimeout  = 2 * time.Second        // the timeout of one Hello
-	helloRetry    = 20 * time.Millisecond  // first pause between two requests to a node
-	helloSlow     = 500 * time.Millisecond // longest pause between two requests to a node
-	helloPatience = 2 * time.Second        // how long a node waits for other nodes before it warns
-	helloRepeat   = 30 * time.Second       // the interval at which warnings are repeated
+	helloTimeout    = 2 * time.Second        // the timeout of one Hello
+	firstHelloPause = 20 * time.Millisecond  // first pause between two requests to a node
+	maxHelloPause   = 500 * time.Millisecond // longest pause between two requests to a node
+	warnAfter       = 2 * time.Second        // how long a node waits for other nodes before it warns
+	warnInterval    = 30 * time.Second       // the interval at which warnings are repeated
 )
 
 // asker asks other nodes for their identity.

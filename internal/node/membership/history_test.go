@@ -13,7 +13,7 @@ func (ignoringHandler) Load(journal.Snapshot) error  { return nil }
 func (ignoringHandler) Commit([]journal.Batch) error { return nil }
 
 // A node remembers only batches that continue the one that it has seen.
-func TestHistory(t *testing.T) {
+func TestHistoryAdvancesOnlyFromTheSeenBatch(t *testing.T) {
 	batch := func(offset, lastOffset, timestampMs int64) journal.Batch {
 		return journal.Batch{Offset: offset, LastOffset: lastOffset, Epoch: 3, TimestampMs: timestampMs, Values: [][]byte{nil}}
 	}

@@ -21,7 +21,7 @@ func values(t *testing.T, props map[string]string) *config.Values {
 	return v
 }
 
-func TestIdentity(t *testing.T) {
+func TestIdentityComesFromSettingsAndDirectories(t *testing.T) {
 	empty := t.TempDir()
 	formatted := filepath.Join(t.TempDir(), "a")
 	if err := logfile.Format(vfs.OS{}, formatted, "cluster-a", 7); err != nil {

@@ -34,7 +34,7 @@ type Options struct {
 	NoOlderCluster bool
 }
 
-// Member is this process as a member of its cluster. A node calls Greet, then JoinQuorum or JoinZooKeeper, locks its directories, and
+// Member is this process as a member of its cluster. A node calls OpenStartupServer, then JoinQuorum or JoinZooKeeper, locks its directories, and
 // calls DirsLocked, Watch and AwaitMetadata. A broker then opens its logs, and calls LogsOpened. The caller must Close it.
 type Member struct {
 	o    Options
@@ -46,14 +46,14 @@ type Member struct {
 	plan   Plan
 	warned map[Finding]bool
 
-	who     atomic.Pointer[peer.Identity]   // what this node reports to others, see Hello
-	journal atomic.Pointer[journal.Journal] // nil until the metadata log is open
-	greeter *greeter
-	peers   *peers
-	history *history
-	keeper  *keeper
-	waits   *waiting
-	relay   relay
+	who           atomic.Pointer[peer.Identity]   // what this node reports to others, see Hello
+	journal       atomic.Pointer[journal.Journal] // nil until the metadata log is open
+	startupServer *startupServer
+	peers         *peers
+	history       *history
+	stateWriter   *stateWriter
+	waits         *waiting
+	relay         relay
 
 	witnesses witnesses
 	founding  atomic.Pointer[founding] // nil unless this process has begun a cluster by itself
@@ -77,9 +77,9 @@ func New(id Identity, o Options) *Member {
 	if m.facts.Settings.Roles.Broker {
 		m.role = health.Broker
 	}
-	m.waits = &waiting{problems: o.Problems, greet: m.greetDoctor}
+	m.waits = &waiting{problems: o.Problems, newStartupServer: m.serveDoctor}
 	m.peers = newPeers(m)
-	m.witnesses.byNode = map[int32]testimony{}
+	m.witnesses.byNode = map[int32]witness{}
 	m.history = newHistory()
 	m.who.Store(&peer.Identity{
 		ClusterID: id.ClusterID, NodeID: id.NodeID, Process: m.facts.Process, Controller: m.facts.Settings.Roles.Controller, Voters: m.facts.Settings.configuredVoters(),
@@ -95,10 +95,10 @@ func (m *Member) ID() Identity { return m.id }
 func (m *Member) Plan() Plan { return m.plan }
 
 // Seen returns the newest metadata batch that the node state recorded before this start.
-func (m *Member) Seen() journal.Mark { return m.facts.Disks.memory().Seen }
+func (m *Member) Seen() journal.Mark { return m.facts.Disks.state().Seen }
 
 // SeenNextProducerID returns the next producer id that the node state recorded before this start.
-func (m *Member) SeenNextProducerID() int64 { return m.facts.Disks.memory().NextProducerID }
+func (m *Member) SeenNextProducerID() int64 { return m.facts.Disks.state().NextProducerID }
 
 // Quorum returns the configured controllers.
 func (m *Member) Quorum() config.Quorum { return m.facts.Settings.Quorum }
@@ -141,22 +141,22 @@ func (m *Member) reportDisks() {
 	s := newSituation(m.facts)
 	m.updateIdentity(func(who *peer.Identity) {
 		who.ClusterID, who.DirectoryID, who.HasLog, who.HasPast = s.clusterID, s.own.id(), s.own.MetadataLog.Used, s.past != nil
-		who.SeenOffset, who.SeenEpoch, who.SeenTimestampMs = s.memory.Seen.Offset, s.memory.Seen.Epoch, s.memory.Seen.TimestampMs
+		who.SeenOffset, who.SeenEpoch, who.SeenTimestampMs = s.state.Seen.Offset, s.state.Seen.Epoch, s.state.Seen.TimestampMs
 		who.Newcomers, who.Quorum = s.newcomers(), s.quorum()
 	})
 }
 
-// Greet answers Hello on the controller listeners until StopGreeting. The listeners must be open.
-func (m *Member) Greet() {
+// OpenStartupServer answers Hello on the controller listeners until CloseStartupServer. The listeners must be open.
+func (m *Member) OpenStartupServer() {
 	m.facts.Settings.BrokerAddr = m.o.Listeners.Addr(m.facts.Settings.BrokerListener)
-	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.greeted, newGreeterLogins(m.o.Audit, m.o.Logger), m.diagnosis())
+	m.startupServer = newStartupServer(m.o.Listeners.Controller(), m.Hello, m.recordCaller, newStartupLogins(m.o.Audit, m.o.Logger), m.diagnosis())
 }
 
-// StopGreeting stops the startup server, so that the controller's own server can take over the
+// CloseStartupServer stops the startup server, so that the controller's own server can take over the
 // listeners.
-func (m *Member) StopGreeting() {
-	if m.greeter != nil {
-		m.greeter.stop()
+func (m *Member) CloseStartupServer() {
+	if m.startupServer != nil {
+		m.startupServer.stop()
 	}
 }
 
@@ -173,7 +173,7 @@ func (m *Member) Imported(incarnation metadata.UUID) {
 		return
 	}
 	for i := range m.facts.Disks {
-		m.facts.Disks[i].Memory, m.facts.Disks[i].CleanStopEpoch = nil, 0
+		m.facts.Disks[i].State, m.facts.Disks[i].CleanStopEpoch = nil, 0
 	}
 }
 
@@ -194,6 +194,6 @@ func (m *Member) StopAsking() {
 // Close stops answering and asking other nodes.
 func (m *Member) Close() {
 	m.StopAsking()
-	m.StopGreeting()
+	m.CloseStartupServer()
 	m.background.Wait()
 }

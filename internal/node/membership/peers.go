@@ -101,7 +101,7 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 	}
 	defer p.m.o.Problems.Clear(health.ClockSkew, other.String())
 	skewed := false
-	pauses := backoff.Backoff{First: helloRetry, Max: helloSlow}
+	pauses := backoff.Backoff{First: firstHelloPause, Max: maxHelloPause}
 	for {
 		asked := p.m.o.Now()
 		who, err := a.hello(ctx, other.Addr)

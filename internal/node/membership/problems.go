@@ -29,14 +29,14 @@ const doctorAfter = 5 * time.Second
 // waiting reports on the health board what a starting node is waiting for. begin and end do nothing
 // on a nil *waiting.
 type waiting struct {
-	problems *health.Board
-	greet    func() *greeter // starts a startup server on the broker's listeners
+	problems         *health.Board
+	newStartupServer func() *startupServer // starts a startup server on the broker's listeners
 
-	mu      sync.Mutex
-	subject string // what the node is waiting for, or ""
-	timer   *time.Timer
-	greeter *greeter
-	over    bool // the broker's own server has taken over, or the node is stopping
+	mu            sync.Mutex
+	subject       string // what the node is waiting for, or ""
+	timer         *time.Timer
+	startupServer *startupServer
+	over          bool // the broker's own server has taken over, or the node is stopping
 }
 
 // begin records what the node is waiting for now.
@@ -74,8 +74,8 @@ func (w *waiting) end() {
 func (w *waiting) answerDoctor() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.greeter == nil && !w.over {
-		w.greeter = w.greet()
+	if w.startupServer == nil && !w.over {
+		w.startupServer = w.newStartupServer()
 	}
 }
 
@@ -86,7 +86,7 @@ func (m *Member) LeaveBrokerListeners() listeners.Early {
 	w := m.waits
 	w.mu.Lock()
 	w.over = true
-	g := w.greeter
+	g := w.startupServer
 	w.mu.Unlock()
 	if g == nil {
 		return nil
@@ -94,8 +94,8 @@ func (m *Member) LeaveBrokerListeners() listeners.Early {
 	return g.stop()
 }
 
-// greetDoctor starts a startup server on the broker's listeners that answers only gregor doctor.
-func (m *Member) greetDoctor() *greeter {
+// serveDoctor starts a startup server on the broker's listeners that answers only gregor doctor.
+func (m *Member) serveDoctor() *startupServer {
 	var ports []*listeners.Bound
 	for _, b := range m.o.Listeners.Broker() {
 		port := *b
@@ -105,7 +105,7 @@ func (m *Member) greetDoctor() *greeter {
 	}
 	d := m.diagnosis()
 	d.onlyDoctor = true
-	return greet(ports, m.Hello, nil, newGreeterLogins(m.o.Audit, m.o.Logger), d)
+	return newStartupServer(ports, m.Hello, nil, newStartupLogins(m.o.Audit, m.o.Logger), d)
 }
 
 // awaited returns what a start with these facts is waiting for, as a subject of
@@ -231,7 +231,7 @@ func (g *Registration) noteFencing(fenced bool) {
 // awaitRecheck waits until a controller with a wrong clock or identity should be polled again. It
 // returns early if this node has no leader.
 func (m *Member) awaitRecheck(ctx context.Context) {
-	limit, cancel := context.WithTimeout(ctx, helloRepeat)
+	limit, cancel := context.WithTimeout(ctx, warnInterval)
 	defer cancel()
 	m.history.awaitNoLeader(limit)
 }

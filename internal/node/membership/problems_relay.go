@@ -19,12 +19,12 @@ import (
 // broker that the doctor asks collects them from the controllers.
 
 const (
-	// callerLasts is how long the content of another node's Hello is kept. A starting node repeats
-	// its Hello after at most helloSlow.
-	callerLasts = 5 * time.Second
-	// relayLasts is how long the responses of the controllers are cached, so that clients cannot
+	// callerTTL is how long the content of another node's Hello is kept. A starting node repeats
+	// its Hello after at most maxHelloPause.
+	callerTTL = 5 * time.Second
+	// relayTTL is how long the responses of the controllers are cached, so that clients cannot
 	// make a broker flood the controllers.
-	relayLasts = time.Second
+	relayTTL = time.Second
 )
 
 // relay caches the problems of other nodes.
@@ -95,9 +95,9 @@ func (r *relay) noteCaller(from, self peer.Identity) {
 	r.callers[from.Process] = callerProblems{nodes[0], time.Now()}
 }
 
-// forgetSilentCallers removes the callers that have been silent for callerLasts. mu must be held.
+// forgetSilentCallers removes the callers that have been silent for callerTTL. mu must be held.
 func (r *relay) forgetSilentCallers() {
-	maps.DeleteFunc(r.callers, func(_ [16]byte, c callerProblems) bool { return time.Since(c.at) > callerLasts })
+	maps.DeleteFunc(r.callers, func(_ [16]byte, c callerProblems) bool { return time.Since(c.at) > callerTTL })
 }
 
 // ownAndCallers returns the problems of this node, followed by the problems that starting nodes
@@ -125,7 +125,7 @@ func (m *Member) AskNodes(image *metadata.Image, done func([]health.Node)) {
 	if len(r.waiters) > 1 {
 		return
 	}
-	answers, fresh := r.answers, time.Since(r.asked) < relayLasts
+	answers, fresh := r.answers, time.Since(r.asked) < relayTTL
 	m.background.Go(func() {
 		if !fresh {
 			answers = append(m.ownAndCallers(), m.askControllers(image)...)
@@ -160,7 +160,7 @@ func (m *Member) askControllers(image *metadata.Image) []health.Node {
 			}
 		}
 	}
-	for _, v := range m.keeper.votersOf(voters) {
+	for _, v := range m.stateWriter.votersOf(voters) {
 		addresses[v.ID] = cmp.Or(v.Address, addresses[v.ID])
 	}
 	delete(addresses, m.who.Load().NodeID)

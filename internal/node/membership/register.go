@@ -47,7 +47,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 	g := &Registration{
 		to: o.To, id: m.id.NodeID, live: m.o.Live, log: m.o.Logger, image: o.Image, cordoned: o.Dirs.Cordoned,
 		dirs:          func() [][16]byte { return offlineDirs(o.Dirs) },
-		onAttempt:     m.keeper.registering,
+		onAttempt:     m.stateWriter.registering,
 		inUse:         func(ctx context.Context) error { return m.idInUse(ctx, o.BrokerAddr) },
 		fail:          m.o.Fail,
 		lostZooKeeper: o.LostZooKeeper,
@@ -61,7 +61,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 	}
 	g.onEpoch = func(r KnownRegistration) {
 		o.Dirs.SetBrokerEpoch(r.BrokerEpoch)
-		m.keeper.registered(r)
+		m.stateWriter.registered(r)
 	}
 	g.request = func() *kmsg.BrokerRegistrationRequest { return m.registrationRequest(o.Dirs, o.Announced) }
 	g.hung.dirs = o.Dirs

@@ -80,7 +80,7 @@ const (
 // partition until it is unfenced. Register retries transient errors until ctx ends.
 func (g *Registration) Register(ctx context.Context) error {
 	began, warned := time.Now(), time.Time{}
-	patience := g.live.Load().Millis("initial.broker.registration.timeout.ms")
+	timeout := g.live.Load().Millis("initial.broker.registration.timeout.ms")
 	req := g.request()
 	if last := g.last.Load(); last != nil {
 		// A process keeps its incarnation, as in Kafka. The directories already store that
@@ -118,7 +118,7 @@ func (g *Registration) Register(ctx context.Context) error {
 			if err := g.inUse(ctx); err != nil {
 				return err
 			}
-			if waited := time.Since(began); waited > patience {
+			if waited := time.Since(began); waited > timeout {
 				return fmt.Errorf("%w: the controller has received heartbeats of another process with node.id=%d for %v; stop that process, or give this one its own node.id",
 					ErrNodeInUse, g.id, waited.Round(time.Second))
 			}
@@ -126,14 +126,14 @@ func (g *Registration) Register(ctx context.Context) error {
 			// Retry, because a controller of an older release also returns this error until it has
 			// loaded the ACLs.
 			err = fmt.Errorf("broker %d lacks the permission ClusterAction; add its principal to super.users on all nodes: %w", g.id, err)
-			if time.Since(began) > patience {
+			if time.Since(began) > timeout {
 				return err
 			}
 		case !kerr.IsRetriable(err) && resp != nil:
 			return fmt.Errorf("the controller refused to register broker %d: %w", g.id, err)
 		}
 		g.waits.begin(forRegistration, "this broker is not registered with the controller yet: "+err.Error())
-		if time.Since(warned) > helloRepeat && time.Since(began) > helloPatience {
+		if time.Since(warned) > warnInterval && time.Since(began) > warnAfter {
 			g.log.Warn("this broker is not registered with the controller yet, so it serves no clients; retrying", "error", err.Error())
 			warned = time.Now()
 		}
@@ -223,7 +223,7 @@ func (g *Registration) unfence(ctx context.Context) error {
 // continue, and succeed when the right controller is back.
 func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
 	for began := time.Now(); !g.hasEnded(); {
-		if time.Since(began) > helloPatience {
+		if time.Since(began) > warnAfter {
 			g.warnOfOlderController(refusal)
 			return nil
 		}
@@ -264,7 +264,7 @@ func (g *Registration) sharesEpoch() bool {
 }
 
 func (g *Registration) warnOfOlderController(refusal error) {
-	if time.Since(g.warnedOfOlder) < helloRepeat {
+	if time.Since(g.warnedOfOlder) < warnInterval {
 		return
 	}
 	g.warnedOfOlder = time.Now()
@@ -415,7 +415,7 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 	}
 }
 
-// stopHeartbeats stops the heartbeat goroutine, and reports whether it ended within dirPatience. If
+// stopHeartbeats stops the heartbeat goroutine, and reports whether it ended within dirTimeout. If
 // not, a hung disk blocks the goroutine in a new registration, so the broker has no leaderships to
 // hand over.
 func (g *Registration) stopHeartbeats() bool {
@@ -428,7 +428,7 @@ func (g *Registration) stopHeartbeats() bool {
 	select {
 	case <-ended:
 		return true
-	case <-time.After(dirPatience):
+	case <-time.After(dirTimeout):
 		return false
 	}
 }

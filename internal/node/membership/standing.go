@@ -21,8 +21,8 @@ import (
 // asks to be fenced. Its metadata cannot show the fencing either, so it learns of that from
 // heartbeat responses or other brokers, and then redirects its clients.
 
-// readablePatience is how long a broker with a full disk stays in service for partitions that no other broker could take over.
-const readablePatience = time.Minute
+// readableTimeout is how long a broker with a full disk stays in service for partitions that no other broker could take over.
+const readableTimeout = time.Minute
 
 // Stall describes why a node cannot store or apply changes of the metadata.
 type Stall struct {
@@ -78,18 +78,18 @@ func (g *Registration) reportsStall() bool { return g.standing != nil && g.stand
 // and whyFence.
 func (g *Registration) noteLag(began time.Time) {
 	stall, image := g.stall(), g.image()
-	patience := g.live.Load().Millis("broker.session.timeout.ms") / 2
+	timeout := g.live.Load().Millis("broker.session.timeout.ms") / 2
 	switch {
 	case stall == nil:
 		g.lag = lag{}
 	case g.lag.tooLong:
-	case g.lag.since.IsZero() || image.Offset() != g.lag.offset || time.Since(began) > patience:
+	case g.lag.since.IsZero() || image.Offset() != g.lag.offset || time.Since(began) > timeout:
 		g.lag = lag{since: time.Now(), offset: image.Offset()}
 	default:
 		if stall.Readable && leadsAlone(image, g.id) {
-			patience = max(patience, readablePatience)
+			timeout = max(timeout, readableTimeout)
 		}
-		g.lag.tooLong = time.Since(g.lag.since) >= patience
+		g.lag.tooLong = time.Since(g.lag.since) >= timeout
 		if g.lag.tooLong {
 			wake.Up(g.soon)
 		}

@@ -109,11 +109,11 @@ func TestHeartbeatsDoNotWaitForAHungPublisher(t *testing.T) {
 	})
 }
 
-func TestHungDirectoryDoesNotKeepTheMemoryFromTheOthers(t *testing.T) {
+func TestNodeStateIsWrittenDespiteAHungDirectory(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		disk, resume := killedBroker(t), make(chan struct{})
 		defer close(resume)
-		k := startKeeper(t, &vfs.Fault{FS: disk, Hook: func(_ vfs.Op, name string) error {
+		k := startStateWriter(t, &vfs.Fault{FS: disk, Hook: func(_ vfs.Op, name string) error {
 			if !strings.Contains(name, "hung") {
 				return nil
 			}
@@ -122,9 +122,9 @@ func TestHungDirectoryDoesNotKeepTheMemoryFromTheOthers(t *testing.T) {
 		}})
 		k.logDirs = func() []logdirs.Dir { return []logdirs.Dir{{Path: "/hung", ID: ID{9}}, {Path: "/a", ID: idA}} }
 		for next := range int64(3) {
-			k.change(func(m *Memory) { m.NextProducerID = next })
+			k.change(func(m *NodeState) { m.NextProducerID = next })
 			failed := k.write()
-			if got := surveyOf(t, disk).memory().NextProducerID; got != next || len(failed) != 1 {
+			if got := surveyOf(t, disk).state().NextProducerID; got != next || len(failed) != 1 {
 				t.Fatalf("got producer id %d and failures in %v, want %d and /hung", got, failed, next)
 			}
 		}

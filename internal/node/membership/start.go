@@ -26,16 +26,16 @@ const (
 	// surveyAgain is how often a waiting node reads its directories again, in case a disk was
 	// mounted meanwhile.
 	surveyAgain = 2 * time.Second
-	// firstLook and slowestLook bound the polling interval of a waiting node. Responses and batches
+	// firstPoll and slowestPoll bound the polling interval of a waiting node. Responses and batches
 	// wake the node, but a batch is applied a moment after the wake-up, so the node must poll as
 	// well.
-	firstLook, slowestLook = 200 * time.Microsecond, 250 * time.Millisecond
+	firstPoll, slowestPoll = 200 * time.Microsecond, 250 * time.Millisecond
 )
 
 // decide evaluates the decision table until the node may take its next step. It returns an error if
 // the start is refused or ctx ends. refresh updates the facts before each evaluation.
 func (m *Member) decide(ctx context.Context, refresh func()) error {
-	nextWarning, lastCase := time.Now().Add(helloPatience), ""
+	nextWarning, lastCase := time.Now().Add(warnAfter), ""
 	defer m.waits.end()
 	for polls := 0; ; polls++ {
 		refresh()
@@ -53,19 +53,19 @@ func (m *Member) decide(ctx context.Context, refresh func()) error {
 		}
 		m.waits.begin(awaited(m.facts), d.Finding.String())
 		m.peers.ask(d.Ask)
-		if d.Case != lastCase && time.Until(nextWarning) > helloPatience {
-			nextWarning = time.Now().Add(helloPatience)
+		if d.Case != lastCase && time.Until(nextWarning) > warnAfter {
+			nextWarning = time.Now().Add(warnAfter)
 		}
 		lastCase = d.Case
 		if time.Until(nextWarning) <= 0 {
 			m.warn(d.Finding)
-			nextWarning = time.Now().Add(helloRepeat)
+			nextWarning = time.Now().Add(warnInterval)
 		}
 		select {
 		case <-m.news:
 		case <-m.history.news:
 			polls = 0
-		case <-time.After(backoff.Doubled(firstLook, slowestLook, polls)):
+		case <-time.After(backoff.Doubled(firstPoll, slowestPoll, polls)):
 		case <-ctx.Done():
 			return fmt.Errorf("the start ended while %s: %w", d.Cause, ctx.Err())
 		}
@@ -127,9 +127,9 @@ func (m *Member) joined(clusterID string) {
 // DirsLocked must be called after this process has locked its directories. It formats the metadata
 // directory if that is new.
 func (m *Member) DirsLocked() error {
-	m.keeper = newKeeper(m)
+	m.stateWriter = newStateWriter(m)
 	// The decision has allowed this start, so any conflict with an older cluster is resolved.
-	m.keeper.change(func(memory *Memory) { memory.SecondCluster = false })
+	m.stateWriter.change(func(state *NodeState) { state.SecondCluster = false })
 	if m.facts.Settings.ZooKeeper != nil {
 		m.updateIdentity(func(who *peer.Identity) { who.ClusterID = m.id.ClusterID })
 		return nil
@@ -150,9 +150,9 @@ func (m *Member) DirsLocked() error {
 	// responses. If this node were killed between announcing and storing the id, it would generate
 	// another id at its next start, and leave those nodes with an id that no controller has.
 	m.updateIdentity(func(who *peer.Identity) { who.ClusterID, who.DirectoryID = m.id.ClusterID, meta.DirectoryID })
-	m.keeper.metadataDir = logdirs.Dir{Path: dir, ID: meta.DirectoryID}
+	m.stateWriter.metadataDir = logdirs.Dir{Path: dir, ID: meta.DirectoryID}
 	if m.plan.OldVoters != nil {
-		m.keeper.keepOldVoters(newSituation(m.facts).own, m.plan.OldVoters)
+		m.stateWriter.keepOldVoters(newSituation(m.facts).own, m.plan.OldVoters)
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func (m *Member) formatUnusedDirs() {
 // node state. If it returns nil, the broker may open its logs according to Plan. A dedicated
 // controller does not wait. image returns the metadata that the node has applied.
 func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image) error {
-	m.keeper.image = image
+	m.stateWriter.image = image
 	// target is the lowest high watermark that a leader has reported. The node's own copy of the
 	// log proves nothing, because it may be arbitrarily old. The target never rises, because the
 	// node might never catch up with a busy log.
@@ -222,15 +222,15 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	}
 	// The node state follows the metadata only from here on. A refused start must leave the
 	// evidence in place, so that the next start is refused too.
-	m.keeper.accept(newSituation(m.facts), m.plan)
+	m.stateWriter.accept(newSituation(m.facts), m.plan)
 	m.facts.Metadata, m.facts.MetadataCopy = nil, nil
 	if !m.facts.Settings.Roles.Broker {
-		m.keeper.start()
+		m.stateWriter.start()
 		m.watchFounding()
 		// Record at once that this controller has joined a cluster. A broker does so before it
 		// registers.
-		if m.facts.HadLeader && !m.facts.Disks.memory().hasPast() {
-			m.keeper.write()
+		if m.facts.HadLeader && !m.facts.Disks.state().hasPast() {
+			m.stateWriter.write()
 		}
 	}
 	m.watchControllers()
@@ -246,7 +246,7 @@ func (m *Member) readMetadataCopyIfNeeded() {
 		return
 	}
 	for _, d := range s.Disks {
-		if d.Memory == nil || d.Memory.Sequence != s.memory.Sequence || m.facts.MetadataCopy != nil {
+		if d.State == nil || d.State.Sequence != s.state.Sequence || m.facts.MetadataCopy != nil {
 			continue
 		}
 		var err error
@@ -284,15 +284,15 @@ func (m *Member) watchControllers() {
 // LogsOpened must be called after a broker has opened its log directories. It starts to write the
 // node state to them.
 func (m *Member) LogsOpened(dirs *logdirs.Dirs) {
-	m.keeper.logDirs = dirs.Dirs
-	m.keeper.start()
+	m.stateWriter.logDirs = dirs.Dirs
+	m.stateWriter.start()
 	m.watchFounding()
 }
 
 // LeaveDirs writes the final node state. The caller must have closed the Member and the metadata
 // log, and must still hold the locks of the directories.
 func (m *Member) LeaveDirs() {
-	if m.keeper != nil {
-		m.keeper.close()
+	if m.stateWriter != nil {
+		m.stateWriter.close()
 	}
 }

@@ -26,9 +26,9 @@ type Directory struct {
 	ForMetadata bool  // the settings put the metadata log here
 	Err         error // why the directory is unreadable; if set, the fields below are empty
 
-	Meta      *logfile.MetaProperties // nil if meta.properties is missing
-	Memory    *Memory                 // nil if the file is missing or damaged
-	MemoryErr error
+	Meta     *logfile.MetaProperties // nil if meta.properties is missing
+	State    *NodeState              // nil if the file is missing or damaged
+	StateErr error
 
 	Topics      []string // the sorted topics with a partition here that is not deleted or set aside
 	MetadataLog metalog.Summary
@@ -52,7 +52,7 @@ func SurveyDisks(fsys vfs.FS, v *config.Values) Disks {
 	if v.OnZooKeeper() {
 		return disks
 	}
-	seen := disks.memory().Seen
+	seen := disks.state().Seen
 	for i, d := range disks {
 		disks[i] = d.with(fsys, func(d *Directory, fsys vfs.FS) error { return d.readMetadataLog(fsys, seen) })
 	}
@@ -104,7 +104,7 @@ func (d *Directory) readFiles(fsys vfs.FS) (err error) {
 	if err != nil {
 		return err
 	}
-	d.Memory, d.MemoryErr = ReadMemory(fsys, d.Path)
+	d.State, d.StateErr = ReadNodeState(fsys, d.Path)
 	d.Topics = topicsIn(fsys, d.Path, entries)
 	d.LockedBy = vfs.ReadOwner(fsys, logfile.LockPath(d.Path)).PID
 	d.CleanStopEpoch, d.CleanStop, err = logfile.ReadCleanShutdown(fsys, d.Path)
@@ -151,13 +151,13 @@ func (disks Disks) first(holds func(d *Directory) bool) *Directory {
 	return nil
 }
 
-// memory returns the newest node state of the directories, or an empty state if there is none. The
+// state returns the newest node state of the directories, or an empty state if there is none. The
 // caller must not modify it.
-func (disks Disks) memory() *Memory {
-	newest := &Memory{Sequence: -1}
+func (disks Disks) state() *NodeState {
+	newest := &NodeState{Sequence: -1}
 	for _, d := range disks {
-		if d.Memory != nil && d.Memory.Sequence > newest.Sequence {
-			newest = d.Memory
+		if d.State != nil && d.State.Sequence > newest.Sequence {
+			newest = d.State
 		}
 	}
 	return newest
@@ -168,7 +168,7 @@ func (disks Disks) withPast() *Directory {
 	if d := disks.first(func(d *Directory) bool { return len(d.Topics) > 0 }); d != nil {
 		return d
 	}
-	return disks.first(func(d *Directory) bool { return d.hasMetadata() || d.Memory != nil && d.Memory.hasPast() })
+	return disks.first(func(d *Directory) bool { return d.hasMetadata() || d.State != nil && d.State.hasPast() })
 }
 
 // hasMetadata reports whether the directory has a metadata log with records.
@@ -179,13 +179,13 @@ func (d *Directory) id() ID {
 	switch {
 	case d.Meta != nil && d.Meta.DirectoryID != ID{}:
 		return d.Meta.DirectoryID
-	case d.Memory != nil:
-		return d.Memory.DirectoryID
+	case d.State != nil:
+		return d.State.DirectoryID
 	}
 	return ID{}
 }
 
 // isEmpty reports whether no node has used the directory.
 func (d *Directory) isEmpty() bool {
-	return d.Err == nil && d.Meta == nil && d.Memory == nil && len(d.Topics) == 0 && !d.hasMetadata()
+	return d.Err == nil && d.Meta == nil && d.State == nil && len(d.Topics) == 0 && !d.hasMetadata()
 }

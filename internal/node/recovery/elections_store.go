@@ -39,9 +39,9 @@ type storeCopy struct {
 }
 
 const (
-	// storePatience is how long the command waits for the elected brokers to serve.
-	storePatience = 20 * time.Second
-	storePoll     = 200 * time.Millisecond
+	// storeTimeout is how long the command waits for the elected brokers to serve.
+	storeTimeout = 20 * time.Second
+	storePoll    = 200 * time.Millisecond
 
 	shownPartitions = 10
 )
@@ -123,7 +123,7 @@ func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
 func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.MetadataResponseBroker, elected []*leaderless, w io.Writer) error {
 	var short []string
 	waiting := slices.DeleteFunc(slices.Clone(elected), func(p *leaderless) bool { return p.store().state == noStore })
-	ctx, cancel := context.WithTimeout(ctx, storePatience)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	for len(waiting) > 0 && clock.Sleep(ctx, storePoll) {
 		for _, b := range brokers {

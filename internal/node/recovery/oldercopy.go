@@ -27,7 +27,7 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	var dirs, only, tiered []string
 	for _, older := range membership.SurveyDisks(r.FS, r.Config).OlderCopies(r.nodeID, current.Image) {
 		i := slices.IndexFunc(r.own, func(d *rebuild.Directory) bool { return d.Path == filepath.Clean(older.Path) })
-		if i < 0 || older.Memory != nil && older.Memory.OlderCopyAccepted {
+		if i < 0 || older.State != nil && older.State.OlderCopyAccepted {
 			continue
 		}
 		dirs = append(dirs, older.Path)

@@ -217,7 +217,7 @@ func (r *recovery) locked(create string, change func() error) error {
 func (r *recovery) fingerprint() string {
 	var b strings.Builder
 	for _, dir := range r.Config.Directories() {
-		if m, _ := membership.ReadMemory(r.FS, dir); m != nil {
+		if m, _ := membership.ReadNodeState(r.FS, dir); m != nil {
 			fmt.Fprintln(&b, dir, m.Sequence)
 		}
 		files, _ := r.FS.ReadDir(filepath.Join(dir, metalog.TopicDir)) // readOwn reports errors

@@ -255,7 +255,7 @@ func (r *recovery) leaveOtherCluster() error {
 		// The clean shutdown marker must go too, because it has a broker epoch of the other
 		// cluster. meta.properties is removed last, and the syncs enforce that order on disk. So
 		// after a crash, any remaining file is still known to belong to the other cluster.
-		for _, name := range []string{membership.MetadataCopyFile, ".kafka_cleanshutdown", membership.MemoryFile, "meta.properties"} {
+		for _, name := range []string{membership.MetadataCopyFile, ".kafka_cleanshutdown", membership.NodeStateFile, "meta.properties"} {
 			if err := r.FS.SyncDir(d.Path); err != nil {
 				return err
 			}

@@ -275,7 +275,7 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 			d.metadataLog("/2/"+metalog.TopicDir, &metadata.RemoveTopicRecord{TopicID: ordersID})
 		}, "/2", "records that this version cannot apply"},
 		"meta.properties was written again": {func(d disk) {
-			kit.Must(t, membership.WriteMemory(d, "/1", &membership.Memory{ClusterID: otherCluster, NodeID: 1}))
+			kit.Must(t, membership.WriteNodeState(d, "/1", &membership.NodeState{ClusterID: otherCluster, NodeID: 1}))
 		}, "/2", "delete that file, and the old ids count again"},
 	} {
 		t.Run(name, func(t *testing.T) {

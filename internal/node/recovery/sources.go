@@ -203,8 +203,8 @@ func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := membership.ReadMemory(s.fs, path)
-	if errors.Is(err, membership.ErrDamagedMemory) {
+	m, err := membership.ReadNodeState(s.fs, path)
+	if errors.Is(err, membership.ErrDamagedNodeState) {
 		add(&s.notes, "Ignored: %v.", err)
 	} else if err != nil {
 		return nil, err
@@ -231,7 +231,7 @@ func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	return d, err
 }
 
-func remember(d *rebuild.Directory, m *membership.Memory) {
+func remember(d *rebuild.Directory, m *membership.NodeState) {
 	d.ClusterID, d.NodeID, d.ID, d.ZooKeeper = m.ClusterID, m.NodeID, metadata.UUID(m.DirectoryID), m.ZooKeeper
 	d.Seen, d.NextProducerID, d.BrokerEpoch = m.Seen, m.NextProducerID, m.Registration.BrokerEpoch
 	for _, known := range m.Directories {

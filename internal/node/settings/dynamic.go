@@ -86,7 +86,7 @@ func (p *Dynamic) ReportProblems(report health.Report) {
 func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replica.TopicConfig, error) {
 	c, err := Topic(p.live.Load(), overrides)
 	if err == nil && topic == ident.RemoteLogTopic {
-		keepForGood(c.Log)
+		keepForever(c.Log)
 	}
 	// Never tier the topic of a coordinator, which must be able to load its state without the
 	// remote store. Kafka also ignores the setting for these topics.

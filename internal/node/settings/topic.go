@@ -83,10 +83,10 @@ func tiering(v *config.Values) log.Tiering {
 	}
 }
 
-// keepForGood overrides the settings of __remote_log_metadata, so that its records are synced at
+// keepForever overrides the settings of __remote_log_metadata, so that its records are synced at
 // once and never expire. Brokers delete a local segment once this topic lists its remote copy, so
 // losing a record would lose the segment.
-func keepForGood(c *log.Config) {
+func keepForever(c *log.Config) {
 	c.FlushMessages = 1
 	c.RetentionMs = -1
 	c.RetentionBytes = -1

@@ -136,15 +136,15 @@ func (n *node) isWholly(s side) bool {
 // only of the old side, so it cannot start on the new side until the switch is repeated.
 func (n *node) switchTo(fsys vfs.FS, s side) error {
 	for _, d := range n.dirs {
-		memory, err := membership.ReadMemory(fsys, d.Path)
-		if memory != nil && memory.ZooKeeper != (s == onZooKeeper) {
-			memory.ZooKeeper = s == onZooKeeper
+		state, err := membership.ReadNodeState(fsys, d.Path)
+		if state != nil && state.ZooKeeper != (s == onZooKeeper) {
+			state.ZooKeeper = s == onZooKeeper
 			if s == onControllers { // Forget the voters of any earlier quorum.
-				memory.Voter, memory.Voters, memory.VotersEpoch = false, nil, 0
+				state.Voter, state.Voters, state.VotersEpoch = false, nil, 0
 			}
-			err = membership.WriteMemory(fsys, d.Path, memory)
+			err = membership.WriteNodeState(fsys, d.Path, state)
 		}
-		if err != nil && !errors.Is(err, membership.ErrDamagedMemory) { // A node ignores a damaged state file.
+		if err != nil && !errors.Is(err, membership.ErrDamagedNodeState) { // A node ignores a damaged state file.
 			return err
 		}
 		meta := logfile.MetaProperties{Version: int(s), ClusterID: d.ClusterID, NodeID: n.id, DirectoryID: d.ID}

@@ -80,8 +80,8 @@ func (s *survey) readLog(n *node) (nodeLog, error) {
 // metadataDirs returns the directories that may contain the node's metadata log: the directory in
 // the node state, and the directory that the move has seeded.
 func (s *survey) metadataDirs(n *node) (dirs []string) {
-	if memory, _ := membership.ReadMemory(s.o.FS, n.dirs[0].Path); memory != nil { // readDirectories has reported errors
-		for _, known := range memory.Directories {
+	if state, _ := membership.ReadNodeState(s.o.FS, n.dirs[0].Path); state != nil { // readDirectories has reported errors
+		for _, known := range state.Directories {
 			if known.MetadataLog {
 				dirs = append(dirs, known.Path)
 			}

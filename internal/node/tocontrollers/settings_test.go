@@ -39,7 +39,7 @@ func moved(t *testing.T, lines ...string) (*node, map[string]string) {
 	return n, written
 }
 
-func TestNewSettings(t *testing.T) {
+func TestNewSettingsAddTheControllerListener(t *testing.T) {
 	secrets := writeFile(t, "key=secret")
 	for name, c := range map[string]struct{ old, want []string }{
 		"defaults and a generated id": {

@@ -22,8 +22,8 @@ func imageOf(t *testing.T, records ...metadata.Record) *metadata.Image {
 	return delta.Image(100, 1)
 }
 
-// TestChooseVoters: by default the voters are in different racks, and none is a broker that has been emptied.
-func TestChooseVoters(t *testing.T) {
+// TestDefaultVotersSpanRacksAndHaveReplicas: by default the voters are in different racks, and none is a broker that has been emptied.
+func TestDefaultVotersSpanRacksAndHaveReplicas(t *testing.T) {
 	topic := ident.NewUUID()
 	var records []metadata.Record
 	for id, rack := range []string{"a", "a", "a", "b", "b", "c"} {
@@ -48,7 +48,7 @@ func TestChooseVoters(t *testing.T) {
 	}
 }
 
-func TestAwaitedVoters(t *testing.T) {
+func TestRollbackWaitsForEnoughVoters(t *testing.T) {
 	type ids = []int32
 	for name, c := range map[string]struct{ seeded, quorum, returned, want ids }{
 		"no voter could ever start":          {nil, nil, nil, nil},

@@ -100,7 +100,7 @@ func TestStaleOrDamagedMemoryStarts(t *testing.T) {
 	b := brokers[0]
 	orders := createTopic(t, b, "orders", "2")
 	stop(b)
-	file := filepath.Join(b.dataDir(), membership.MemoryFile)
+	file := filepath.Join(b.dataDir(), membership.NodeStateFile)
 	stale, err := os.ReadFile(file)
 	kit.Must(t, err)
 	up(b)

@@ -42,6 +42,6 @@ var outages = []mutation{
 		"err = r.unthrottleAgain(ctx)", "",
 		"internal/admin/balance/run", "TestThrottleThatArrivesAfterItsMoveIsRemoved"},
 	{"pass the place of the controller round in circles", "node/controlplane/zookeeper_unreached.go",
-		" && !s.gaveWay:", ":",
+		" && !s.resigned:", ":",
 		"internal/node/controlplane", "TestControllerGivesWayOnlyOnce"},
 }

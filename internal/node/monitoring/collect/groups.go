@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// patience is how long a scrape waits for coordinators, and then again for leaders. Metrics that
+// responseTimeout is how long a scrape waits for coordinators, and then again for leaders. Metrics that
 // arrive later are omitted.
-const patience = time.Second
+const responseTimeout = time.Second
 
 // position is the progress of a group in one partition.
 type position struct {
@@ -94,7 +94,7 @@ func (s *scrape) admitPositions(id string, partitions int) bool {
 
 // askCoordinators adds the states of the groups, and returns their positions.
 func (s *scrape) askCoordinators(ctx context.Context) []position {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	answer := ask(ctx, func(done func(*[]group.Summary)) {
 		s.Broker.Groups.Summaries(func(all []group.Summary) { done(&all) })
@@ -191,7 +191,7 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 
 // endOffsets returns the high watermark of each position's partition, or -1 where it is unknown.
 func (s *scrape) endOffsets(ctx context.Context, all []position) map[ident.TopicIDPartition]int64 {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	topics := make([]string, len(all))
 	for i, p := range all {

@@ -6,7 +6,7 @@ import (
 )
 
 // A day of ten records a second, scraped every 15 s, and then an idle hour.
-func TestAgeOfRecords(t *testing.T) {
+func TestAgeOfRecordsIsEstimatedFromScrapes(t *testing.T) {
 	const day, hour = 86_400, 3600
 	var h history
 	for s := int64(0); s <= day+hour; s += 15 {

@@ -12,7 +12,7 @@ func (s *scrape) transactions(ctx context.Context) {
 	ended := s.Counter("gregor_transactions_total", "Transactions that have ended: committed, aborted by their producer, timed out, or fenced by the next producer.")
 	addSorted(ended, "outcome", s.Broker.Transactions.Ended())
 
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	figures := ask(ctx, s.Broker.Transactions.Figures)
 	if figures == nil {

@@ -14,27 +14,27 @@ import (
 	"gregor/internal/metadata"
 )
 
-// MemoryFile is the name of the file beside meta.properties that stores the [Memory].
-const MemoryFile = "gregor-node.json"
+// NodeStateFile is the name of the file beside meta.properties that stores the [NodeState].
+const NodeStateFile = "gregor-node.json"
 
-// memoryVersion is the version of the file format. Raise it only if older releases must ignore the
+// nodeStateVersion is the version of the file format. Raise it only if older releases must ignore the
 // file; they skip unknown fields.
-const memoryVersion = 1
+const nodeStateVersion = 1
 
-// maxMemoryBytes limits the size of the file. A valid file is far smaller.
-const maxMemoryBytes = 1 << 20
+// maxNodeStateBytes limits the size of the file. A valid file is far smaller.
+const maxNodeStateBytes = 1 << 20
 
-// ErrDamagedMemory is wrapped if a MemoryFile cannot be parsed. A node ignores such a file, and
+// ErrDamagedNodeState is wrapped if a NodeStateFile cannot be parsed. A node ignores such a file, and
 // starts anyway.
-var ErrDamagedMemory = errors.New("damaged file")
+var ErrDamagedNodeState = errors.New("damaged file")
 
-// Memory is what a node records about itself and its cluster for its next start. All directories of
+// NodeState is what a node records about itself and its cluster for its next start. All directories of
 // a node store the same state, except for DirectoryID. So the remaining directories reveal that a
 // directory is missing, or was replaced by an older copy.
 //
 // Apache Kafka and older releases of gregor do not update the file. The state is therefore a lower
 // bound: the node has seen at least this much.
-type Memory struct {
+type NodeState struct {
 	Version int `json:"version"`
 	// Sequence increases with each write. The directory with the highest Sequence has the newest
 	// state.
@@ -107,44 +107,44 @@ type KnownRegistration struct {
 // ID is the id of a directory or an incarnation. In JSON it is Kafka's text of a UUID.
 type ID = metadata.TextUUID
 
-// ReadMemory returns the node state in a directory, or nil if there is none. The error wraps
-// ErrDamagedMemory if the file is invalid.
-func ReadMemory(fsys vfs.FS, dir string) (*Memory, error) {
-	path := filepath.Join(dir, MemoryFile)
-	text, err := vfs.ReadFile(fsys, path, maxMemoryBytes)
+// ReadNodeState returns the node state in a directory, or nil if there is none. The error wraps
+// ErrDamagedNodeState if the file is invalid.
+func ReadNodeState(fsys vfs.FS, dir string) (*NodeState, error) {
+	path := filepath.Join(dir, NodeStateFile)
+	text, err := vfs.ReadFile(fsys, path, maxNodeStateBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if errors.Is(err, vfs.ErrTooLarge) {
-		return nil, fmt.Errorf("%w: %v", ErrDamagedMemory, err)
+		return nil, fmt.Errorf("%w: %v", ErrDamagedNodeState, err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	m := &Memory{}
-	if err := jsonfile.Decode(text, memoryVersion, m); err != nil {
-		return nil, fmt.Errorf("%w: %s: %v", ErrDamagedMemory, path, err)
+	m := &NodeState{}
+	if err := jsonfile.Decode(text, nodeStateVersion, m); err != nil {
+		return nil, fmt.Errorf("%w: %s: %v", ErrDamagedNodeState, path, err)
 	}
 	if m.ClusterID == "" || m.NodeID < 0 || m.Seen.Offset < 0 || m.NextProducerID < 0 {
-		return nil, fmt.Errorf("%w: %s: an id is missing, or a number is negative", ErrDamagedMemory, path)
+		return nil, fmt.Errorf("%w: %s: an id is missing, or a number is negative", ErrDamagedNodeState, path)
 	}
 	return m, nil
 }
 
-// WriteMemory replaces the node state in a directory, atomically and durably. It fills in the
+// WriteNodeState replaces the node state in a directory, atomically and durably. It fills in the
 // version.
-func WriteMemory(fsys vfs.FS, dir string, m *Memory) error {
+func WriteNodeState(fsys vfs.FS, dir string, m *NodeState) error {
 	stored := *m
-	stored.Version = memoryVersion
-	return jsonfile.Write(fsys, filepath.Join(dir, MemoryFile), stored)
+	stored.Version = nodeStateVersion
+	return jsonfile.Write(fsys, filepath.Join(dir, NodeStateFile), stored)
 }
 
-// disownMemory overwrites the process id in a MemoryFile with zero, to record that the directory
+// clearProcessID overwrites the process id in a NodeStateFile with zero, to record that the directory
 // was used after the file was written. It changes a few bytes in place, so it works on a full disk.
-func disownMemory(fsys vfs.FS, dir string) error {
+func clearProcessID(fsys vfs.FS, dir string) error {
 	const key = `"processId": `
-	path := filepath.Join(dir, MemoryFile)
-	text, err := vfs.ReadFile(fsys, path, maxMemoryBytes)
+	path := filepath.Join(dir, NodeStateFile)
+	text, err := vfs.ReadFile(fsys, path, maxNodeStateBytes)
 	before, after, found := bytes.Cut(text, []byte(key))
 	if err != nil || !found {
 		return err
@@ -159,7 +159,7 @@ func disownMemory(fsys vfs.FS, dir string) error {
 }
 
 // clone returns a copy that shares nothing with m.
-func (m Memory) clone() Memory {
+func (m NodeState) clone() NodeState {
 	m.Directories = slices.Clone(m.Directories)
 	m.Voters = slices.Clone(m.Voters)
 	m.Unanswered = slices.Clone(m.Unanswered)
@@ -167,7 +167,7 @@ func (m Memory) clone() Memory {
 }
 
 // directory returns the entry of a directory, or nil.
-func (m *Memory) directory(id ID) *KnownDirectory {
+func (m *NodeState) directory(id ID) *KnownDirectory {
 	i := slices.IndexFunc(m.Directories, func(d KnownDirectory) bool { return d.ID == id })
 	if i < 0 {
 		return nil
@@ -176,13 +176,13 @@ func (m *Memory) directory(id ID) *KnownDirectory {
 }
 
 // hasPast reports whether the node has seen its cluster run.
-func (m *Memory) hasPast() bool {
+func (m *NodeState) hasPast() bool {
 	return !m.Seen.IsZero() || !m.NextIncarnation.IsZero() || len(m.Voters) > 0
 }
 
 // registeredAs reports whether the broker has used an incarnation for its last registration, or for
 // an attempt since then.
-func (m *Memory) registeredAs(incarnation ID) bool {
+func (m *NodeState) registeredAs(incarnation ID) bool {
 	isLast := incarnation == m.Registration.Incarnation || incarnation == m.NextIncarnation
 	return !incarnation.IsZero() && (isLast || slices.Contains(m.Unanswered, incarnation))
 }

@@ -29,30 +29,30 @@ func imageOf(offset int64, records ...metadata.Record) *metadata.Image {
 	return delta.Image(offset, 3)
 }
 
-func TestMemoryIsReadAsItWasWritten(t *testing.T) {
+func TestNodeStateIsReadAsItWasWritten(t *testing.T) {
 	disk := vfstest.NewMem(time.Now)
 	kit.Must(t, disk.MkdirAll("/a"))
-	if m, err := ReadMemory(disk, "/a"); m != nil || err != nil {
+	if m, err := ReadNodeState(disk, "/a"); m != nil || err != nil {
 		t.Fatalf("got %+v, %v from a directory without the file, want nothing", m, err)
 	}
-	want := &Memory{
+	want := &NodeState{
 		Version: 1, Sequence: 4, ClusterID: "ours", NodeID: 2, DirectoryID: ID{1}, Directories: []KnownDirectory{{ID{1}, "/a", true, KnownRegistration{7, ID{3}}}},
 		Voter: true, Voters: []KnownVoter{{2, "b:9093"}}, Seen: journal.Mark{Offset: 9, Epoch: 1, TimestampMs: 5}, Registration: KnownRegistration{7, ID{3}},
 	}
-	kit.Must(t, WriteMemory(disk, "/a", want))
-	if got, err := ReadMemory(disk, "/a"); err != nil || !reflect.DeepEqual(got, want) {
+	kit.Must(t, WriteNodeState(disk, "/a", want))
+	if got, err := ReadNodeState(disk, "/a"); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}
 }
 
-func TestDamagedMemoryIsNamedAsSuch(t *testing.T) {
-	tooLarge := strings.Repeat("?", maxMemoryBytes+1)
+func TestInvalidNodeStateIsReportedAsDamaged(t *testing.T) {
+	tooLarge := strings.Repeat("?", maxNodeStateBytes+1)
 	for _, text := range []string{"", tooLarge, "{", "{}", `{"version":2,"clusterId":"c"}`, `{"version":1}`, `{"version":1,"clusterId":"c","directoryId":"?"}`} {
 		disk := vfstest.NewMem(time.Now)
 		kit.Must(t, disk.MkdirAll("/a"))
-		kit.Must(t, vfs.WriteFile(disk, "/a/"+MemoryFile, []byte(text), vfs.Unsynced))
-		if m, err := ReadMemory(disk, "/a"); m != nil || !errors.Is(err, ErrDamagedMemory) {
-			t.Errorf("got %+v, %v for %.80q, want ErrDamagedMemory", m, err, text)
+		kit.Must(t, vfs.WriteFile(disk, "/a/"+NodeStateFile, []byte(text), vfs.Unsynced))
+		if m, err := ReadNodeState(disk, "/a"); m != nil || !errors.Is(err, ErrDamagedNodeState) {
+			t.Errorf("got %+v, %v for %.80q, want ErrDamagedNodeState", m, err, text)
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 // directories that are not formatted. The caller must have locked the directories.
 func AcceptOlderCopy(fsys vfs.FS, dirs []string) error {
 	for _, dir := range dirs {
-		m, err := ReadMemory(fsys, dir)
-		if err != nil && !errors.Is(err, ErrDamagedMemory) {
+		m, err := ReadNodeState(fsys, dir)
+		if err != nil && !errors.Is(err, ErrDamagedNodeState) {
 			return err
 		}
 		if m == nil {
@@ -24,10 +24,10 @@ func AcceptOlderCopy(fsys vfs.FS, dirs []string) error {
 			if meta == nil {
 				continue
 			}
-			m = &Memory{ClusterID: meta.ClusterID, NodeID: meta.NodeID, DirectoryID: meta.DirectoryID, ZooKeeper: meta.Version == 0}
+			m = &NodeState{ClusterID: meta.ClusterID, NodeID: meta.NodeID, DirectoryID: meta.DirectoryID, ZooKeeper: meta.Version == 0}
 		}
 		m.OlderCopyAccepted = true
-		if err := WriteMemory(fsys, dir, m); err != nil {
+		if err := WriteNodeState(fsys, dir, m); err != nil {
 			return err
 		}
 	}

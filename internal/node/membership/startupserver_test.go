@@ -15,32 +15,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// greeted opens a listener with a greeter and returns its port.
-func greeted(t *testing.T, who func() peer.Identity) (*greeter, int) {
+// listenAtStartup opens a listener with a startup server and returns its port.
+func listenAtStartup(t *testing.T, who func() peer.Identity) (*startupServer, int) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := greet([]*listeners.Bound{{Socket: l}}, who, func(string, Caller) {}, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+	g := newStartupServer([]*listeners.Bound{{Socket: l}}, who, func(string, Caller) {}, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	t.Cleanup(func() { g.stop(); l.Close() })
 	return g, l.Addr().(*net.TCPAddr).Port
 }
 
-// The greeter leaves the listener open: a client that it refused is served by the next server.
-func TestGreeterGivesTheListenerBack(t *testing.T) {
+// The startup server leaves the listener open: a client that it refused is served by the next server.
+func TestStartupServerLeavesTheListenerOpen(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	g := greet([]*listeners.Bound{{Socket: l}}, func() peer.Identity { return peer.Identity{} }, nil, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+	g := newStartupServer([]*listeners.Bound{{Socket: l}}, func() peer.Identity { return peer.Identity{} }, nil, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	idle, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer idle.Close()
-	kit.Until(t, "the greeter has accepted the connection", func() bool { // otherwise it is left for the next server
+	kit.Until(t, "the startup server has accepted the connection", func() bool { // otherwise it is left for the next server
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		return len(g.conns) == 1
@@ -48,7 +48,7 @@ func TestGreeterGivesTheListenerBack(t *testing.T) {
 	g.stop()
 	g.stop()
 	if _, err := idle.Read(make([]byte, 1)); err == nil {
-		t.Error("a connection is still open after the greeter stopped")
+		t.Error("a connection is still open after the startup server stopped")
 	}
 	c, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
@@ -63,8 +63,8 @@ func TestGreeterGivesTheListenerBack(t *testing.T) {
 }
 
 // Invalid bytes close their connection, and have no other effect.
-func TestGreeterHostile(t *testing.T) {
-	g, port := greeted(t, func() peer.Identity { return peer.Identity{NodeID: 3} })
+func TestStartupServerSurvivesInvalidBytes(t *testing.T) {
+	g, port := listenAtStartup(t, func() peer.Identity { return peer.Identity{NodeID: 3} })
 	for _, b := range [][]byte{{0, 0, 0, 2, 1, 1}, {0x7f, 0xff, 0xff, 0xff}, {0xff, 0xff, 0xff, 0xff}, []byte("GET / HTTP/1.1\r\n\r\n"),
 		{0, 0, 0, 10, 0, 3, 0, 9, 0, 0, 0, 1, 0xff, 0xff}, {0, 0, 0, 12, 0x67, 0x73, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff}} {
 		c := kit.Dial(t, fmt.Sprintf("127.0.0.1:%d", port))
@@ -76,11 +76,11 @@ func TestGreeterHostile(t *testing.T) {
 	}
 }
 
-func TestIdleConnectionsDoNotKeepNodesFromTheGreeter(t *testing.T) {
-	g, port := greeted(t, func() peer.Identity { return peer.Identity{NodeID: 3} })
+func TestIdleConnectionsDoNotBlockTheStartupServer(t *testing.T) {
+	g, port := listenAtStartup(t, func() peer.Identity { return peer.Identity{NodeID: 3} })
 	addr := fmt.Sprintf("127.0.0.1:%d", port)
 	oldest := kit.Dial(t, addr)
-	for range greeterConns - 1 {
+	for range maxStartupConns - 1 {
 		kit.Dial(t, addr)
 	}
 	if _, err := (asker{self: g.who}).hello(kit.Context(t), addr); err != nil {
@@ -89,8 +89,8 @@ func TestIdleConnectionsDoNotKeepNodesFromTheGreeter(t *testing.T) {
 	oldest.Ended()
 }
 
-func TestGreeterDoesNotAnswerApacheNodes(t *testing.T) {
-	g := greet(nil, nil, nil, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+func TestStartupServerDoesNotAnswerApacheNodes(t *testing.T) {
+	g := newStartupServer(nil, nil, nil, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	for software, want := range map[string]bool{"apache-kafka-java": false, peer.SoftwareName: true} {
 		req := &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: software, ClientSoftwareVersion: "apache-kafka-java"}
 		frame := kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)
@@ -100,8 +100,8 @@ func TestGreeterDoesNotAnswerApacheNodes(t *testing.T) {
 	}
 }
 
-// The greeter tells which requests come from a node that already has a cluster.
-func TestGreeterNotesCallers(t *testing.T) {
+// The startup server tells which requests come from a node that already has a cluster.
+func TestStartupServerRecordsCallers(t *testing.T) {
 	for _, c := range []struct {
 		clientID string
 		req      kmsg.Request
@@ -114,7 +114,7 @@ func TestGreeterNotesCallers(t *testing.T) {
 		{"raft-client-3", &raft.MessageRequest{ClusterID: "c"}, Caller{NodeID: 3, ClusterID: "c", Voter: true}},
 	} {
 		var got Caller
-		g := greet(nil, func() peer.Identity { return peer.Identity{} }, func(_ string, c Caller) { got = c }, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+		g := newStartupServer(nil, func() peer.Identity { return peer.Identity{} }, func(_ string, c Caller) { got = c }, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 		frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID)).AppendRequest(nil, c.req, 1)
 		g.answer(frame[4:], new(unauthenticatedConn))
 		if got != c.want {
@@ -123,7 +123,7 @@ func TestGreeterNotesCallers(t *testing.T) {
 	}
 }
 
-func TestClockSkew(t *testing.T) {
+func TestOnlyALargeClockSkewIsReported(t *testing.T) {
 	asked := time.UnixMilli(1_700_000_000_000)
 	answered := asked.Add(100 * time.Millisecond)
 	for _, off := range []time.Duration{0, 30 * time.Second, -30 * time.Second, time.Hour, -time.Hour} {

@@ -21,20 +21,20 @@ import (
 )
 
 const (
-	// rememberAfter is how long changes are collected before they are written to the directories.
-	rememberAfter = time.Second
+	// writeDelay is how long changes are collected before they are written to the directories.
+	writeDelay = time.Second
 	// urgentPause is the minimum time between two background writes of the node state.
 	urgentPause = 50 * time.Millisecond
 	// maxKnownDirectories limits how many former directories the node state lists.
 	maxKnownDirectories = 256
-	// maxUnanswered limits Memory.Unanswered.
+	// maxUnanswered limits NodeState.Unanswered.
 	maxUnanswered = 32
 )
 
-// keeper writes the [Memory] of a running node to its directories. Changes of the metadata never
+// stateWriter writes the [NodeState] of a running node to its directories. Changes of the metadata never
 // wait for it. If a write fails, the node continues: an older state is still a valid lower bound,
 // and a node must be able to start on a full disk.
-type keeper struct {
+type stateWriter struct {
 	m *Member
 
 	// The following fields are set during the start, before the background goroutine runs.
@@ -44,45 +44,45 @@ type keeper struct {
 	copier      *copier // nil unless the metadata is in ZooKeeper
 	started     bool
 
-	urgent  chan struct{} // makes the goroutine skip the delay of rememberAfter
+	urgent  chan struct{} // makes the goroutine skip the delay of writeDelay
 	writing turn.Mutex    // held during a write, which may wait for a disk
-	written Memory        // the state of the last write; guarded by writing
+	written NodeState     // the state of the last write; guarded by writing
 	failing map[string]bool
 	writers dirWriters
 
-	mu     sync.Mutex
-	memory Memory
+	mu    sync.Mutex
+	state NodeState
 }
 
-func newKeeper(m *Member) *keeper {
-	k := &keeper{m: m, memory: m.facts.Disks.memory().clone(), urgent: make(chan struct{}, 1), failing: map[string]bool{}}
-	k.writers = dirWriters{}
-	k.memory.ClusterID, k.memory.NodeID, k.memory.ZooKeeper = m.id.ClusterID, m.id.NodeID, m.facts.Settings.ZooKeeper != nil
-	k.memory.ProcessID, k.memory.Stopped, k.memory.OlderCopyAccepted = os.Getpid(), false, false
-	return k
+func newStateWriter(m *Member) *stateWriter {
+	w := &stateWriter{m: m, state: m.facts.Disks.state().clone(), urgent: make(chan struct{}, 1), failing: map[string]bool{}}
+	w.writers = dirWriters{}
+	w.state.ClusterID, w.state.NodeID, w.state.ZooKeeper = m.id.ClusterID, m.id.NodeID, m.facts.Settings.ZooKeeper != nil
+	w.state.ProcessID, w.state.Stopped, w.state.OlderCopyAccepted = os.Getpid(), false, false
+	return w
 }
 
 // keepOldVoters stores the voters that wrote the metadata log. It must run before Raft overwrites
 // them in quorum-state with a new list, which may never elect a leader. The rest of the file stays
 // unchanged, because the start may still be refused.
-func (k *keeper) keepOldVoters(own *Directory, ids []int32) {
-	voters := k.votersOf(ids)
-	k.change(func(m *Memory) { m.Voters, m.VotersEpoch = voters, own.MetadataLog.LastEpoch })
-	kept := Memory{ClusterID: k.m.id.ClusterID, NodeID: k.m.id.NodeID, DirectoryID: k.metadataDir.ID}
-	if own.Memory != nil {
-		kept = *own.Memory
+func (w *stateWriter) keepOldVoters(own *Directory, ids []int32) {
+	voters := w.votersOf(ids)
+	w.change(func(m *NodeState) { m.Voters, m.VotersEpoch = voters, own.MetadataLog.LastEpoch })
+	kept := NodeState{ClusterID: w.m.id.ClusterID, NodeID: w.m.id.NodeID, DirectoryID: w.metadataDir.ID}
+	if own.State != nil {
+		kept = *own.State
 	}
 	if slices.Equal(kept.Voters, voters) && kept.VotersEpoch >= own.MetadataLog.LastEpoch {
 		return
 	}
 	kept.Voters, kept.VotersEpoch = voters, own.MetadataLog.LastEpoch
-	k.report(own.Path, WriteMemory(k.m.o.Disk, own.Path, &kept))
+	w.report(own.Path, WriteNodeState(w.m.o.Disk, own.Path, &kept))
 }
 
 // accept updates the node state from the current metadata, after the start has accepted that
 // metadata.
-func (k *keeper) accept(s *situation, plan Plan) {
-	k.change(func(m *Memory) {
+func (w *stateWriter) accept(s *situation, plan Plan) {
+	w.change(func(m *NodeState) {
 		if plan.ForgetHistory {
 			m.Seen, m.Registration, m.NextIncarnation = journal.Mark{}, KnownRegistration{}, ID{}
 			for i := range m.Directories {
@@ -104,27 +104,27 @@ func (k *keeper) accept(s *situation, plan Plan) {
 }
 
 // start starts the goroutine that writes the node state after each change.
-func (k *keeper) start() {
-	k.started = true
-	ctx := k.m.ctx
-	k.m.background.Go(func() {
+func (w *stateWriter) start() {
+	w.started = true
+	ctx := w.m.ctx
+	w.m.background.Go(func() {
 		var retry <-chan time.Time
 		for {
 			select {
 			case <-retry:
-			case <-k.m.history.changed:
+			case <-w.m.history.changed:
 			case <-ctx.Done():
 				return
 			}
 			select {
-			case <-time.After(rememberAfter):
-			case <-k.urgent:
+			case <-time.After(writeDelay):
+			case <-w.urgent:
 			case <-ctx.Done():
 				return
 			}
 			retry = nil
-			if failed := k.write(); len(failed) > 0 {
-				retry = time.After(dirPatience)
+			if failed := w.write(); len(failed) > 0 {
+				retry = time.After(dirTimeout)
 			}
 			clock.Sleep(ctx, urgentPause)
 		}
@@ -137,22 +137,22 @@ func (k *keeper) start() {
 // A directory whose write fails must not look like an older copy at the next start. The lock file
 // normally shows that a later process has used the directory, but not if every run has the same
 // process id, as in a container. So registering erases the process id from the outdated file.
-func (k *keeper) registering(incarnation ID) {
-	k.change(func(m *Memory) {
+func (w *stateWriter) registering(incarnation ID) {
+	w.change(func(m *NodeState) {
 		if last := m.NextIncarnation; !last.IsZero() && last != m.Registration.Incarnation {
 			m.Unanswered = append(m.Unanswered[max(0, len(m.Unanswered)+1-maxUnanswered):], last)
 		}
 		m.NextIncarnation = incarnation
 	})
-	for _, dir := range k.writeUntil(context.Background()) {
-		_ = disownMemory(k.m.o.Disk, dir) // writeUntil has already logged a warning for this directory.
+	for _, dir := range w.writeUntil(context.Background()) {
+		_ = clearProcessID(w.m.o.Disk, dir) // writeUntil has already logged a warning for this directory.
 	}
 }
 
 // registered records a registration that the controller has accepted.
-func (k *keeper) registered(r KnownRegistration) {
-	online := k.logDirs()
-	k.change(func(m *Memory) {
+func (w *stateWriter) registered(r KnownRegistration) {
+	online := w.logDirs()
+	w.change(func(m *NodeState) {
 		m.Registration, m.Unanswered = r, nil
 		for _, d := range online {
 			if known := m.directory(d.ID); known != nil && d.Err == nil {
@@ -160,98 +160,98 @@ func (k *keeper) registered(r KnownRegistration) {
 			}
 		}
 	})
-	k.writeSoon()
+	w.writeSoon()
 }
 
-// RememberTopics returns a publisher that writes the node state immediately when a topic is
+// NodeStatePublisher returns a publisher that writes the node state immediately when a topic is
 // created. Otherwise a node that is killed within the usual delay could not distinguish metadata
 // from before the topic's creation from metadata in which the topic was deleted.
-func (m *Member) RememberTopics() metadata.Publisher { return m.keeper }
+func (m *Member) NodeStatePublisher() metadata.Publisher { return m.stateWriter }
 
 // Publish implements metadata.Publisher.
-func (k *keeper) Publish(delta *metadata.Delta, _ *metadata.Image) {
+func (w *stateWriter) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	for t := range delta.Topics() {
 		if t.Created() {
-			k.writeSoon()
+			w.writeSoon()
 			return
 		}
 	}
 }
 
-func (k *keeper) writeSoon() {
-	wake.Up(k.urgent)
-	wake.Up(k.m.history.changed)
+func (w *stateWriter) writeSoon() {
+	wake.Up(w.urgent)
+	wake.Up(w.m.history.changed)
 }
 
 // close writes the node state for the last time. If the start failed before the logs were opened,
 // close instead restores the previous process id in the lock files. Otherwise the next start would
 // conclude that another program has used the directories. See unusedSince.
-func (k *keeper) close() {
-	if k.started {
-		k.change(func(m *Memory) { m.Stopped = k.logDirs != nil })
-		k.write()
-		k.copier.close()
+func (w *stateWriter) close() {
+	if w.started {
+		w.change(func(m *NodeState) { m.Stopped = w.logDirs != nil })
+		w.write()
+		w.copier.close()
 		return
 	}
-	for _, d := range k.m.facts.Disks {
+	for _, d := range w.m.facts.Disks {
 		if d.ForLogs && d.LockedBy > 0 {
 			// After an error, the next start may fail to detect that the directory is an older
 			// copy.
-			_ = vfs.RestoreOwner(k.m.o.Disk, logfile.LockPath(d.Path), d.LockedBy)
+			_ = vfs.RestoreOwner(w.m.o.Disk, logfile.LockPath(d.Path), d.LockedBy)
 		}
 	}
 }
 
-func (k *keeper) change(f func(*Memory)) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	f(&k.memory)
+func (w *stateWriter) change(f func(*NodeState)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f(&w.state)
 }
 
 // onlineLogDirs returns the log directories that can be written to.
-func (k *keeper) onlineLogDirs() []logdirs.Dir {
-	if k.logDirs == nil {
+func (w *stateWriter) onlineLogDirs() []logdirs.Dir {
+	if w.logDirs == nil {
 		return nil
 	}
-	return slices.DeleteFunc(k.logDirs(), func(d logdirs.Dir) bool { return d.Err != nil })
+	return slices.DeleteFunc(w.logDirs(), func(d logdirs.Dir) bool { return d.Err != nil })
 }
 
-func (k *keeper) dirs() []logdirs.Dir {
-	dirs := k.onlineLogDirs()
-	isMetadataDir := func(d logdirs.Dir) bool { return filepath.Clean(d.Path) == filepath.Clean(k.metadataDir.Path) }
-	if k.metadataDir.Path != "" && !slices.ContainsFunc(dirs, isMetadataDir) {
-		dirs = append(dirs, k.metadataDir)
+func (w *stateWriter) dirs() []logdirs.Dir {
+	dirs := w.onlineLogDirs()
+	isMetadataDir := func(d logdirs.Dir) bool { return filepath.Clean(d.Path) == filepath.Clean(w.metadataDir.Path) }
+	if w.metadataDir.Path != "" && !slices.ContainsFunc(dirs, isMetadataDir) {
+		dirs = append(dirs, w.metadataDir)
 	}
 	return dirs
 }
 
 // write stores the node state in each directory, if the state has changed or an earlier write has
 // failed. It returns the directories in which the write failed.
-func (k *keeper) write() (failed []string) {
-	ctx, cancel := context.WithTimeout(context.Background(), dirPatience)
+func (w *stateWriter) write() (failed []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), dirTimeout)
 	defer cancel()
-	return k.writeUntil(ctx)
+	return w.writeUntil(ctx)
 }
 
 // writeUntil is like write, but waits for slow directories until ctx ends.
-func (k *keeper) writeUntil(ctx context.Context) (failed []string) {
-	_ = k.writing.Lock(context.Background()) // Lock fails only if its context ends.
-	defer k.writing.Unlock()
-	dirs := k.dirs()
-	next := k.refresh(dirs)
-	if reflect.DeepEqual(next, k.written) && len(k.failing) == 0 {
+func (w *stateWriter) writeUntil(ctx context.Context) (failed []string) {
+	_ = w.writing.Lock(context.Background()) // Lock fails only if its context ends.
+	defer w.writing.Unlock()
+	dirs := w.dirs()
+	next := w.refresh(dirs)
+	if reflect.DeepEqual(next, w.written) && len(w.failing) == 0 {
 		return nil
 	}
 	next.Sequence++
-	k.change(func(m *Memory) { m.Sequence = next.Sequence })
-	k.written = next
-	errs := k.writers.writeAll(ctx, dirs, func(d logdirs.Dir) error {
+	w.change(func(m *NodeState) { m.Sequence = next.Sequence })
+	w.written = next
+	errs := w.writers.writeAll(ctx, dirs, func(d logdirs.Dir) error {
 		own := next
 		own.DirectoryID = d.ID
-		return WriteMemory(k.m.o.Disk, d.Path, &own)
+		return WriteNodeState(w.m.o.Disk, d.Path, &own)
 	})
 	for i, d := range dirs {
-		k.report(d.Path, errs[i])
+		w.report(d.Path, errs[i])
 		if errs[i] != nil {
 			failed = append(failed, d.Path)
 		}
@@ -261,25 +261,25 @@ func (k *keeper) writeUntil(ctx context.Context) (failed []string) {
 
 // report records the result of a write on the health board, and logs the first of a series of
 // failures.
-func (k *keeper) report(dir string, err error) {
-	k.m.o.Problems.Track(health.NodeStateNotStored, filepath.Join(dir, MemoryFile), err)
+func (w *stateWriter) report(dir string, err error) {
+	w.m.o.Problems.Track(health.NodeStateNotStored, filepath.Join(dir, NodeStateFile), err)
 	if err == nil {
-		delete(k.failing, dir)
+		delete(w.failing, dir)
 		return
 	}
-	if !k.failing[dir] {
-		k.m.o.Logger.Warn("cannot store what this node has seen of its cluster, so a later start may not notice older metadata", "dir", dir, "error", err.Error())
+	if !w.failing[dir] {
+		w.m.o.Logger.Warn("cannot store what this node has seen of its cluster, so a later start may not notice older metadata", "dir", dir, "error", err.Error())
 	}
-	k.failing[dir] = true
+	w.failing[dir] = true
 }
 
 // refresh updates the node state from the metadata log and the directories, and returns a copy.
-func (k *keeper) refresh(dirs []logdirs.Dir) Memory {
-	status, latest, image := (*k.m.journal.Load()).Status(), k.m.history.latest(), k.image()
-	voters := k.votersOf(status.Voters)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	m := &k.memory
+func (w *stateWriter) refresh(dirs []logdirs.Dir) NodeState {
+	status, latest, image := (*w.m.journal.Load()).Status(), w.m.history.latest(), w.image()
+	voters := w.votersOf(status.Voters)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m := &w.state
 	if !latest.IsZero() {
 		m.Seen = latest
 	}
@@ -288,7 +288,7 @@ func (k *keeper) refresh(dirs []logdirs.Dir) Memory {
 	// leader must not replace the last list that worked.
 	if !m.ZooKeeper && status.LeaderCommitted >= 0 && len(voters) > 0 {
 		m.Voters, m.VotersEpoch = voters, status.Epoch
-		m.Voter = k.m.facts.Settings.Roles.Controller && slices.Contains(status.Voters, m.NodeID)
+		m.Voter = w.m.facts.Settings.Roles.Controller && slices.Contains(status.Voters, m.NodeID)
 	}
 	for _, d := range dirs {
 		if m.directory(d.ID) == nil {
@@ -297,7 +297,7 @@ func (k *keeper) refresh(dirs []logdirs.Dir) Memory {
 		m.directory(d.ID).Path = d.Path
 	}
 	for i := range m.Directories {
-		m.Directories[i].MetadataLog = m.Directories[i].ID == k.metadataDir.ID
+		m.Directories[i].MetadataLog = m.Directories[i].ID == w.metadataDir.ID
 	}
 	if i := slices.IndexFunc(m.Directories, func(known KnownDirectory) bool {
 		return !slices.ContainsFunc(dirs, func(d logdirs.Dir) bool { return d.ID == known.ID })
@@ -309,18 +309,18 @@ func (k *keeper) refresh(dirs []logdirs.Dir) Memory {
 
 // votersOf returns the given voters with their addresses. An address comes from the metadata log,
 // the node state or the settings, in this order of preference.
-func (k *keeper) votersOf(ids []int32) (voters []KnownVoter) {
+func (w *stateWriter) votersOf(ids []int32) (voters []KnownVoter) {
 	addresses := map[int32]string{}
-	for _, v := range k.m.facts.Settings.Quorum.Voters {
+	for _, v := range w.m.facts.Settings.Quorum.Voters {
 		addresses[v.ID] = v.Addr()
 	}
-	for _, v := range k.m.facts.Disks.memory().Voters {
+	for _, v := range w.m.facts.Disks.state().Voters {
 		addresses[v.ID] = v.Address
 	}
-	if j := k.m.journal.Load(); j != nil {
+	if j := w.m.journal.Load(); j != nil {
 		if q, ok := (*j).(interface{ Voters() []journal.Voter }); ok {
 			for _, v := range q.Voters() {
-				addresses[v.ID] = addressOf(v, k.m.facts.Settings.ControllerListener)
+				addresses[v.ID] = addressOf(v, w.m.facts.Settings.ControllerListener)
 			}
 		}
 	}

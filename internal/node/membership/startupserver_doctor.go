@@ -57,10 +57,10 @@ func doctorAPIs() []kmsg.ApiVersionsResponseApiKey {
 
 // describeProblems answers a DescribeCluster request of version 0 with the node's problems. It
 // returns nil if the request is invalid.
-func (g *greeter) describeProblems(body []byte, from *unauthenticatedConn) kmsg.Response {
+func (s *startupServer) describeProblems(body []byte, from *unauthenticatedConn) kmsg.Response {
 	body, err := wire.SkipTags(body)
 	if err == nil {
-		_, err = g.shapes().Check(int16(kmsg.DescribeCluster), 0, body)
+		_, err = s.shapes().Check(int16(kmsg.DescribeCluster), 0, body)
 	}
 	if err != nil {
 		return nil
@@ -68,8 +68,8 @@ func (g *greeter) describeProblems(body []byte, from *unauthenticatedConn) kmsg.
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	resp.ErrorCode = kerr.BrokerNotAvailable.Code
 	answer := health.Answer{Denied: true}
-	if g.diagnosis.allows(from) {
-		answer = health.Answer{Nodes: g.diagnosis.nodes()}
+	if s.diagnosis.allows(from) {
+		answer = health.Answer{Nodes: s.diagnosis.nodes()}
 	}
 	answer.Put(&resp.UnknownTags)
 	return resp
@@ -94,14 +94,14 @@ const maxDoctorFrame = 4 << 10
 // For any other client, the connection must behave as if it were still in the listener's backlog.
 // It is neither answered nor closed, because many clients interpret a closed connection as a wrong
 // security.protocol. So the read has no deadline, and only stop interrupts it.
-func (g *greeter) awaitDoctor(c *greetedConn) error {
+func (s *startupServer) awaitDoctor(c *startupConn) error {
 	frame, err := c.receiveFrame()
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.closed || !isFromDoctor(frame) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed || !isFromDoctor(frame) {
 		return errForLater
 	}
 	c.forLater = false
@@ -110,7 +110,7 @@ func (g *greeter) awaitDoctor(c *greetedConn) error {
 
 // receiveFrame reads one frame, and saves all bytes that it has read in c.Received. It returns nil
 // for a frame that is larger than maxDoctorFrame.
-func (c *greetedConn) receiveFrame() ([]byte, error) {
+func (c *startupConn) receiveFrame() ([]byte, error) {
 	var received bytes.Buffer
 	defer func() { c.Received = received.Bytes() }()
 	if _, err := io.CopyN(&received, c, 4); err != nil {

@@ -23,21 +23,21 @@ import (
 )
 
 const (
-	greeterConns      = 256              // the limit of concurrent connections from controllers and starting brokers
-	greeterFrame      = 64 << 10         // the largest request, enough for a token or ticket that lists many groups
-	greeterTimeout    = 10 * time.Second // how long a connection may be idle
-	greeterAPIVersion = 4                // the highest version of ApiVersions
+	maxStartupConns    = 256              // the limit of concurrent connections from controllers and starting brokers
+	maxStartupFrame    = 64 << 10         // the largest request, enough for a token or ticket that lists many groups
+	startupConnTimeout = 10 * time.Second // how long a connection may be idle
+	startupAPIVersion  = 4                // the highest version of ApiVersions
 )
 
-// greeter serves a node's listeners until the real server runs. On the controller listeners it
+// startupServer serves a node's listeners until the real server runs. On the controller listeners it
 // answers Hello and logins, and closes the connection at any other request, so that the client
 // reconnects and later reaches the controller's own server. It also tells gregor doctor what the
 // node is waiting for.
-type greeter struct {
+type startupServer struct {
 	who       func() peer.Identity
 	called    func(principal string, c Caller) // receives what a request reveals about its sender
 	shapes    func() *wire.Shapes
-	logins    *greeterLogins
+	logins    *startupLogins
 	diagnosis diagnosis
 
 	accepting sync.WaitGroup
@@ -45,67 +45,67 @@ type greeter struct {
 	listeners []wire.DeadlineListener
 
 	mu     sync.Mutex
-	conns  []*greetedConn // the oldest first
+	conns  []*startupConn // the oldest first
 	closed bool
 }
 
-// greetedConn is a connection that the startup server has accepted.
-type greetedConn struct {
+// startupConn is a connection that the startup server has accepted.
+type startupConn struct {
 	wire.EarlyConn
 	listener string
 	// forLater is true if the connection is held unanswered, to be handed to the broker's server.
-	// greeter.mu guards it.
+	// startupServer.mu guards it.
 	forLater bool
 }
 
-func greet(ports []*listeners.Bound, who func() peer.Identity, called func(string, Caller), logins *greeterLogins, d diagnosis) *greeter {
-	g := &greeter{who: who, called: called, logins: logins, diagnosis: d, shapes: sync.OnceValue(wire.NewShapes)}
+func newStartupServer(ports []*listeners.Bound, who func() peer.Identity, called func(string, Caller), logins *startupLogins, d diagnosis) *startupServer {
+	s := &startupServer{who: who, called: called, logins: logins, diagnosis: d, shapes: sync.OnceValue(wire.NewShapes)}
 	for _, b := range ports {
-		g.listeners = append(g.listeners, wire.DeadlineListener{Listener: b.Socket})
-		g.accepting.Go(func() { g.accept(b) })
+		s.listeners = append(s.listeners, wire.DeadlineListener{Listener: b.Socket})
+		s.accepting.Go(func() { s.accept(b) })
 	}
-	return g
+	return s
 }
 
 // stop stops serving, but leaves the listeners open for the next server. It returns the connections
 // that were held for that server, and closes all other connections. A second call does nothing.
-func (g *greeter) stop() listeners.Early {
-	g.mu.Lock()
-	if g.closed {
-		g.mu.Unlock()
+func (s *startupServer) stop() listeners.Early {
+	s.mu.Lock()
+	if s.closed {
+		s.mu.Unlock()
 		return nil
 	}
-	g.closed = true
-	g.mu.Unlock()
+	s.closed = true
+	s.mu.Unlock()
 	past := time.Unix(1, 0) // A deadline in the past interrupts Accept and Read.
-	for _, l := range g.listeners {
+	for _, l := range s.listeners {
 		_ = l.SetDeadline(past)
 	}
-	g.accepting.Wait()
-	for _, l := range g.listeners {
+	s.accepting.Wait()
+	for _, l := range s.listeners {
 		_ = l.SetDeadline(time.Time{})
 	}
-	g.mu.Lock()
-	for _, c := range g.conns {
+	s.mu.Lock()
+	for _, c := range s.conns {
 		if c.forLater {
 			_ = c.SetDeadline(past)
 		} else {
 			_ = c.Close()
 		}
 	}
-	g.mu.Unlock()
-	g.talking.Wait()
-	g.logins.limit.Close()
+	s.mu.Unlock()
+	s.talking.Wait()
+	s.logins.limit.Close()
 	early := listeners.Early{}
-	for _, c := range g.conns { // No lock is needed, because all goroutines have ended.
+	for _, c := range s.conns { // No lock is needed, because all goroutines have ended.
 		_ = c.SetDeadline(time.Time{})
 		early[c.listener] = append(early[c.listener], &c.EarlyConn)
 	}
-	g.conns = nil
+	s.conns = nil
 	return early
 }
 
-func (g *greeter) accept(b *listeners.Bound) {
+func (s *startupServer) accept(b *listeners.Bound) {
 	for {
 		conn, err := b.Socket.Accept()
 		if err != nil {
@@ -115,52 +115,52 @@ func (g *greeter) accept(b *listeners.Bound) {
 			time.Sleep(5 * time.Millisecond) // The process may be out of file descriptors.
 			continue
 		}
-		c := &greetedConn{EarlyConn: wire.EarlyConn{Conn: conn}, listener: b.Name, forLater: g.diagnosis.onlyDoctor}
-		g.mu.Lock()
+		c := &startupConn{EarlyConn: wire.EarlyConn{Conn: conn}, listener: b.Name, forLater: s.diagnosis.onlyDoctor}
+		s.mu.Lock()
 		// At the limit, evict the oldest connection. A node needs its connection only for a moment,
 		// and idle connections must not lock it out.
-		if len(g.conns) == greeterConns {
-			_ = g.conns[0].Close()
-			g.conns = slices.Delete(g.conns, 0, 1)
+		if len(s.conns) == maxStartupConns {
+			_ = s.conns[0].Close()
+			s.conns = slices.Delete(s.conns, 0, 1)
 		}
-		g.conns = append(g.conns, c)
-		g.talking.Go(func() { g.serve(c, b) })
-		g.mu.Unlock()
+		s.conns = append(s.conns, c)
+		s.talking.Go(func() { s.serve(c, b) })
+		s.mu.Unlock()
 	}
 }
 
 // serve handles a connection until it is closed, or is held for the broker's server.
-func (g *greeter) serve(c *greetedConn, b *listeners.Bound) {
-	principal, err := g.logins.handshake(c.Conn, b.Name)
-	if err == nil && g.diagnosis.onlyDoctor {
-		err = g.awaitDoctor(c)
+func (s *startupServer) serve(c *startupConn, b *listeners.Bound) {
+	principal, err := s.logins.handshake(c.Conn, b.Name)
+	if err == nil && s.diagnosis.onlyDoctor {
+		err = s.awaitDoctor(c)
 	}
 	if errors.Is(err, errForLater) {
 		return
 	}
 	if err == nil {
-		g.talk(c, b, principal)
+		s.talk(c, b, principal)
 	}
-	g.mu.Lock()
-	g.conns = slices.DeleteFunc(g.conns, func(other *greetedConn) bool { return other == c })
-	g.mu.Unlock()
+	s.mu.Lock()
+	s.conns = slices.DeleteFunc(s.conns, func(other *startupConn) bool { return other == c })
+	s.mu.Unlock()
 	_ = c.Close()
 }
 
 // talk answers requests until it receives an unsupported request. principal comes from the client's
 // certificate, or is "".
-func (g *greeter) talk(c *greetedConn, b *listeners.Bound, principal string) {
+func (s *startupServer) talk(c *startupConn, b *listeners.Bound, principal string) {
 	from := &unauthenticatedConn{rules: b.Login, certified: principal}
-	from.report = func(mechanism, user string, err error) { g.logins.report(c, b.Name, mechanism, user, err) }
+	from.report = func(mechanism, user string, err error) { s.logins.report(c, b.Name, mechanism, user, err) }
 	var pool wire.Pool
 	frames := wire.NewFrameReader(io.MultiReader(bytes.NewReader(c.Received), c), &pool, nil)
 	for {
-		_ = c.SetDeadline(time.Now().Add(greeterTimeout))
-		f, err := frames.Read(greeterFrame)
+		_ = c.SetDeadline(time.Now().Add(startupConnTimeout))
+		f, err := frames.Read(maxStartupFrame)
 		if err != nil {
 			return
 		}
-		answer := g.answer(f.Bytes, from)
+		answer := s.answer(f.Bytes, from)
 		f.Release()
 		if answer == nil {
 			return
@@ -172,22 +172,22 @@ func (g *greeter) talk(c *greetedConn, b *listeners.Bound, principal string) {
 }
 
 // answer returns the encoded response to a request, or nil if the connection must be closed.
-func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
+func (s *startupServer) answer(frame []byte, from *unauthenticatedConn) []byte {
 	h, body, err := wire.ReadRequestHeader(frame)
 	if err != nil {
 		return nil
 	}
 	software := ""
-	if h.Key == wire.ApiVersionsKey && h.Version >= 0 && h.Version <= greeterAPIVersion {
-		software = g.softwareOf(h.Version, body)
+	if h.Key == wire.ApiVersionsKey && h.Version >= 0 && h.Version <= startupAPIVersion {
+		software = s.softwareOf(h.Version, body)
 		from.isDoctor = software == health.DoctorSoftware
 	}
-	if g.diagnosis.onlyDoctor {
+	if s.diagnosis.onlyDoctor {
 		if h.Key == peer.HelloKey || isSCRAMHandshake(h, body) {
 			return nil
 		}
 	} else {
-		defer g.noteCaller(h, body, from) // deferred, because this request may complete a login
+		defer s.noteCaller(h, body, from) // deferred, because this request may complete a login
 	}
 	var resp kmsg.Response
 	switch {
@@ -197,23 +197,23 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 			return nil
 		}
 		if req.From.HasPast {
-			g.called(from.principal(), Caller{NodeID: req.From.NodeID, ClusterID: req.From.ClusterID, HasPast: true})
+			s.called(from.principal(), Caller{NodeID: req.From.NodeID, ClusterID: req.From.ClusterID, HasPast: true})
 		} else {
-			g.called(from.principal(), Caller{NodeID: req.From.NodeID, New: true})
+			s.called(from.principal(), Caller{NodeID: req.From.NodeID, New: true})
 		}
-		who := g.who()
-		if g.diagnosis.allows(from) {
-			who = g.diagnosis.answer(req.From)
+		who := s.who()
+		if s.diagnosis.allows(from) {
+			who = s.diagnosis.answer(req.From)
 		}
 		resp = &peer.HelloResponse{Identity: who}
 	case h.Key == int16(kmsg.DescribeCluster) && h.Version == 0 && from.isDoctor && from.mayAsk():
-		resp = g.describeProblems(body, from)
+		resp = s.describeProblems(body, from)
 		if resp == nil {
 			return nil
 		}
 	case h.Key == wire.ApiVersionsKey:
 		r := kmsg.NewPtrApiVersionsResponse()
-		if h.Version < 0 || h.Version > greeterAPIVersion {
+		if h.Version < 0 || h.Version > startupAPIVersion {
 			r.ErrorCode = kerr.UnsupportedVersion.Code // answered in version 0 (KIP-511)
 		} else {
 			if software == "apache-kafka-java" {
@@ -222,7 +222,7 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 			r.SetVersion(h.Version)
 		}
 		key := kmsg.NewApiVersionsResponseApiKey()
-		key.ApiKey, key.MaxVersion = wire.ApiVersionsKey, greeterAPIVersion
+		key.ApiKey, key.MaxVersion = wire.ApiVersionsKey, startupAPIVersion
 		r.ApiKeys = append(r.ApiKeys, key)
 		if from.isDoctor {
 			r.ApiKeys = append(r.ApiKeys, doctorAPIs()...)
@@ -240,7 +240,7 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 // noteCaller reports the sender of a request if it is a Raft client, because such a node already
 // belongs to a cluster. Both gregor and Apache Kafka use the client id raft-client-N for Raft
 // connections.
-func (g *greeter) noteCaller(h wire.RequestHeader, body []byte, from *unauthenticatedConn) {
+func (s *startupServer) noteCaller(h wire.RequestHeader, body []byte, from *unauthenticatedConn) {
 	number, isRaft := strings.CutPrefix(string(h.ClientID), "raft-client-")
 	id, err := strconv.ParseInt(number, 10, 32)
 	if !isRaft || err != nil || !from.mayAsk() {
@@ -250,15 +250,15 @@ func (g *greeter) noteCaller(h wire.RequestHeader, body []byte, from *unauthenti
 	if message := (raft.MessageRequest{Version: h.Version}); h.Key == raft.MessageKey && message.ReadFrom(body) == nil {
 		caller.ClusterID, caller.Voter = message.ClusterID, true
 	}
-	g.called(from.principal(), caller)
+	s.called(from.principal(), caller)
 }
 
 // softwareOf returns the client's software name in an ApiVersions request, or "".
-func (g *greeter) softwareOf(version int16, body []byte) string {
+func (s *startupServer) softwareOf(version int16, body []byte) string {
 	req := kmsg.ApiVersionsRequest{Version: version}
 	body, err := wire.SkipTags(body)
 	if err == nil {
-		_, err = g.shapes().Check(wire.ApiVersionsKey, version, body)
+		_, err = s.shapes().Check(wire.ApiVersionsKey, version, body)
 	}
 	if err != nil || req.ReadFrom(body) != nil {
 		return ""

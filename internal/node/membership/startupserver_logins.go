@@ -10,22 +10,22 @@ import (
 	"gregor/internal/base/logging"
 )
 
-// greeterLogins records the logins at a startup server in the log and the audit log. A node may
+// startupLogins records the logins at a startup server in the log and the audit log. A node may
 // wait for its cluster for hours, and attempts to guess passwords must not go unnoticed in that
 // time.
-type greeterLogins struct {
+type startupLogins struct {
 	audit *audit.Log // nil if the audit log is off
 	log   *slog.Logger
 	limit *logging.Limiter
 }
 
-func newGreeterLogins(a *audit.Log, log *slog.Logger) *greeterLogins {
-	return &greeterLogins{audit: a, log: log, limit: logging.NewLogLimiter(log)}
+func newStartupLogins(a *audit.Log, log *slog.Logger) *startupLogins {
+	return &startupLogins{audit: a, log: log, limit: logging.NewLogLimiter(log)}
 }
 
 // report records the result of a login on c. user is the authenticated principal after a success,
 // and the claimed name after an error.
-func (l *greeterLogins) report(c net.Conn, listener, mechanism, user string, err error) {
+func (l *startupLogins) report(c net.Conn, listener, mechanism, user string, err error) {
 	e := audit.Event{Result: audit.Success, Client: audit.Client{Principal: user, Listener: listener}, Mechanism: audit.Clip(mechanism)}
 	if addr, ok := c.RemoteAddr().(*net.TCPAddr); ok {
 		e.Address, e.Port = addr.IP.String(), addr.Port
@@ -45,14 +45,14 @@ func (l *greeterLogins) report(c net.Conn, listener, mechanism, user string, err
 // handshake performs the TLS handshake if c uses TLS, and records whether the client's certificate
 // was accepted. It returns the principal of an accepted certificate, or "". After an error the
 // caller must close the connection.
-func (l *greeterLogins) handshake(c net.Conn, listener string) (principal string, err error) {
+func (l *startupLogins) handshake(c net.Conn, listener string) (principal string, err error) {
 	secured, ok := c.(interface {
 		Authenticate(context.Context) (principal string, err error)
 	})
 	if !ok {
 		return "", nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), greeterTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), startupConnTimeout)
 	defer cancel()
 	principal, err = secured.Authenticate(ctx)
 	var refused interface{ Subject() string }

@@ -24,8 +24,8 @@ func surveyOf(t *testing.T, disk vfs.FS) Disks {
 	return SurveyDisks(disk, values(t, map[string]string{"log.dirs": "/a"}))
 }
 
-// startKeeper returns the keeper of a broker that has opened /a. Each has the same process id, as in a container.
-func startKeeper(t *testing.T, disk vfs.FS) *keeper {
+// startStateWriter returns the state writer of a broker that has opened /a. Each has the same process id, as in a container.
+func startStateWriter(t *testing.T, disk vfs.FS) *stateWriter {
 	t.Helper()
 	m := &Member{
 		o: Options{Disk: disk, Logger: slog.New(slog.DiscardHandler)}, id: Identity{ClusterID: "ours", NodeID: 1},
@@ -35,7 +35,7 @@ func startKeeper(t *testing.T, disk vfs.FS) *keeper {
 	lock, err := disk.Lock(logfile.LockPath("/a"))
 	kit.Must(t, err)
 	kit.Must(t, lock.Close())
-	k := newKeeper(m)
+	k := newStateWriter(m)
 	k.logDirs = func() []logdirs.Dir { return []logdirs.Dir{{Path: "/a", ID: idA}} }
 	k.image = func() *metadata.Image { return imageOf(0) }
 	return k
@@ -46,7 +46,7 @@ func killedBroker(t *testing.T) *vfstest.Mem {
 	t.Helper()
 	disk := vfstest.NewMem(time.Now)
 	kit.Must(t, logfile.FormatAs(disk, "/a", "ours", 1, idA))
-	k := startKeeper(t, disk)
+	k := startStateWriter(t, disk)
 	k.registering(lastRun.Incarnation)
 	k.registered(lastRun)
 	k.write()
@@ -64,12 +64,12 @@ func isOlderThan(t *testing.T, disk vfs.FS, incarnation ID) bool {
 
 func TestRegistrationOnAFullDiskMakesNoOlderCopy(t *testing.T) {
 	disk := killedBroker(t)
-	k := startKeeper(t, disk)
+	k := startStateWriter(t, disk)
 	disk.SetLimit(1)
 	k.registering(ID{94})
 	k.registering(ID{95})
-	if memory := surveyOf(t, disk).memory(); memory.Registration != lastRun || memory.NextIncarnation != lastRun.Incarnation {
-		t.Fatalf("got the memory %+v, want that of the last run", memory)
+	if state := surveyOf(t, disk).state(); state.Registration != lastRun || state.NextIncarnation != lastRun.Incarnation {
+		t.Fatalf("got the node state %+v, want that of the last run", state)
 	}
 	if isOlderThan(t, disk, ID{95}) {
 		t.Error("the directory counts as older than its own registration")
@@ -80,7 +80,7 @@ func TestRegistrationOnAFullDiskMakesNoOlderCopy(t *testing.T) {
 func TestLateRegistrationMakesNoOlderCopy(t *testing.T) {
 	disk := killedBroker(t)
 	for _, incarnation := range []ID{{95}, {96}, {97}} {
-		startKeeper(t, disk).registering(incarnation)
+		startStateWriter(t, disk).registering(incarnation)
 	}
 	if isOlderThan(t, disk, ID{95}) {
 		t.Error("the directory counts as older than its own registration")
