@@ -61,8 +61,9 @@ func (n *Node) storeIdentity() *setup.Identity {
 	return n.tiering.identity
 }
 
-// tellSettings answers a tagged question about this broker's settings and its remote store, so that
-// the sender can detect differences between brokers.
+// tellSettings adds this broker's settings and the identity of its remote store to the tagged
+// fields of a response, if the request asks for them. Tools use them to detect differences between
+// brokers.
 func (n *Node) tellSettings(question, answer *kmsg.Tags) {
 	store := n.storeIdentity()
 	if parts := n.tiering.running(); parts != nil {

@@ -84,7 +84,8 @@ func (n *Node) alterPartition(ctx context.Context, req *kmsg.AlterPartitionReque
 	forward.Send(ctx, n.plane.Forwarder(), req, done)
 }
 
-// reportLogs tells the active controller how complete the logs of partitions without a leader are.
+// reportLogs sends the active controller the state of this broker's logs, for partitions that have
+// no leader.
 func (n *Node) reportLogs(ctx context.Context, req *logreport.Request, done func(*logreport.Response, error)) {
 	forward.Send(ctx, n.plane.Forwarder(), req, done)
 }

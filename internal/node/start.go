@@ -36,7 +36,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	defer started()
 	n.listeners.Logins.Start()
-	// Stop waiting for other nodes if a part of this one fails.
+	// Stop waiting for other nodes if a part of this node fails.
 	starting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
@@ -142,7 +142,8 @@ func (n *Node) standBy(ctx context.Context, o standby.Options) (*standby.Standby
 }
 
 // start starts the parts of the node. Join and AwaitMetadata are the two steps in which
-// [membership.Decide] may make the node wait or refuse to start.
+// [membership.Decide] may make the node wait or refuse to start. Only the audit log is written
+// before Join.
 func (n *Node) start(ctx context.Context) error {
 	// Open the audit log before any listener accepts a login. If ZooKeeper has yet to generate the
 	// node id, no listener serves until then, and the second call below opens the log.

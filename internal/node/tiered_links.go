@@ -113,7 +113,7 @@ func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateD
 	return late
 }
 
-// wake makes the tasks and the resumer check the replicas again.
+// wake notifies the background tasks of tiered storage that the state of a replica has changed.
 func (t *tiering) wake() {
 	if p := t.running(); p != nil {
 		p.tasks.Wake()

@@ -154,7 +154,9 @@ func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
 	return z.broker
 }
 
-// AdmitBroker serves the listeners early: the other brokers may need this one as the active controller before it can serve clients.
+// AdmitBroker starts to serve the listeners, and creates the broker's znode. The listeners open
+// early because the other brokers may need this broker as the active controller before it can serve
+// clients.
 func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
 	z.o.Listeners.ServeBroker(z.broker, z.o.Member.LeaveBrokerListeners())
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))

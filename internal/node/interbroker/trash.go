@@ -109,7 +109,10 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 			continue
 		}
 		if own := t.image.Partition(ident.TransactionsTopic, shard); own == nil || own.Leader != t.nodeID {
-			return present, true // the next coordinator may have completed this transaction, and the open one is a later one
+			// This broker is no longer the coordinator, and must store no outcome. Its successor
+			// may have completed this transaction, and the outcome would then be applied to a later
+			// transaction.
+			return present, true
 		}
 		end := logreport.TxnEnd{
 			TopicID: topic.id, Partition: name.Partition, LeaderEpoch: p.Comeback.LeaderEpoch,

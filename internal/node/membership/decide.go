@@ -102,7 +102,7 @@ func (v Verdict) String() string { return [...]string{"serve", "wait", "refuse"}
 
 // Finding describes a row of the decision table that matches the facts.
 type Finding struct {
-	Case   string // the name of its row
+	Case   string // the name of the row in the decision table
 	Cause  string // what is wrong or missing, and where
 	Action string // advice for the operator, which must mention any loss of data
 	kind   error  // ErrIdentity, ErrNodeInUse or nil

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// Facts are all that a node knows during its start.
+// Facts are the input of Decide: everything that a node knows during its start.
 type Facts struct {
 	Settings Settings
 	Disks    Disks

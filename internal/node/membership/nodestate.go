@@ -175,7 +175,7 @@ func (m *NodeState) directory(id ID) *KnownDirectory {
 	return &m.Directories[i]
 }
 
-// hasPast reports whether the node has seen its cluster run.
+// hasPast reports whether the node has ever been part of a running cluster.
 func (m *NodeState) hasPast() bool {
 	return !m.Seen.IsZero() || !m.NextIncarnation.IsZero() || len(m.Voters) > 0
 }

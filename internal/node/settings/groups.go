@@ -26,7 +26,8 @@ type Groups struct {
 	now  atomic.Pointer[groupView]
 }
 
-// groupView is immutable once it is published.
+// groupView contains the settings of all groups for one image. It is immutable once it is
+// published.
 type groupView struct {
 	group.Cluster
 	image    *metadata.Image
@@ -51,7 +52,8 @@ func NewGroups(live *config.Live, image *metadata.Image, log *slog.Logger) *Grou
 // Publish implements metadata.Publisher.
 func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 	view := *c.now.Load()
-	// The version is stored with resolved regular expressions, and Kafka compares it with offsets of the metadata log.
+	// Derive TopicsVersion from the metadata offset. Groups store it with their resolved regular
+	// expressions, and Apache Kafka compares the stored value with offsets of the metadata log.
 	version := max(image.Offset(), view.TopicsVersion+1)
 	// The first delta starts from an empty image, so it omits what was deleted since NewGroups.
 	// Everything must be read again in that case.

@@ -121,9 +121,13 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 	}
 }
 
-// takePlace takes the next step during a freeze, or returns why it must wait. The listeners must be open before the
-// import, because a controller fences a broker whose address refuses connections. But they must stay closed while a broker
-// of Apache Kafka runs: each try of its controlled shutdown would wait 30 seconds for an answer.
+// takePlace takes over from Apache Kafka's broker in two calls: the first records that the
+// directories are unlocked, and the second opens the listeners. It returns an error if the step
+// must be retried later.
+//
+// The listeners must be open before the metadata is imported, because a controller fences a broker
+// whose address refuses connections. But they must stay closed while any broker of Apache Kafka
+// runs, because each attempt of its controlled shutdown would wait 30 seconds for a response.
 func (s *Standby) takePlace(ctx context.Context, v *config.Values, m *zk.Migration, freeze int64, self *zk.Standby) (err error) {
 	if self.Released == 0 {
 		if self.Clean, err = releasedByApache(s.o.Disk, v.LogDirs()); err == nil {

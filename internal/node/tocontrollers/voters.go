@@ -15,7 +15,8 @@ import (
 
 const (
 	usualVoters = 3
-	// portDistance is added to the port of a broker to get that of its controller, as in the sample files.
+	// portDistance is added to a broker's port to get the port of its controller, as in the sample
+	// files.
 	portDistance = 10_000
 )
 

@@ -326,7 +326,8 @@ func (b *builder) placeReplicas(t *topic) {
 	}
 }
 
-// place makes a log a replica of its partition.
+// place adds the broker that has the log l to the replicas of l's partition, or updates the
+// directory of that replica.
 func (b *builder) place(t *topic, l located, isNew bool) {
 	p := metadata.Partition{Leader: metadata.NoLeader}
 	if old := t.partitions[l.Partition]; old != nil {

@@ -23,7 +23,8 @@ func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	return names
 }
 
-// showsRestore reports whether a log has had a leader since the base put its topic into the trash.
+// showsRestore reports whether the replica's topic is in the trash of the base image, but the
+// replica's leader epoch shows that the topic was restored later.
 func (b *builder) showsRestore(r Replica) bool {
 	p := b.base.Trashed(r.TopicID).Partition(r.Partition)
 	return p != nil && r.LatestEpoch >= p.LeaderEpoch
