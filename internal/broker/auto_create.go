@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
+	"gregor/internal/controller"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
 	"gregor/internal/protocol/ident"
@@ -104,7 +105,7 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, configs map[strin
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
 	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(stateTimeout.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{t}}
-	return b.createTopics(ctx, caller{ClientID: "broker"}, Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: b.authorizer != nil}, req)
+	return b.createTopics(ctx, caller{ClientID: "broker"}, controller.NodeCaller(b.authorizer != nil), req)
 }
 
 // createTopics creates the topics of req, waits for the result, and returns the first error. A

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"net"
-	"strconv"
 	"sync"
 	"time"
 
@@ -110,7 +109,7 @@ func (w *brokerWatch) probe(b *metadata.Broker) {
 		}
 		e = b.Endpoints[0]
 	}
-	addr := net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	addr := e.Addr()
 	for _, delay := range probeDelays {
 		if !clock.Sleep(w.server.Context(), delay) {
 			return

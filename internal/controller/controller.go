@@ -32,6 +32,12 @@ type Caller struct {
 	IDInUse bool
 }
 
+// NodeCaller returns the Caller of a request that a node makes for itself, not for a client.
+// asBroker is the value of [Caller.Broker].
+func NodeCaller(asBroker bool) Caller {
+	return Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: asBroker}
+}
+
 // Options are the settings of a Controller. All fields except Bootstrap, Logger, Now, WallClock, Random, Stepped,
 // OnFail, OnActive and OnLeader are required.
 type Options struct {

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/admin/balance/watch"
 	"gregor/internal/broker"
 	"gregor/internal/broker/sequencer"
+	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/node/interbroker"
 	"gregor/internal/node/membership"
@@ -129,8 +130,7 @@ func (n *Node) metadataDisk() (disk collect.Disk, separate bool) {
 
 // sendToController sends a request to the active controller on behalf of this node, not of a client.
 func (n *Node) sendToController(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
-	from := broker.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
-	n.plane.Forwarder().Do(ctx, from, req, done)
+	n.plane.Forwarder().Do(ctx, controller.NodeCaller(n.plane.Authorizer() != nil), req, done)
 }
 
 // awaitMetadata returns when the active controller has confirmed that this broker is in service, and has the current metadata.

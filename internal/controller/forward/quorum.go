@@ -11,9 +11,8 @@ import (
 
 // DescribeQuorum asks the active controller for the state of the metadata log, with the permissions of this node.
 func DescribeQuorum(ctx context.Context, c Controller) (kmsg.DescribeQuorumResponseTopicPartition, error) {
-	from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: true}
 	to := request.Controller(func(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
-		c.Do(ctx, from, req, done)
+		c.Do(ctx, controller.NodeCaller(true), req, done)
 	})
 	quorum, err := request.DescribeQuorum(ctx, to, request.CodeOnly)
 	return quorum.DescribeQuorumResponseTopicPartition, err
