@@ -2,6 +2,7 @@ package journal
 
 import (
 	"fmt"
+	"slices"
 
 	"gregor/internal/protocol/record"
 )
@@ -17,4 +18,30 @@ func Encode(epoch int32, offset, timestampMs int64, values [][]byte) (record.Bat
 		return nil, fmt.Errorf("%w: %d records have %d bytes, the limit is %d", ErrTooLarge, len(values), b.Len(), MaxBatchBytes)
 	}
 	return b.Build(), nil
+}
+
+// Decode converts a stored batch to the form that a Handler receives. It does not verify the
+// checksum. The values of the result may point into raw.
+//
+// Decode refuses a compressed batch that expands beyond MaxBatchBytes. That locks no cluster out of
+// its log: neither gregor nor Apache Kafka compresses metadata, and an uncompressed batch of any
+// size is accepted.
+func Decode(raw record.Batch) (Batch, error) {
+	b := Batch{
+		Offset: raw.BaseOffset(), LastOffset: raw.LastOffset(), Epoch: raw.LeaderEpoch(),
+		TimestampMs: raw.MaxTimestamp(), SizeBytes: len(raw),
+	}
+	if raw.IsControl() {
+		return b, nil
+	}
+	for r, err := range raw.RecordsWithin(MaxBatchBytes) {
+		if err != nil {
+			return b, err
+		}
+		if raw.Codec() != record.None {
+			r.Value = slices.Clone(r.Value) // Later records overwrite the decompression buffer.
+		}
+		b.Values = append(b.Values, r.Value)
+	}
+	return b, nil
 }

@@ -267,15 +267,12 @@ func (e *Engine) decodeBatch(raw record.Batch, entry int64) (*journal.Batch, err
 		return nil, e.badEntry(entry, fmt.Errorf("batch at offset %d of epoch %d follows offset %d of epoch %d",
 			raw.BaseOffset(), raw.LeaderEpoch(), e.position.end, e.position.epoch))
 	}
-	b := &journal.Batch{Offset: raw.BaseOffset(), LastOffset: raw.LastOffset(), Epoch: raw.LeaderEpoch(), TimestampMs: raw.BaseTimestamp(), SizeBytes: len(raw)}
-	for r, err := range raw.RecordsWithin(journal.MaxBatchBytes) {
-		if err != nil {
-			return nil, e.badEntry(entry, err)
-		}
-		b.Values = append(b.Values, r.Value)
+	b, err := journal.Decode(raw)
+	if err != nil {
+		return nil, e.badEntry(entry, err)
 	}
 	e.position.end, e.position.epoch = raw.NextOffset(), raw.LeaderEpoch()
-	return b, nil
+	return &b, nil
 }
 
 func (e *Engine) badEntry(entry int64, err error) error {

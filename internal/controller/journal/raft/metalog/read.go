@@ -65,29 +65,11 @@ func (e *Entry) Decode(stored record.Batch) (b journal.Batch, err error) {
 			return b, err
 		}
 	}
-	if b, err = decodeBatch(stored); err != nil {
+	if b, err = journal.Decode(stored); err != nil {
 		return b, fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, e.seg.log.Name(), e.pos, err)
 	}
 	// The checksum covers neither the base offset nor the epoch, so take them from the table.
 	b.Offset, b.LastOffset, b.Epoch = e.Offset, e.End()-1, e.Epoch
-	return b, nil
-}
-
-// decodeBatch converts a stored batch. The values of the result point into raw.
-func decodeBatch(raw record.Batch) (journal.Batch, error) {
-	b := journal.Batch{
-		Offset: raw.BaseOffset(), LastOffset: raw.LastOffset(), Epoch: raw.LeaderEpoch(),
-		TimestampMs: raw.MaxTimestamp(), SizeBytes: len(raw),
-	}
-	if raw.IsControl() {
-		return b, nil
-	}
-	for r, err := range raw.RecordsWithin(journal.MaxBatchBytes) {
-		if err != nil {
-			return b, err
-		}
-		b.Values = append(b.Values, r.Value)
-	}
 	return b, nil
 }
 

@@ -133,7 +133,7 @@ func isTorn(seg *segment, pos, offset int64) bool {
 }
 
 func (r *storedReader) deliver(raw record.Batch) error {
-	b, err := decodeBatch(slices.Clone(raw)) // commit may keep the values.
+	b, err := journal.Decode(slices.Clone(raw)) // commit may keep the values.
 	if err != nil {
 		return err
 	}
