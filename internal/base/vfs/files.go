@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"syscall"
 )
 
 // ErrTooLarge is wrapped by the error of ReadFile if the file exceeds the caller's limit.
@@ -98,12 +99,15 @@ func ReadSmall(fsys FS, name string) ([]byte, error) {
 
 // SyncAbove syncs all ancestors of dir, so that dir survives a power failure even if an earlier
 // process created it and was killed before it could sync. SyncAbove stops without an error at an
-// ancestor that this user may not open, because another user has created that part of the path.
+// ancestor that this user may not open, or whose file system is read-only or cannot sync, such as a
+// container's image. An earlier process cannot have created that part of the path.
 func SyncAbove(fsys FS, dir string) error {
 	for dir = filepath.Clean(dir); filepath.Dir(dir) != dir; dir = filepath.Dir(dir) {
-		if err := fsys.SyncDir(filepath.Dir(dir)); errors.Is(err, fs.ErrPermission) {
+		switch err := fsys.SyncDir(filepath.Dir(dir)); {
+		case errors.Is(err, fs.ErrPermission), errors.Is(err, errors.ErrUnsupported),
+			errors.Is(err, syscall.EROFS), errors.Is(err, syscall.EINVAL):
 			return nil
-		} else if err != nil {
+		case err != nil:
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"gregor/internal/base/vfs"
@@ -81,4 +82,16 @@ func TestNewDirectoriesSurviveAPowerFailure(t *testing.T) {
 	wantEqual(t, "whether an unsynced directory survives", vfs.Exists(m.Crash(nil), "/c"), false)
 	check(vfs.SyncAbove(m, "/c/d"))
 	wantEqual(t, "whether it survives after SyncAbove", vfs.Exists(m.Crash(nil), "/c/d"), true)
+}
+
+// In a container, a writable volume may be mounted below directories that cannot be synced.
+func TestSyncAboveAcceptsForeignAndReadOnlyAncestors(t *testing.T) {
+	for _, cause := range []error{syscall.EACCES, syscall.EROFS, syscall.EINVAL, syscall.ENOTSUP} {
+		m := vfstest.NewMem(nil)
+		check(m.MkdirAll("/volume/data"))
+		fsys := &vfs.Fault{FS: m, Hook: func(vfs.Op, string) error { return cause }}
+		if err := vfs.SyncAbove(fsys, "/volume/data"); err != nil {
+			t.Errorf("got %v, want no error", err)
+		}
+	}
 }

@@ -56,7 +56,7 @@ func (l fileLock) NoteBoot(id string) error { return writeOwner(l.File, id) }
 // boot id in the file.
 func newFileLock(f *os.File) (Lock, error) {
 	if err := writeOwner(f, ownerOf(f).BootID); err != nil {
-		f.Close()
+		_ = f.Close()
 		return nil, err
 	}
 	return fileLock{f}, nil

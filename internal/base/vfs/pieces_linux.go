@@ -22,7 +22,7 @@ func (OS) SyncPiece(name string, position int64) error {
 	if err != nil {
 		return nil
 	}
-	defer unix.Munmap(piece)
+	defer func() { _ = unix.Munmap(piece) }()
 	if err := unix.Msync(piece, unix.MS_SYNC); err != nil && err != unix.EINTR {
 		return &os.PathError{Op: "msync", Path: name, Err: err}
 	}

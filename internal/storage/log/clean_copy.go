@@ -229,7 +229,7 @@ func (w *cleanWriter) finish(aborted []cleaner.Aborted) error {
 // would install them if it found no .cleaned file beside them.
 func (w *cleanWriter) abandon() {
 	if w.f != nil {
-		w.f.Close()
+		_ = w.f.Close()
 	}
 	s := w.s
 	remove := func(state int32) (err error) {

@@ -122,7 +122,7 @@ func (s Slice) copyTo(w io.Writer) (int64, error) {
 func SliceOf(batches []byte, release func()) Slice {
 	memory := &memoryFile{batches: batches, release: release}
 	if len(batches) == 0 {
-		memory.Close()
+		_ = memory.Close()
 		return Slice{}
 	}
 	file := &segmentFile{File: memory}

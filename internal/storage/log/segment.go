@@ -93,7 +93,7 @@ func (f *segmentFile) cut(position int64) {
 
 func (f *segmentFile) release() {
 	if f.refs.Add(-1) == 0 {
-		f.Close()
+		_ = f.Close() // Only a successful sync makes records count as durable.
 		f.files.closed()
 	}
 }
@@ -218,7 +218,7 @@ func createSegment(fsys vfs.FS, files *OpenFiles, dir string, base int64, cfg *C
 	}
 	if cfg.Preallocate {
 		if err := f.Truncate(int64(cfg.SegmentBytes)); err != nil {
-			f.Close()
+			_ = f.Close()
 			return nil, errors.Join(err, logio.RemoveFile(fsys, s.path(logfile.LogSuffix)))
 		}
 	}

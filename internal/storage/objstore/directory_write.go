@@ -65,7 +65,9 @@ func (d *directory) prepareRoot() error {
 	if err := d.fs.SyncDir(d.root); err != nil {
 		return err
 	}
-	vfs.SyncAbove(d.fs, d.root)
+	if err := vfs.SyncAbove(d.fs, d.root); err != nil {
+		return err
+	}
 	d.seenLock.Store(true)
 	return nil
 }

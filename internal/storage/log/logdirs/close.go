@@ -51,10 +51,10 @@ func (d *Dirs) unlockClosed(dir *logDir) {
 	case d.metadataClosed != nil && d.hasMetadataLog(dir):
 		go func() {
 			<-d.metadataClosed
-			dir.lock.Close()
+			_ = dir.lock.Close()
 		}()
 	default:
-		dir.lock.Close()
+		_ = dir.lock.Close()
 	}
 }
 

@@ -151,7 +151,7 @@ func (d *Dirs) unlock() {
 	for _, dir := range d.dirs {
 		if dir.lock != nil {
 			_ = dir.late.Close()
-			dir.lock.Close()
+			_ = dir.lock.Close()
 		}
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/storage/log/logfile"
 )
 
@@ -66,5 +68,24 @@ func TestDirectoryOfTheOtherEngineIsRefused(t *testing.T) {
 		if text, _ := os.ReadFile(filepath.Join(dir, logfile.MetaPropertiesFile)); string(text) != c.text {
 			t.Errorf("it was written: %s", text)
 		}
+	}
+}
+
+// The ancestors are synced only while meta.properties is missing, so no later start would make up
+// for the failed sync.
+func TestDirectoryIsNotFormattedIfItsParentCannotBeSynced(t *testing.T) {
+	disk := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
+		if op == vfs.OpSyncDir && filepath.Base(name) == "volume" {
+			return syscall.EIO
+		}
+		return nil
+	}}
+	if err := disk.MkdirAll("/volume/data"); err != nil {
+		t.Fatal(err)
+	}
+	err := logfile.Format(disk, "/volume/data", "AAAAAAAAAAAAAAAAAAAAAg", 1)
+	formatted := vfs.Exists(disk, logfile.MetaPropertiesPath("/volume/data"))
+	if !errors.Is(err, syscall.EIO) || formatted {
+		t.Errorf("got the error %v and formatted=%v, want EIO and false", err, formatted)
 	}
 }

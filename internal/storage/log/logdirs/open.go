@@ -193,7 +193,9 @@ func (d *Dirs) format(dir *logDir, ids map[string][16]byte) error {
 		want.Version = 0
 	}
 	if dir.meta == nil {
-		vfs.SyncAbove(d.fs, dir.path)
+		if err := vfs.SyncAbove(d.fs, dir.path); err != nil {
+			return err
+		}
 	} else if *dir.meta == want {
 		return nil
 	}

@@ -53,7 +53,7 @@ func CreateIndexes(fsys vfs.FS, dir string, base int64) (*IndexWriter, error) {
 		return nil, err
 	}
 	if w.timesFile, err = fsys.Create(SegmentPath(dir, base, TimeIndexSuffix)); err != nil {
-		w.offsetsFile.Close()
+		_ = w.offsetsFile.Close()
 		return nil, err
 	}
 	return w, nil
@@ -112,6 +112,6 @@ func (w *IndexWriter) Reset() error {
 
 // Close closes the files.
 func (w *IndexWriter) Close() {
-	w.offsetsFile.Close()
-	w.timesFile.Close()
+	_ = w.offsetsFile.Close()
+	_ = w.timesFile.Close()
 }

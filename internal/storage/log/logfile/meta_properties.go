@@ -139,7 +139,9 @@ func FormatAs(fsys vfs.FS, dir, clusterID string, nodeID int32, directoryID [16]
 	if err := vfs.MakeDir(fsys, dir); err != nil {
 		return err
 	}
-	vfs.SyncAbove(fsys, dir)
+	if err := vfs.SyncAbove(fsys, dir); err != nil {
+		return err
+	}
 	m := MetaProperties{Version: 1, ClusterID: clusterID, NodeID: nodeID, DirectoryID: directoryID}
 	if directoryID == [16]byte{} {
 		m.DirectoryID = ident.NewUUID()
