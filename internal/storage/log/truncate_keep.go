@@ -163,6 +163,8 @@ func (a asideDir) copyFrom(s *segment, position, base int64) error {
 	if _, err := io.CopyBuffer(to, io.NewSectionReader(from, position, bytes), buffer); err != nil {
 		return err
 	}
+	// Unlike a failed sync of a segment, a sync that fails here for lack of space may be retried.
+	// The log is still unchanged, and the next attempt writes a new copy.
 	return to.Commit()
 }
 

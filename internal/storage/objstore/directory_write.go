@@ -73,6 +73,9 @@ func (d *directory) prepareRoot() error {
 }
 
 // write stores a file under another name, and renames it when it is complete and on disk.
+//
+// It does not use vfs.AtomicFile, whose Commit returns ErrNotExist in two cases that differ here:
+// the upload was aborted before the rename, or the stored object was deleted with its directory.
 func (d *directory) write(ctx context.Context, path string, content io.Reader) error {
 	upload := path + uploadInfix + rand.Text()[:16]
 	file, err := d.create(upload)
@@ -83,8 +86,8 @@ func (d *directory) write(ctx context.Context, path string, content io.Reader) e
 	if err == nil {
 		err = file.Sync()
 	}
-	// Check ctx between the sync and the rename, which vfs.CreateAtomic cannot do. The sync may have
-	// hung until after the caller gave up, and a late rename could replace a newer object.
+	// Check ctx just before the rename. The sync or the close may have hung until after the caller
+	// gave up, and a late rename could replace a newer object.
 	closeErr := file.Close()
 	err = cmp.Or(context.Cause(ctx), err, closeErr)
 	if err == nil {
