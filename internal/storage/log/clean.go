@@ -30,6 +30,8 @@ type Dirtiness struct {
 	overdue   bool  // overdue is true if a dirty record is older than max.compaction.lag.ms.
 
 	truncations int // truncations is Log.truncations at the time of the measurement.
+	// Conditions were read before the measurement. They are also set if the measurement failed.
+	Conditions CleanConditions
 }
 
 // Ratio returns the share of dirty bytes, for comparison with min.cleanable.dirty.ratio.
@@ -47,13 +49,19 @@ func (d Dirtiness) Due(cfg *Config) bool {
 
 // Dirtiness returns the part of the log that Clean could compact now. The error is
 // ErrCleanStopped if the log changed during the call, or if it has a remote part: compaction would
-// remove the tombstones of remote records.
-func (l Maintenance) Dirtiness(now time.Time) (Dirtiness, error) {
+// remove the tombstones of remote records. If skip is not nil and returns true for the log's current
+// conditions, Dirtiness returns ErrCleanStopped without reading the log.
+func (l Maintenance) Dirtiness(now time.Time, skip func(CleanConditions) bool) (Dirtiness, error) {
 	if l.HasRemotePart() {
+		return Dirtiness{}, ErrCleanStopped
+	}
+	conditions := l.cleanConditions()
+	if skip != nil && skip(conditions) {
 		return Dirtiness{}, ErrCleanStopped
 	}
 	seen := l.revision()
 	dirt, err := l.dirtiness(l.Config(), now)
+	dirt.Conditions = conditions
 	if err != nil && (errors.Is(err, errGone) || l.rewrittenSince(seen)) {
 		err = ErrCleanStopped
 	}
@@ -345,8 +353,8 @@ type CleanConditions struct {
 	repairs     int64
 }
 
-// CleanConditions returns the current conditions, for comparison with those of a failed compaction.
-func (l Maintenance) CleanConditions() CleanConditions {
+// cleanConditions returns the current conditions, for comparison with those of a failed compaction.
+func (l *Log) cleanConditions() CleanConditions {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return CleanConditions{

@@ -100,7 +100,7 @@ func TestCompactedLogAgreesWithItsModel(t *testing.T) {
 			"compact with a small map": func(rt *rapid.T) {
 				kit.Must(rt, compactNow(m, l, CleanOptions{MapBytes: 1, LoadFactor: 0.9, Chunk: 512}))
 			},
-			"sweep": func(*rapid.T) { l.Maintenance().Sweep(); l.Maintenance().Sweep() },
+			"sweep": func(*rapid.T) { l.Maintenance().Sweep().Close(false); l.Maintenance().Sweep().Close(false) },
 			"delete records": func(rt *rapid.T) {
 				to := rapid.Int64Range(l.StartOffset(), max(l.StartOffset(), l.HighWatermark())).Draw(rt, "to")
 				if _, err := l.DeleteRecordsBefore(min(to, l.HighWatermark())); err != nil {

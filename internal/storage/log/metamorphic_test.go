@@ -80,8 +80,8 @@ func (by manner) play(t *testing.T, seed uint64, operations int) (logtest.FileSt
 			check(t, compactNow(m, l, smallMap))
 		}
 		if every(by.sweep) {
-			check(t, l.Maintenance().Sweep())
-			check(t, l.Maintenance().Sweep())
+			check(t, l.Maintenance().Sweep().Close(false))
+			check(t, l.Maintenance().Sweep().Close(false))
 		}
 		if every(by.kill) {
 			reopen(false)

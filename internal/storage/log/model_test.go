@@ -57,7 +57,7 @@ func TestLogAgreesWithItsModel(t *testing.T) {
 			"new epoch":  func(*rapid.T) { m.epoch++ },
 			"roll":       func(rt *rapid.T) { kit.Must(rt, l.Roll()) },
 			"flush":      func(rt *rapid.T) { kit.Must(rt, l.Flush(l.EndOffset())) },
-			"sweep":      func(*rapid.T) { l.Maintenance().Sweep(); l.Maintenance().Sweep() },
+			"sweep":      func(*rapid.T) { l.Maintenance().Sweep().Close(false); l.Maintenance().Sweep().Close(false) },
 			"replicated": func(*rapid.T) { l.SetHighWatermark(l.EndOffset()) },
 			"delete records": func(rt *rapid.T) {
 				to := rapid.Int64Range(l.StartOffset(), max(l.StartOffset(), l.HighWatermark())).Draw(rt, "to")

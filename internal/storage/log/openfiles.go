@@ -98,21 +98,6 @@ func (o *OpenFiles) failed(err error) error {
 // NearLimit reports whether more than three quarters of the limit are in use.
 func (o *OpenFiles) NearLimit() bool { return o.n.Load() > o.Limit*3/4 }
 
-// Sweep releases the memory and descriptors of the segments that were not used since the previous
-// sweep. It flushes the active segment before closing its file, because the kernel reliably reports
-// a write error only to descriptors that were open at the time.
-func (l Maintenance) Sweep() error {
-	f, idle := l.SweepSealed()
-	if !idle {
-		return nil
-	}
-	if err := l.Flush(l.EndOffset()); err != nil {
-		return err
-	}
-	f.Close(false)
-	return nil
-}
-
 // IdleFile is the open file of an active segment that was not used since the last sweep.
 type IdleFile struct {
 	Log     *Log
@@ -120,28 +105,40 @@ type IdleFile struct {
 	written int64
 }
 
-// SweepSealed is like Sweep, but leaves the active segment open. If that segment is idle,
-// SweepSealed returns it, so that the caller can sync many such files at once before closing them.
-func (l Maintenance) SweepSealed() (IdleFile, bool) {
+// Sweep releases the memory and descriptors of the sealed segments that were not used since the
+// previous sweep. It returns the file of the active segment if that is idle too, and otherwise nil.
+// The caller closes the file, and so can sync many such files at once.
+func (l Maintenance) Sweep() *IdleFile {
 	list := *l.segments.Load()
 	for _, s := range list[:len(list)-1] {
 		s.sweep()
 	}
 	active := list[len(list)-1]
 	if !active.idle() {
-		return IdleFile{}, false
+		return nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return IdleFile{l.Log, active, active.written}, true
+	return &IdleFile{l.Log, active, active.written}
 }
 
 // Close closes the file, unless it contains records that are not durable. Pass synced=true if the
-// whole disk has been synced since SweepSealed returned f.
-func (f IdleFile) Close(synced bool) {
+// whole disk has been synced since Sweep returned f. Otherwise Close flushes the log first, because
+// the kernel reliably reports a write error only to descriptors that were open at the time. Close
+// does nothing if f is nil.
+func (f *IdleFile) Close(synced bool) error {
+	if f == nil {
+		return nil
+	}
+	if !synced {
+		if err := f.Log.Flush(f.Log.EndOffset()); err != nil {
+			return err
+		}
+	}
 	f.Log.mu.Lock()
 	defer f.Log.mu.Unlock()
 	if synced && f.s.written == f.written || f.Log.flush.point.Load() >= f.Log.next {
 		f.s.closeIfUnused()
 	}
+	return nil
 }

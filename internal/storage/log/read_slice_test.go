@@ -343,7 +343,7 @@ func TestSlowResponseOfASweptSegmentEndsAtATruncation(t *testing.T) {
 	}
 	defer s.Close()
 	for range 2 {
-		if err := l.Maintenance().Sweep(); err != nil {
+		if err := l.Maintenance().Sweep().Close(false); err != nil {
 			t.Fatal(err)
 		}
 	}

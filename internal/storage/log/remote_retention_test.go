@@ -165,7 +165,7 @@ func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
 	n.must(err)
 	n.l.SetHighWatermark(12)
 	n.l.SetConfig(tieredConfig(func(cfg *log.Config) { cfg.CleanupCompact = true }))
-	if dirt, _ := n.l.Maintenance().Dirtiness(n.clock.Now()); dirt.Due(n.l.Config()) {
+	if dirt, _ := n.l.Maintenance().Dirtiness(n.clock.Now(), nil); dirt.Due(n.l.Config()) {
 		t.Error("compaction may remove the tombstones of remote records")
 	}
 	if !n.has(health.TieringMismatch) {

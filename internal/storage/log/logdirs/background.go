@@ -287,7 +287,7 @@ const minIdle = 10 * time.Second
 
 // releaseIdle releases the segments that were not used since its last call.
 func (b *background) releaseIdle(dir *logDir) {
-	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().Sweep()) })
+	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().Sweep().Close(false)) })
 }
 
 // sweeper closes idle files when too many are open: first those that were not used since the last sweep, then those that are
@@ -315,12 +315,12 @@ func (b *background) sweeper(dir *logDir) {
 
 // sweep closes the idle files of a directory. It syncs them first, with one sync of the whole disk if possible.
 func (b *background) sweep(dir *logDir) {
-	var idle []log.IdleFile
+	var idle []*log.IdleFile
 	for _, p := range b.d.list(dir) {
 		if b.ctx.Err() != nil {
 			return
 		}
-		if f, is := p.l.Maintenance().SweepSealed(); is {
+		if f := p.l.Maintenance().Sweep(); f != nil {
 			idle = append(idle, f)
 		}
 	}
@@ -329,10 +329,7 @@ func (b *background) sweep(dir *logDir) {
 		if b.ctx.Err() != nil {
 			return
 		}
-		if !synced {
-			b.reportFlush(dir, f.Log, f.Log.Flush(f.Log.EndOffset()))
-		}
-		f.Close(synced)
+		b.reportFlush(dir, f.Log, f.Close(synced))
 	}
 }
 

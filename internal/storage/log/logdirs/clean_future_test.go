@@ -19,7 +19,7 @@ func TestDeletedKeyStaysDeletedAfterAMove(t *testing.T) {
 			week()
 		},
 		"a compaction had begun before": func(d *Dirs, l *log.Log, _ func()) {
-			dirt, err := l.Maintenance().Dirtiness(d.o.Clock())
+			dirt, err := l.Maintenance().Dirtiness(d.o.Clock(), nil)
 			if err != nil {
 				t.Error(err)
 			}

@@ -144,13 +144,12 @@ func (p *cleanerPool) measure(target placed, config CleanerConfig, now time.Time
 	if f := p.d.Future(l.Topic(), l.Partition()); f != nil && f.Err() == nil {
 		return log.Dirtiness{}, false
 	}
-	conditions := l.Maintenance().CleanConditions()
-	if f := target.cleanFailure.Load(); f != nil && !f.mayRetry(conditions, config, now.UnixMilli()) {
-		return log.Dirtiness{}, false
-	}
-	dirt, err := l.Maintenance().Dirtiness(now)
+	dirt, err := l.Maintenance().Dirtiness(now, func(conditions log.CleanConditions) bool {
+		f := target.cleanFailure.Load()
+		return f != nil && !f.mayRetry(conditions, config, now.UnixMilli())
+	})
 	if err != nil {
-		p.failed(target, conditions, config, err)
+		p.failed(target, dirt.Conditions, config, err)
 		return log.Dirtiness{}, false
 	}
 	if !dirt.Due(cfg) {
@@ -169,11 +168,10 @@ func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig
 		ctx = context.Background()
 	}
 	began := time.Now()
-	conditions := l.Maintenance().CleanConditions()
 	threads := max(cfg.Threads, 1)
 	done, err := l.Maintenance().Clean(ctx, dirt, log.CleanOptions{MapBytes: cfg.DedupeBytes / int64(threads), LoadFactor: cfg.LoadFactor, Chunk: min(cfg.IOBytes/threads, 16<<20), Throttle: p.throttle})
 	if err != nil {
-		p.failed(target, conditions, cfg, err)
+		p.failed(target, dirt.Conditions, cfg, err)
 		return
 	}
 	target.cleanFailure.Store(nil)

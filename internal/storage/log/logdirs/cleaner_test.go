@@ -92,7 +92,7 @@ func TestCompactionDisturbsNoAppendOrRead(t *testing.T) {
 	writers.Wait()
 	for _, l := range logs {
 		kit.Until(t, "what could be compacted is", func() bool {
-			dirt, err := l.Maintenance().Dirtiness(d.o.Clock())
+			dirt, err := l.Maintenance().Dirtiness(d.o.Clock(), nil)
 			return err == nil && !dirt.Due(l.Config()) && !d.logs[l.Name()].compacting.Load()
 		})
 		// Up to half of the remaining bytes may still be dirty (min.cleanable.dirty.ratio). Without
@@ -218,7 +218,7 @@ func TestCompactionOfADeletedLogStopsHarmlessly(t *testing.T) {
 			}
 		}
 		l.SetHighWatermark(l.EndOffset())
-		dirt, err := l.Maintenance().Dirtiness(d.o.Clock())
+		dirt, err := l.Maintenance().Dirtiness(d.o.Clock(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

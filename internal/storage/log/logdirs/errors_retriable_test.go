@@ -140,7 +140,7 @@ func (h *passingLife) run() {
 		return err
 	})
 	h.retryBriefly("roll", roll)
-	h.retryBriefly("sweep", func(l *log.Log) error { return l.Maintenance().Sweep() })
+	h.retryBriefly("sweep", func(l *log.Log) error { return l.Maintenance().Sweep().Close(false) })
 	h.retryBriefly("aborted transactions", func(l *log.Log) error {
 		txns, err := l.LocalAborted(0, l.EndOffset())
 		if err == nil && (len(txns) != 1 || txns[0].FirstOffset != 4) {

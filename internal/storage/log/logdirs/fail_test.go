@@ -119,9 +119,8 @@ func TestRemovedFilesFailOnlyTheirLog(t *testing.T) {
 			put(t, l, "b")
 			l.SetHighWatermark(2)
 			f.must(f.disk.RemoveAll(c.path))
-			l.Maintenance().SweepSealed() // The second sweep finds the file idle.
-			idle, _ := l.Maintenance().SweepSealed()
-			idle.Close(true)
+			l.Maintenance().Sweep() // The second sweep finds the file idle.
+			f.must(l.Maintenance().Sweep().Close(true))
 			if _, err := appendLeader(l, logtest.Batch("c"), 0, log.Coordinator); err == nil {
 				t.Fatal("an append to a file that is gone has succeeded")
 			}

@@ -131,8 +131,7 @@ func (d *Dirs) deleteFuture(topic string, partition int32) error {
 	if !found {
 		return nil
 	}
-	name := ident.TopicPartition{Topic: topic, Partition: partition}
-	l := removedLog{TopicPartition: name, dir: f.dir, log: f.l, path: f.l.Dir(), retired: logfile.NewRetiredPath(f.dir.path, name, logfile.DeleteDirSuffix)}
+	l := removedLog{TopicPartition: key, dir: f.dir, log: f.l, path: f.l.Dir(), retired: logfile.NewRetiredPath(f.dir.path, key, logfile.DeleteDirSuffix)}
 	return d.retire(f.dir, []removedLog{l})
 }
 

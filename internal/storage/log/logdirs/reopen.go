@@ -105,7 +105,9 @@ func (d *Dirs) closeFailed(key ident.TopicPartition) {
 		return
 	}
 	p.l.Maintenance().Abandon()
-	b := brokenLog{path: p.l.Dir(), dir: p.dir, err: p.l.Err(), offsets: p.l.Maintenance().Status().Offsets, writtenByThisProcess: true, minEnd: p.l.Maintenance().Status().CommittedEnd}
+	status := p.l.Maintenance().Status()
+	b := brokenLog{path: p.l.Dir(), dir: p.dir, err: p.l.Err(), offsets: status.Offsets,
+		writtenByThisProcess: true, minEnd: status.CommittedEnd}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.logs, key)
