@@ -2,7 +2,7 @@ package tiered
 
 import "gregor/internal/storage/log/logfile"
 
-// Log is a log as its readers see it: [log.Log].
+// Log contains the read-only methods of [log.Log] that remote reads need.
 type Log interface {
 	RemoteTopic() string
 	TopicID() [16]byte

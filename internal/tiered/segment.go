@@ -16,14 +16,16 @@ type Partition struct {
 
 func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Index) }
 
-// Unnamed returns what identifies the partition. Its segments may have several names: Apache Kafka and older releases copy under the
-// new name of a topic that has come back from the trash.
+// Unnamed returns p without the topic name, for use as a map key. The segments of one partition may
+// have different topic names: if a topic returns from the trash under a new name, Apache Kafka and
+// older releases copy under that new name.
 func (p Partition) Unnamed() Partition { return Partition{TopicID: p.TopicID, Index: p.Index} }
 
-// State says how far the copy or the deletion of a segment has come. The numbers are Kafka's.
+// State is the stage that the copy or the deletion of a segment has reached. The values match
+// Kafka's.
 type State int8
 
-// The states of a segment. It passes them in this order, and may skip CopyFinished.
+// A segment passes through these states in order, but may skip CopyFinished.
 const (
 	CopyStarted State = iota
 	CopyFinished
@@ -31,18 +33,18 @@ const (
 	DeleteFinished
 )
 
-// Segment is one copy of a log segment in the store. Each try to copy has an id of its own.
+// Segment describes one copy of a log segment in the store. Every upload attempt gets a new ID.
 type Segment struct {
 	Partition     Partition
 	ID            metadata.UUID
-	First, Last   int64                // offsets, both included
-	MaxTimestamp  int64                // the largest of its records
-	Size          int64                // of its records, before compression and encryption
-	Epochs        []logfile.EpochStart // of its records, ascending; never changed in place
-	TxnIndexEmpty bool                 // it is known to have no aborted transaction
+	First, Last   int64                // first and last offset, inclusive
+	MaxTimestamp  int64                // largest timestamp of the records
+	Size          int64                // bytes of records, before compression and encryption
+	Epochs        []logfile.EpochStart // leader epochs of the records, ascending; read-only
+	TxnIndexEmpty bool                 // true if the segment is known to have no aborted transaction
 	Custom        []byte               // custom metadata of the storage plugin; nil if there is none
 
 	State   State
-	Broker  int32 // who has set the state
-	EventMs int64 // and when
+	Broker  int32 // the broker that set State
+	EventMs int64 // when State was set, in Unix milliseconds
 }

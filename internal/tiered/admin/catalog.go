@@ -19,22 +19,23 @@ import (
 
 const (
 	maxBatchBytes = 64 << 20
-	// toolBroker stands in the records for the broker that has written them.
+	// toolBroker is the broker id in catalog records that a tool writes.
 	toolBroker = -1
 )
 
-// Catalog is what __remote_log_metadata says, as far as it was read. One goroutine at a time may use it.
+// Catalog is the content of __remote_log_metadata as of the last Sync. It is not safe for
+// concurrent use.
 type Catalog struct {
 	catalog.State
 	Cluster owner.Cluster
-	// Incomplete is not nil if records of the topic are gone or cannot be read. Then the store may have segments that the
-	// cluster has known, and that State lacks.
+	// Incomplete is non-nil if records of the topic were deleted or cannot be decoded. In that case
+	// State may lack segments that the cluster has copied.
 	Incomplete error
 
 	client     Client
 	partitions []tiered.Partition
-	next       []int64
-	trimmed    []int64 // nobody needs the records below these offsets
+	next       []int64 // next offset to read, by partition
+	trimmed    []int64 // by partition, the offset below which records were trimmed on purpose
 	tokens     map[metadata.UUID]bool
 }
 
@@ -79,7 +80,8 @@ func (c *Catalog) Sync(ctx context.Context) error {
 	return nil
 }
 
-// applyBatch skips the records that the brokers skip too.
+// applyBatch applies the unread records of a batch. Like a broker it skips unusable records, and it
+// notes them in Incomplete.
 func (c *Catalog) applyBatch(p tiered.Partition, batch record.Batch) {
 	if batch.IsControl() {
 		return
@@ -120,11 +122,12 @@ func (c *Catalog) homeOf(p tiered.Partition) tiered.Partition {
 	return c.partitions[catalog.PartitionFor(p, int32(len(c.partitions)))]
 }
 
-// Record gives segments a state, and returns when that is committed and read. The state is CopyFinished, for segments that need not
-// be known yet, or DeleteStarted, after which brokers delete their objects.
+// Record moves segments to a state, and returns once the change is committed and visible in c. The
+// state must be CopyFinished, which also adds unknown segments, or DeleteStarted, which makes the
+// brokers delete the objects.
 //
-// A batch may arrive twice. That does no harm: a segment is added and finished in one batch, and the addition of a finished
-// segment is ignored.
+// A retry may append a batch twice. This is harmless, because one batch both adds and finishes a
+// segment, and the catalog ignores the addition of a finished segment.
 func (c *Catalog) Record(ctx context.Context, segments []tiered.Segment, state tiered.State) error {
 	byHome := map[int32][]tiered.Segment{}
 	for _, s := range segments {

@@ -10,13 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client returns the way to a broker. The requestor chooses the version of a request. Several goroutines use it at once.
+// Client returns a requestor for a broker. The requestor must negotiate request versions, and be
+// safe for concurrent use.
 type Client func(broker int32) kmsg.Requestor
 
 // AnyBroker asks a Client for any broker that answers.
 const AnyBroker int32 = -1
 
-// Patience is how long a request is repeated while its error may pass by itself.
+// Patience is how long a request is retried while it fails with transient errors.
 const Patience = time.Minute
 
 const (
@@ -29,12 +30,14 @@ func (c Client) to(broker int32) kmsg.Requestor {
 	return request.WithTimeout(c(broker), requestTimeout)
 }
 
-// answer is like [request.Answer], but an authorization error names needs, the permission for the request.
+// answer is like [request.Answer], but adds the required permission, needs, to an authorization
+// error.
 func answer(code int16, message *string, needs string) error {
 	return explainDenial(request.Answer(code, message), needs)
 }
 
-// explainDenial makes an authorization error name needs, the missing permission. It returns other errors unchanged.
+// explainDenial rewrites an authorization error so that it states the missing permission, needs. It
+// returns other errors unchanged.
 func explainDenial(err error, needs string) error {
 	switch code, _ := errors.AsType[*kerr.Error](err); code {
 	case kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed:

@@ -25,23 +25,24 @@ const startPatience = 15 * time.Second
 var ErrNoTiering = errors.New("the cluster has no topic " + ident.RemoteLogTopic + ". Its brokers create that when they run with " +
 	"tiered storage, for example with remote.log.storage.url, and when there are enough brokers for its replicas")
 
-// Cluster is what a broker says about its cluster.
+// Cluster summarizes a Metadata response.
 type Cluster struct {
 	ID      string
-	Brokers []int32           // that run
-	Topics  map[string]*Topic // those of the asked ones that exist
+	Brokers []int32           // ids of the running brokers
+	Topics  map[string]*Topic // the requested topics that exist
 
-	kept map[metadata.UUID]bool // see Keeps
+	kept map[metadata.UUID]bool // ids of the topics that FindKept has found
 }
 
 // Topic is a topic of a Cluster.
 type Topic struct {
 	ID      metadata.UUID
-	Leaders []int32 // by partition; -1 if there is none
+	Leaders []int32 // leader of each partition, or -1
 }
 
-// Describe returns the cluster with those of the named topics that exist. A topic that the user may not see is an error, so that it
-// never passes for one that does not exist. It tries once.
+// Describe returns the brokers of the cluster and the named topics that exist. It fails if the user
+// may not describe one of the topics, so that a hidden topic is never mistaken for a missing topic.
+// It does not retry.
 func (c Client) Describe(ctx context.Context, topics ...string) (*Cluster, error) {
 	resp, err := request.Metadata(ctx, c.to(AnyBroker), slices.Compact(slices.Sorted(slices.Values(topics)))...)
 	if err != nil {
@@ -50,7 +51,7 @@ func (c Client) Describe(ctx context.Context, topics ...string) (*Cluster, error
 	return clusterOf(resp)
 }
 
-// DescribeAll is Describe for all topics that the user may see.
+// DescribeAll is like Describe, but returns all topics that the user may describe.
 func (c Client) DescribeAll(ctx context.Context) (*Cluster, error) {
 	resp, err := request.AllMetadata(ctx, c.to(AnyBroker))
 	if err != nil {
@@ -86,7 +87,7 @@ func clusterOf(resp *kmsg.MetadataResponse) (*Cluster, error) {
 	return cluster, nil
 }
 
-// Has reports whether the cluster has the topic of a partition, under its id.
+// Has reports whether the cluster has a topic with the name and the topic id of p.
 func (c *Cluster) Has(p tiered.Partition) bool {
 	topic := c.Topics[p.Topic]
 	return topic != nil && topic.ID == p.TopicID
@@ -103,9 +104,10 @@ func (c *Cluster) leaderOf(p tiered.Partition) (int32, error) {
 	return leader, nil
 }
 
-// Identify returns who the cluster is to its store, and the number of partitions of its __remote_log_metadata.
+// Identify returns the identity under which the cluster claims its prefix in the store, and the
+// number of partitions of __remote_log_metadata.
 func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int32, err error) {
-	// The first request is not repeated: a wrong address or password does not pass.
+	// The first request is not retried, so that a wrong address or password fails immediately.
 	_, err = c.Describe(ctx)
 	if err != nil {
 		return who, 0, err
@@ -126,7 +128,8 @@ func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int
 	return who, partitions, err
 }
 
-// atLeader repeats a request to the leader of a partition while its error may pass.
+// atLeader calls attempt with the current leader of a partition, and retries after transient
+// errors.
 func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(leader int32) error) error {
 	return request.Retry(ctx, Patience, func() error {
 		cluster, err := c.Describe(ctx, p.Topic)
@@ -141,8 +144,9 @@ func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(l
 	})
 }
 
-// Offsets asks the leaders of partitions for an offset. It gives up when none has answered for the time of patience. With an error it
-// still returns the offsets that it has got.
+// Offsets sends ListOffsets to the leaders of partitions. It retries transient errors until no
+// further partition has been answered for the given timeout. On an error it also returns the
+// offsets received so far.
 func (c Client) Offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64, patience time.Duration) (map[tiered.Partition]int64, error) {
 	offsets := map[tiered.Partition]int64{}
 	for {

@@ -1,11 +1,7 @@
-// Package admin is how the tools of tiered storage see and change a cluster. It uses only Kafka's APIs.
+// Package admin is the client through which the tiered storage tools inspect and change a cluster.
+// It uses only Kafka's protocol, with the permissions of the user who runs the tool.
 //
-//	client.go   requests, their errors, and retries
-//	cluster.go  brokers, topics, and the offsets of partitions
-//	records.go  reads and writes the records of a partition
-//	catalog.go  reads and writes __remote_log_metadata
-//	token.go    compares the claim of a prefix with that topic
-//	topics.go   creates topics, and reads and removes settings
-//	groups.go   sets the offsets and settings of groups
-//	transactions.go  ends open transactions
+// Most methods of [Client] retry transient errors for up to [Patience], and an authorization error
+// names the missing permission. [Catalog] reads and writes the list of remote segments in
+// __remote_log_metadata, and applies its records by the same rules as a broker.
 package admin

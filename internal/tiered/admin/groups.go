@@ -12,17 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ErrGroupActive says that the offsets of a group cannot be set from outside.
+// ErrGroupActive reports that the offsets of a group cannot be set, because the group has members.
 var ErrGroupActive = errors.New("it has members")
 
-// GroupOffset is where a group is to go on in a partition.
+// GroupOffset is the offset at which a group resumes reading a partition.
 type GroupOffset struct {
 	Partition tiered.Partition
 	Offset    int64
 	Metadata  string
 }
 
-// SetOffsets commits offsets for a group, or sets the starts of a share group. The offsets of one topic follow each other.
+// SetOffsets commits offsets for a consumer group, or sets the start offsets of a share group. The
+// offsets of each topic must be adjacent in the slice.
 func (c Client) SetOffsets(ctx context.Context, group string, share bool, offsets []GroupOffset) error {
 	err := request.Retry(ctx, Patience, func() error {
 		coordinator, err := c.findCoordinator(ctx, group)
@@ -65,7 +66,8 @@ func (c Client) commit(ctx context.Context, coordinator int32, group string, off
 		if i == 0 || offsets[i-1].Partition.Topic != o.Partition.Topic {
 			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Partition.Topic, TopicID: o.Partition.TopicID})
 		}
-		// No leader epoch is committed: the old one may be of records that were not restored.
+		// The commit has no leader epoch, because the old epoch may belong to records that were not
+		// restored.
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Partition = o.Partition.Index
 		p.Offset = o.Offset
@@ -111,7 +113,7 @@ func (c Client) alterShareOffsets(ctx context.Context, coordinator int32, group 
 	return answer(resp.ErrorCode, resp.ErrorMessage, "Read on the group and on its topics")
 }
 
-// GroupSettings returns the settings that a group has of its own.
+// GroupSettings returns the settings that are set explicitly for a group, without defaults.
 func (c Client) GroupSettings(ctx context.Context, group string) (settings map[string]string, err error) {
 	req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeGroupConfig, []string{group})
 	isInherited := func(s request.Config) bool { return s.Source != kmsg.ConfigSourceGroupConfig }

@@ -20,10 +20,11 @@ const (
 	batchBytes = 256 << 10
 )
 
-// ErrOtherWriter says that records did not get the offsets that they were meant for.
+// ErrOtherWriter reports that another producer has used the offsets that AppendAt expected.
 var ErrOtherWriter = errors.New("somebody else has written to the topic meanwhile")
 
-// ReadAll calls visit once for each batch that was committed before the call, and maybe for some later ones.
+// ReadAll calls visit once for each batch of p that was committed before the call. It may also
+// visit later batches.
 func (c Client) ReadAll(ctx context.Context, p tiered.Partition, visit func(record.Batch)) error {
 	starts, err := c.Offsets(ctx, []tiered.Partition{p}, request.Earliest, Patience)
 	if err != nil {
@@ -36,7 +37,8 @@ func (c Client) ReadAll(ctx context.Context, p tiered.Partition, visit func(reco
 	return c.read(ctx, p, new(starts[p]), ends[p], visit)
 }
 
-// read visits the batches from *next to end at least, and moves *next past each one afterwards.
+// read visits batches from offset *next until it reaches end. It advances *next after each visit,
+// so a retry repeats no batch.
 func (c Client) read(ctx context.Context, p tiered.Partition, next *int64, end int64, visit func(record.Batch)) error {
 	for *next < end {
 		err := c.atLeader(ctx, p, func(leader int32) error {
@@ -87,8 +89,9 @@ func visitBatches(batches []byte, visit func(record.Batch)) error {
 	}
 }
 
-// AppendAt writes records whose offsets follow each other from the end of a partition. It is an idempotent producer, so a repeated
-// request shifts no offset. It stops with ErrOtherWriter.
+// AppendAt appends records so that each gets the offset in its Offset field. The offsets must be
+// consecutive, and begin at the end of the partition. AppendAt produces idempotently, so a retry
+// does not shift offsets. It returns ErrOtherWriter if another producer interferes.
 func (c Client) AppendAt(ctx context.Context, p tiered.Partition, records iter.Seq[record.Record]) error {
 	producer, err := c.newProducer(ctx, p)
 	if err != nil {
@@ -127,7 +130,8 @@ func (c Client) newProducer(ctx context.Context, p tiered.Partition) (producer r
 	return producer, err
 }
 
-// appendBatch compares the end before the write, and the offset after it, because Produce has no condition.
+// appendBatch appends records as one batch. Produce cannot be made conditional on an offset, so
+// appendBatch checks the log end before the write and the assigned offset after the write.
 func (c Client) appendBatch(ctx context.Context, p tiered.Partition, producer record.Producer, records []record.Record) error {
 	builder := record.NewBuilder(record.BuilderOptions{Producer: &producer, Codec: record.Gzip})
 	for _, r := range records {
@@ -148,7 +152,7 @@ func (c Client) appendBatch(ctx context.Context, p tiered.Partition, producer re
 	return err
 }
 
-// produce returns the first offset of a batch when it is committed.
+// produce appends a batch, waits until the batch is committed, and returns its base offset.
 func (c Client) produce(ctx context.Context, p tiered.Partition, batch record.Batch) (offset int64, err error) {
 	err = c.atLeader(ctx, p, func(leader int32) error {
 		topic := request.Topic{Name: p.Topic, ID: p.TopicID}

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// NewToken writes a token, and returns when it is committed.
+// NewToken appends a new ownership token to the catalog, and returns once the token is committed.
 func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 	token := catalog.Token{ID: ident.NewUUID()}
 	home := c.partitions[token.Partition]
@@ -33,8 +33,9 @@ func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 	return token, nil
 }
 
-// CheckClaim returns nil if a claim names the cluster, and the catalog is not behind it. A copy that was taken a moment ago passes
-// too, unless [owner.Challenge] has returned since. Errors: those for which [owner.IsRefusal] holds, and failures.
+// CheckClaim returns nil if a claim names this cluster and the catalog is at least as new as the
+// claim. A very recent clone of the owner also passes, unless [owner.Challenge] has replaced the
+// token since the cloning. [owner.IsRefusal] distinguishes a refusal from a failed request.
 func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim owner.Claim) error {
 	switch {
 	case claim.Free():
@@ -53,7 +54,8 @@ func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim o
 	return owner.BehindError(bucket.Store(), bucket.Prefix(), claim)
 }
 
-// CheckNewestSegments returns [owner.ErrBehind] if the store has gone on after the last segments of the catalog.
+// CheckNewestSegments returns [owner.ErrBehind] if the store contains segments that follow the last
+// segments in the catalog.
 func (c *Catalog) CheckNewestSegments(ctx context.Context, bucket *layout.Bucket) error {
 	return owner.CheckNewestSegments(ctx, bucket, c.Views(), func(ctx context.Context, p tiered.Partition) (catalog.View, error) {
 		err := c.Sync(ctx)
@@ -61,7 +63,8 @@ func (c *Catalog) CheckNewestSegments(ctx context.Context, bucket *layout.Bucket
 	})
 }
 
-// AreOlder reports whether each of some brokers shows that it is too old to move the token. The trash came with the same release.
+// AreOlder reports whether all the given brokers run a release that predates ownership tokens. It
+// tests for support of the trash, which was added in the same release.
 func (c Client) AreOlder(ctx context.Context, brokers []int32) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

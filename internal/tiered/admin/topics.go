@@ -22,11 +22,13 @@ type NewTopic struct {
 	Partitions int32
 	Replicas   int16 // -1 is the default of the cluster
 	Settings   map[string]string
-	// SchemaIDs are the highest that the records of a restored topic may name, by context.
+	// SchemaIDs maps each schema context to the highest schema id that the records of a restored
+	// topic may refer to.
 	SchemaIDs map[string]int32
 }
 
-// Validate asks whether a topic could be created. It returns its number of replicas, and all its settings with the inherited ones.
+// Validate checks whether a topic could be created. It returns the topic's replication factor and
+// its effective settings, including defaults.
 func (c Client) Validate(ctx context.Context, t NewTopic) (replicas int16, effective map[string]string, err error) {
 	result, err := c.createTopic(ctx, t, true)
 	if err != nil {
@@ -42,7 +44,7 @@ func (c Client) Validate(ctx context.Context, t NewTopic) (replicas int16, effec
 	return result.ReplicationFactor, effective, err
 }
 
-// Create creates a topic, unless one of its name exists.
+// Create creates a topic. It does nothing if a topic with that name exists.
 func (c Client) Create(ctx context.Context, t NewTopic) error {
 	_, err := c.createTopic(ctx, t, false)
 	if errors.Is(err, kerr.TopicAlreadyExists) {
@@ -88,7 +90,8 @@ func (c Client) TopicSettings(ctx context.Context, topics []string, keys ...stri
 	return all, nil
 }
 
-// BrokerSettings returns the settings of one of the brokers that are not defaults, and the keys of those whose values it hides.
+// BrokerSettings returns the non-default settings of the first broker that responds. hidden lists
+// the sensitive keys, whose values a broker does not reveal.
 func (c Client) BrokerSettings(ctx context.Context) (settings map[string]string, hidden []string, err error) {
 	cluster, err := c.Describe(ctx)
 	if err != nil {
@@ -144,7 +147,8 @@ func (c Client) alter(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequ
 	})
 }
 
-// AwaitTopic returns when a broker knows a topic, and an error if that has another id.
+// AwaitTopic waits until a topic appears in a broker's metadata. It fails if the topic has a
+// different id.
 func (c Client) AwaitTopic(ctx context.Context, name string, id metadata.UUID) error {
 	found, err := c.AwaitTopicID(ctx, name)
 	if err == nil && found != id {
@@ -153,7 +157,7 @@ func (c Client) AwaitTopic(ctx context.Context, name string, id metadata.UUID) e
 	return err
 }
 
-// AwaitTopicID returns the id of a topic when a broker knows it.
+// AwaitTopicID waits until a topic appears in a broker's metadata, and returns the topic's id.
 func (c Client) AwaitTopicID(ctx context.Context, name string) (id metadata.UUID, err error) {
 	err = request.Retry(ctx, Patience, func() error {
 		cluster, err := c.Describe(ctx, name)

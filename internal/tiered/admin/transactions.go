@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// EndOpen ends the transactions of a partition that began below an offset and are still open. It commits those of some producers, and
-// aborts the others.
+// EndOpen ends the open transactions of a partition that began below an offset. It commits the
+// transactions whose producer ids are in committed, and aborts all others.
 func (c Client) EndOpen(ctx context.Context, p tiered.Partition, below int64, committed []int64) error {
 	err := c.atLeader(ctx, p, func(leader int32) error {
 		producers, err := c.producers(ctx, leader, p)

@@ -13,11 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Keeps is Has, but also true for a topic that [Client.FindKept] has found.
+// Keeps is like Has, but is also true for a topic that [Client.FindKept] has found in the trash or
+// under another name.
 func (c *Cluster) Keeps(p tiered.Partition) bool { return c.Has(p) || c.kept[p.TopicID] }
 
-// FindKept looks for the topics of partitions that a cluster does not have under their names in the store. They may be in the trash, or
-// have come back from it under another name.
+// FindKept searches by id for the topics of partitions that the cluster lacks under their stored
+// names. Such a topic may be in the trash, or may have returned from the trash under a new name.
+// [Cluster.Keeps] reports the result.
 func (c Client) FindKept(ctx context.Context, cluster *Cluster, partitions []tiered.Partition) error {
 	cluster.kept = map[metadata.UUID]bool{}
 	unknown := map[metadata.UUID]bool{}
@@ -29,7 +31,9 @@ func (c Client) FindKept(ctx context.Context, cluster *Cluster, partitions []tie
 	if len(unknown) == 0 {
 		return nil
 	}
-	// A topic that is deleted or restored between two of these questions is in the answer to a third.
+	// List the live topics both before and after the trash. A topic that moves into or out of the
+	// trash between two requests then appears in at least one response. A missed topic could lose
+	// its segments as orphans.
 	err := c.findByID(ctx, cluster, unknown)
 	if err != nil {
 		return err
@@ -46,7 +50,8 @@ func (c Client) FindKept(ctx context.Context, cluster *Cluster, partitions []tie
 	return c.findByID(ctx, cluster, unknown)
 }
 
-// findByID also counts a topic that the user may not see.
+// findByID adds the existing topics among ids to cluster.kept. A topic that the user may not
+// describe counts as existing.
 func (c Client) findByID(ctx context.Context, cluster *Cluster, ids map[metadata.UUID]bool) error {
 	req := request.NewMetadata()
 	for id := range ids {

@@ -1,29 +1,22 @@
-// Package backup keeps in the store what a restore needs besides the segments: the topics with their settings, where their logs
-// start and end, the offsets and settings of groups, and the topic of the schema registry.
+// Package backup saves in the store what a restore needs besides the segments: topics and their
+// settings, the start and end offsets of logs, the offsets and settings of groups, and the schema
+// registry's topic.
 //
-// Each broker saves what it knows first-hand: its metadata, the logs that it leads, and the groups that it coordinates. So the backup
-// needs no permission and no connection to other brokers, and a broker that lags or is cut off cannot replace what the others have
-// written. A reader merges one file of each broker. Below <prefix>gregor/ a broker has
+// Each broker saves only local state: its metadata, the logs that it leads, and the groups that it
+// coordinates. So the backup needs no permissions and no connections to other brokers, and a
+// lagging or isolated broker cannot overwrite the backup of another broker. A reader merges one
+// [File] from each broker.
 //
-//	clusters/<id>/broker-<n>.json.gz   its latest file, which it replaces at each interval
-//	clusters/<id>/schemas-<n>-...      the copies of the schemas that its files name
-//	clusters/<id>/kept-schemas-<n>-... the same again, where a rollback does not delete them
-//	generations/<id>/broker-<n>/...    a generation for each change of its file, and its losses; never written over
+// A generation is an immutable version of a broker's file, which allows a restore to an earlier
+// time. A [Loss] records that a new leader lacks data that the backup had, and protects the
+// generations from before that moment. A shard is one partition of __consumer_offsets.
 //
-// The files of the package:
+// Below <prefix>gregor/, each broker writes these objects:
 //
-//	file.go               the file of one broker, and its format
-//	generation.go         the key of a generation, and which one counts at a time
-//	loss.go               what a leader lacks of the backup of the one before it; pure
-//	thin.go               which generations are kept; pure
-//	next.go               the next file from the last one and what the broker sees; pure
-//	writer.go             writes the latest file of a broker
-//	generation_writer.go  adds generations and losses, and deletes old ones
-//	load.go               reads the latest files of all brokers and clusters
-//	earlier.go            reads those of an earlier time
-//	merge.go              what they say together; pure
-//	schemas.go            the copy of the schemas, which the file of their leader names
-//	schemas_writer.go     makes a new copy when they have changed
-//	older.go              recognizes the file of an older release
-//	source/               reads the parts of a broker
+//	clusters/<id>/broker-<n>.json.gz   the latest file, replaced at each interval
+//	clusters/<id>/schemas-<n>-...      copies of the schemas topic, which files refer to
+//	clusters/<id>/kept-schemas-<n>-... second copies, which survive a downgrade
+//	generations/<id>/broker-<n>/...    generations and losses, never overwritten
+//
+// Start with [Writer.Run] and [Read].
 package backup

@@ -15,8 +15,8 @@ import (
 
 const readsAtOnce = 8
 
-// ReadAt returns the backup as it was at a time. clusters are those of [Read]. If a generation of that time is damaged, no other one
-// takes its place.
+// ReadAt returns the backup as it was at a time. clusters must come from [Read]. If a generation
+// for that time is damaged, ReadAt fails instead of using a different generation.
 func ReadAt(ctx context.Context, store objstore.Store, prefix string, clusters []*Cluster, at time.Time) (*Backup, error) {
 	var earlier []*Cluster
 	var absent []int32
@@ -54,7 +54,8 @@ func (c *Cluster) brokers() []int32 {
 	return slices.Compact(ids)
 }
 
-// fileAt returns nil if the store has nothing that a broker has written up to a time.
+// fileAt returns the file of a broker that was current at a time, or nil if the store has no file
+// that old.
 func (c *Cluster) fileAt(ctx context.Context, store objstore.Store, prefix string, broker int32, at time.Time) (f *File, err error) {
 	g, found := c.series[broker].at(at)
 	latest := c.fileOf(broker)
@@ -67,8 +68,9 @@ func (c *Cluster) fileAt(ctx context.Context, store objstore.Store, prefix strin
 	return g.Read(ctx, store, prefix)
 }
 
-// VisitGenerations reads all generations, and calls visit for one at a time, in no order, with its file or with what is wrong with it.
-// It leaves out those that their broker deletes meanwhile.
+// VisitGenerations reads all generations, and calls visit with each decoded file or its decoding
+// error. The calls are serialized, but unordered. Generations that are deleted concurrently are
+// skipped.
 func VisitGenerations(ctx context.Context, store objstore.Store, prefix string, clusters []*Cluster, visit func(Generation, *File, error)) error {
 	var all []Generation
 	for _, c := range clusters {

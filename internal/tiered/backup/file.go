@@ -17,26 +17,29 @@ import (
 
 const (
 	fileVersion = 1
-	// maxFileBytes limits an object before and after decompression. It is room for about five million committed offsets.
+	// maxFileBytes limits an object, both before and after decompression. It allows about five
+	// million committed offsets.
 	maxFileBytes = 512 << 20
-	// maxPartitions is the most that the controller creates for one topic at once.
+	// maxPartitions limits the partition count of a saved topic. The controller creates no more
+	// partitions in one request.
 	maxPartitions = 1_000_000
 )
 
-// ErrUnreadable is wrapped by the error for an object that is no backup.
+// ErrUnreadable is wrapped by the errors for backup objects that are damaged or have an unknown
+// format.
 var ErrUnreadable = errors.New("the backup cannot be read")
 
 // ID is the id of a topic or a segment, as text in JSON.
 type ID = metadata.TextUUID
 
-// File is the object of one broker.
+// File is the part of the backup that one broker writes.
 type File struct {
 	Version    int       `json:"version"`
 	ClusterID  string    `json:"cluster_id"`
 	Broker     int32     `json:"broker"`
 	At         time.Time `json:"at"`
-	IntervalMs int64     `json:"interval_ms"` // after which the broker writes again, if it runs
-	// Generation is the number of the generation that says the same. It is 0 in the files of older releases.
+	IntervalMs int64     `json:"interval_ms"` // time between the broker's backups
+	// Generation is the number of the generation with the same content. Older releases leave it 0.
 	Generation int64 `json:"generation,omitempty"`
 
 	MetadataOffset int64   `json:"metadata_offset"`
@@ -45,28 +48,31 @@ type File struct {
 	Logs           []Log   `json:"logs"`
 	Shards         []Shard `json:"group_shards"`
 
-	TopicDefaults map[string]string            `json:"topic_defaults,omitempty"` // what a topic without settings has on this broker
-	GroupSettings map[string]map[string]string `json:"group_settings,omitempty"` // by group
+	TopicDefaults map[string]string            `json:"topic_defaults,omitempty"` // this broker's defaults for topic settings
+	GroupSettings map[string]map[string]string `json:"group_settings,omitempty"` // keyed by group id
 
-	SchemasTopic string       `json:"schemas_topic,omitempty"` // schema.registry.topic, which need not exist
-	Schemas      *SchemasCopy `json:"schemas,omitempty"`       // the last copy that this broker has made of it
-	// SchemaIDs are the highest that were given or skipped, by context. A restore needs them also if it cannot read the copy.
+	SchemasTopic string       `json:"schemas_topic,omitempty"` // value of schema.registry.topic; the topic may not exist
+	Schemas      *SchemasCopy `json:"schemas,omitempty"`       // this broker's last copy of SchemasTopic
+	// SchemaIDs maps each schema context to the highest id that was assigned or skipped. A restore
+	// needs these ids even if the copy of the schemas is unreadable.
 	SchemaIDs map[string]int32 `json:"schema_ids,omitempty"`
-	// NoRegistry says that no broker served a registry, and that the cluster had neither its topic nor any schema id.
+	// NoRegistry is true if no broker served a schema registry, and the cluster had neither a
+	// schemas topic nor a schema id.
 	NoRegistry bool `json:"no_registry,omitempty"`
 }
 
-// Topic is a topic, with or without tiered storage.
+// Topic describes a saved topic. Topics without tiered storage are saved too.
 type Topic struct {
 	Name       string            `json:"name"`
 	ID         ID                `json:"id"`
 	Partitions int32             `json:"partitions"`
 	Replicas   int16             `json:"replication_factor"`
-	Settings   map[string]string `json:"settings,omitempty"` // the topic's own
-	// Inherited has the values of [InheritedKeys] that the topic gets from the broker. Older releases know no File.TopicDefaults.
+	Settings   map[string]string `json:"settings,omitempty"` // explicit settings, without defaults
+	// Inherited contains the values of [InheritedKeys] that the topic inherits from the broker. It
+	// exists because older releases neither read nor write File.TopicDefaults.
 	Inherited map[string]string `json:"inherited,omitempty"`
 	Tiered    bool              `json:"tiered,omitempty"`
-	Deleted   time.Time         `json:"deleted,omitzero"` // when the broker found it gone
+	Deleted   time.Time         `json:"deleted,omitzero"` // when the broker noticed the topic's deletion
 }
 
 // InheritedKeys are the settings that decide which records are kept, and how safely. A new cluster may have other defaults for them.
@@ -74,7 +80,8 @@ func InheritedKeys() []string {
 	return []string{"cleanup.policy", "retention.ms", "retention.bytes", "min.insync.replicas"}
 }
 
-// Log is a partition with tiered storage or of __share_group_state, as its leader saw it.
+// Log contains the offsets of a partition as its leader saw them. Only tiered partitions and the
+// partitions of __share_group_state are saved.
 type Log struct {
 	Topic       ID        `json:"topic"`
 	Partition   int32     `json:"partition"`
@@ -82,21 +89,24 @@ type Log struct {
 	At          time.Time `json:"at"`
 	Start       int64     `json:"start"`
 	End         int64     `json:"end"`    // the high watermark
-	Copied      int64     `json:"copied"` // the store had the records from Start to below here
-	// Epochs are those of the last copied record and of all later ones.
+	Copied      int64     `json:"copied"` // the store had the offsets in [Start, Copied)
+	// Epochs lists the leader epochs of the last copied record and of all later records.
 	Epochs      []int32 `json:"epochs,omitempty"`
-	EpochStarts []int64 `json:"epoch_starts,omitempty"` // the first offset of each of them
+	EpochStarts []int64 `json:"epoch_starts,omitempty"` // first offset of each entry in Epochs
 
-	Lineage catalog.Lineage `json:"-"` // only in a Sight
+	Lineage catalog.Lineage `json:"-"` // set only in a Sight, to detect losses
 }
 
-// HasSkipped reports whether the log has gone past an epoch without any record of it. Such records are of another history.
+// HasSkipped reports whether the log has moved past a leader epoch without containing a record of
+// that epoch. Records of a skipped epoch belong to a different history.
 func (l *Log) HasSkipped(epoch int32) bool {
 	return len(l.Epochs) > 0 && l.Epochs[0] < epoch && epoch < l.LeaderEpoch && !slices.Contains(l.Epochs, epoch)
 }
 
-// HasGoneOnWithout reports whether the log had begun a later epoch at or before a record of a segment, when that was in the store already.
-// A restore has then left the record out, or a leader has given it up.
+// HasGoneOnWithout reports whether the saved log excludes the record that segment s has at offset.
+// This is the case if s was copied before the log was saved, and the log has a later epoch at that
+// offset or has skipped the record's epoch. Either a restore omitted the record, or an unclean
+// leader discarded it.
 func (l *Log) HasGoneOnWithout(s tiered.Segment, offset int64) bool {
 	epoch := catalog.Lineage{Epochs: s.Epochs}.EpochAt(offset)
 	next := slices.IndexFunc(l.Epochs, func(e int32) bool { return e > epoch })
@@ -112,19 +122,20 @@ type Shard struct {
 	Groups      []Group   `json:"groups,omitempty"`
 	End         int64     `json:"end,omitempty"` // the high watermark
 
-	Lineage catalog.Lineage `json:"-"` // only in a Sight
+	Lineage catalog.Lineage `json:"-"` // set only in a Sight, to detect losses
 }
 
 // Group has the offsets of a group in topics with tiered storage.
 type Group struct {
 	ID      string   `json:"id"`
-	Share   bool     `json:"share,omitempty"` // it is a share group, and the offsets are the starts of its share partitions
+	Share   bool     `json:"share,omitempty"` // true for a share group, whose Offsets are start offsets
 	Offsets []Offset `json:"offsets"`
-	// Unread says that the broker could not learn the offsets this time, so that those of its last object stay.
+	// Unread is true if the broker failed to read the group's offsets. The offsets from the
+	// previous file are then kept.
 	Unread bool `json:"-"`
 }
 
-// Offset is where a group goes on in a partition.
+// Offset is the committed offset of a group in one partition.
 type Offset struct {
 	Topic     ID     `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -132,7 +143,8 @@ type Offset struct {
 	Metadata  []byte `json:"metadata,omitempty"` // bytes, because clients need not send UTF-8
 }
 
-// fingerprint is the same for files from which a restore makes the same.
+// fingerprint returns a hash of the fields that affect a restore. It ignores timestamps and other
+// fields that change at every interval.
 func (f *File) fingerprint() (string, error) {
 	timeless := *f
 	timeless.At = time.Time{}

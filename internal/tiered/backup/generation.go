@@ -21,21 +21,27 @@ const (
 	generationsFolder = owner.Folder + "generations/"
 	keyTimeFormat     = "20060102T150405.000Z"
 
-	// The last part of a key is one of these, or the id of the copy of the schemas that the file names.
+	// The label is the last part of a generation's key. It is one of these constants, or the id of
+	// the copy of the schemas that the file refers to.
 	plainLabel = "plain"
 	lossLabel  = "loss"
 )
 
-// TimeText returns a time as a restore takes it, so exactly that it chooses one generation.
+// TimeText formats a time for the option --at of a restore. It includes milliseconds, so that it
+// selects exactly one generation.
 func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// Generation is the key of a File or of a Loss. A listing is enough to choose generations and to thin them out. The key has a checksum
-// of the content, so no write can give it another one, even if a broker repeats a number and a time.
+// Generation is the parsed key of an immutable File or Loss. Keys contain enough information to
+// select and prune generations without downloading them. A key includes a checksum of the content,
+// so a write never replaces an object with different content, even if a broker repeats a number and
+// a time.
 type Generation struct {
 	Cluster metadata.UUID
 	Broker  int32
-	Number  int64     // rises with each generation of the broker, whatever its clock does; a loss has that of the next one
-	At      time.Time // File.At or Loss.Before, in whole milliseconds
+	// Number increases with each generation of the broker, regardless of its clock. A loss has the
+	// number of the following generation.
+	Number int64
+	At     time.Time // File.At or Loss.Before, in whole milliseconds
 
 	checksum string
 	label    string
@@ -67,7 +73,7 @@ func parseGeneration(prefix, key string) (g Generation, ok bool) {
 	if len(path) != 3 || len(parts) != 4 {
 		return g, false
 	}
-	// A part that cannot be parsed gives another key.
+	// Parse errors can be ignored, because the result is formatted again and compared with key.
 	broker, _ := strconv.ParseInt(strings.TrimPrefix(path[1], namePrefix), 10, 32)
 	g = Generation{Broker: int32(broker), checksum: parts[2], label: parts[3]}
 	g.Cluster, _ = ident.ParseUUID(path[0])
@@ -76,12 +82,13 @@ func parseGeneration(prefix, key string) (g Generation, ok bool) {
 	return g, g.Key(prefix) == key
 }
 
-// series has the generations and the losses of one broker, each by number.
+// series contains the generations and the losses of one broker, both sorted by number.
 type series struct {
 	files, losses []Generation
 }
 
-// listGenerations returns the series by cluster and broker. folder is that of one cluster, or "" for all.
+// listGenerations lists generations, keyed by cluster and broker. folder selects one cluster, or
+// all clusters if it is empty.
 func listGenerations(ctx context.Context, store objstore.Store, prefix, folder string) (map[metadata.UUID]map[int32]series, error) {
 	all := map[metadata.UUID]map[int32]series{}
 	for object, err := range objstore.List(ctx, store, prefix+generationsFolder+folder) {
@@ -106,8 +113,9 @@ func listGenerations(ctx context.Context, store objstore.Store, prefix, folder s
 	return all, nil
 }
 
-// at returns the generation that counts at a time. The time before a loss never gives one that was written after that loss, however
-// far the clock of this broker is behind that of the former leader.
+// at returns the newest generation that was written at or before t. If t is the Before time of a
+// loss, the generations written after that loss are excluded by number, because this broker's clock
+// may lag behind the former leader's clock.
 func (s series) at(t time.Time) (g Generation, found bool) {
 	earlier := slices.DeleteFunc(slices.Clone(s.files), func(g Generation) bool {
 		return g.At.After(t) || slices.ContainsFunc(s.losses, func(l Generation) bool { return l.At.Equal(t) && l.Number <= g.Number })
@@ -118,7 +126,7 @@ func (s series) at(t time.Time) (g Generation, found bool) {
 	return slices.MaxFunc(earlier, func(a, b Generation) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Number, b.Number)) }), true
 }
 
-// lastNumber returns 0 if there is no generation.
+// lastNumber returns the number of the newest generation, or 0 if there is none.
 func (s series) lastNumber() int64 {
 	if len(s.files) == 0 {
 		return 0
@@ -126,7 +134,7 @@ func (s series) lastNumber() int64 {
 	return s.files[len(s.files)-1].Number
 }
 
-// Read downloads the file of a generation. A damaged one gives ErrUnreadable.
+// Read downloads the file of a generation. It returns ErrUnreadable if the file is damaged.
 func (g Generation) Read(ctx context.Context, store objstore.Store, prefix string) (*File, error) {
 	return readChecked(ctx, store, prefix, g, Decode)
 }

@@ -13,19 +13,21 @@ import (
 // thinAfter is the number of new generations after which a broker deletes old ones.
 const thinAfter = 10
 
-// written is what a writer knows of its objects in the folder of one cluster.
+// written is a Writer's record of the objects that it has stored for one cluster.
 type written struct {
-	key    string // of the latest file
+	key    string // key of the broker's latest file
 	last   *File
-	number int64 // the highest that a generation may have
-	// fingerprint is that of the last generation; "" if the store may lack it.
+	number int64 // highest generation number that may be in the store
+	// fingerprint identifies the content of the last generation. It is empty if the store may lack
+	// that generation.
 	fingerprint string
-	untilThin   int                 // generations
-	compared    map[leadership]bool // with the backup of the leader before
-	schemas     SchemasCopy         // the last that this process has uploaded
+	untilThin   int                 // generations to write before old generations are pruned
+	compared    map[leadership]bool // leaderships that were already checked for losses
+	schemas     SchemasCopy         // the last copy of the schemas that this process uploaded
 }
 
-// leadership is a partition in one leader epoch. The topic of a shard is zero.
+// leadership identifies a partition in one leader epoch. For partitions of __consumer_offsets the
+// topic id is zero.
 type leadership struct {
 	partition ident.TopicIDPartition
 	epoch     int32
@@ -51,8 +53,9 @@ func (w *Writer) listGenerations(ctx context.Context) (map[int32]series, error) 
 	return all[cluster], err
 }
 
-// resume reads what an earlier process of this broker has written. If that was of a release without generations, its file becomes one
-// before it is replaced.
+// resume loads the latest file that a previous process of this broker wrote. If no generation
+// contains that file, as after an upgrade, resume stores the file as a generation, so that
+// overwriting it loses nothing.
 func (w *Writer) resume(ctx context.Context, key string) error {
 	if w.key == key {
 		return nil
@@ -83,11 +86,12 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 	return err
 }
 
-// recordLoss compares each partition with the backup once, when this broker has begun to lead it. A loss is stored before any file
-// that shows it. So wherever the broker stops, the store has either the loss or the files from which the next process finds it again.
+// recordLoss compares newly led partitions with the backup, and stores a Loss if they lack saved
+// data.
 func (w *Writer) recordLoss(ctx context.Context, sight *Sight) error {
 	led := sight.leaderships()
-	// A broker that leads nothing saves the settings too.
+	// The first call always compares, because even a broker that leads nothing can have lost
+	// settings.
 	isCompared := w.compared != nil && !sight.isRebuiltSince(w.last)
 	for l := range led {
 		isCompared = isCompared && w.compared[l]
@@ -109,7 +113,8 @@ func (w *Writer) recordLoss(ctx context.Context, sight *Sight) error {
 	return err
 }
 
-// readOthers returns the latest files of the other brokers. One that can never be read must not stop the backup of this broker.
+// readOthers returns the latest files of the other brokers. It skips permanently unreadable files,
+// which would otherwise block this broker's backup forever.
 func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 	var files []*File
 	for object, err := range objstore.List(ctx, w.store, w.o.Cluster().Key(w.o.Bucket.Prefix(), namePrefix)) {
@@ -130,7 +135,8 @@ func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 }
 
 func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error {
-	// A broker of a release without generations would write over its part. It still repeats what it knew as the leader.
+	// A broker of an older release writes no generations, and will overwrite its file. That file
+	// still contains the state from before the loss, so preserve it as a generation.
 	for _, f := range others {
 		if f.Generation != 0 {
 			continue
@@ -153,7 +159,8 @@ func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error 
 	return err
 }
 
-// addGeneration stores w.last as a generation, unless the last one says the same.
+// addGeneration stores w.last as a new generation, unless the previous generation has the same
+// content.
 func (w *Writer) addGeneration(ctx context.Context) error {
 	fingerprint, err := w.last.fingerprint()
 	if err != nil {
@@ -189,8 +196,8 @@ func (w *Writer) putChecked(ctx context.Context, g Generation, value any) error 
 	return w.put(ctx, g.Key(w.o.Bucket.Prefix()), content)
 }
 
-// thin deletes this broker's surplus generations, and then the copies of the schemas that none of the others names. The store must
-// have w.last.
+// thin deletes this broker's surplus generations, and then the copies of the schemas that no
+// remaining generation refers to. w.last must already be stored.
 func (w *Writer) thin(ctx context.Context) error {
 	if w.untilThin > 0 {
 		return nil
@@ -200,6 +207,9 @@ func (w *Writer) thin(ctx context.Context) error {
 		return err
 	}
 	own := all[w.o.Broker]
+	// If the listing lacked the newest generation, the copy of the schemas that only this
+	// generation refers to would look unused, and would be deleted. So delete nothing unless the
+	// listing is current.
 	if own.lastNumber() != w.number {
 		w.number = max(w.number, own.lastNumber())
 		w.fingerprint = ""

@@ -25,17 +25,17 @@ const (
 
 func fileName(broker int32) string { return fmt.Sprintf("%s%d%s", namePrefix, broker, nameSuffix) }
 
-// Cluster has the objects of one cluster.
+// Cluster contains the backup objects of one cluster.
 type Cluster struct {
 	MetadataTopic metadata.UUID
-	Restored      bool    // it has taken the prefix over from another one
-	Files         []*File // one of each broker
+	Restored      bool    // the cluster took the prefix over from another cluster
+	Files         []*File // one file for each broker
 	Losses        []*Loss
 	// Unreadable has an error for each object that is damaged.
 	Unreadable []error
 
-	series map[int32]series               // by broker
-	logs   map[ident.TopicIDPartition]Log // see LogOf
+	series map[int32]series               // generations and losses, keyed by broker
+	logs   map[ident.TopicIDPartition]Log // result of bestLogs(Files)
 }
 
 // Load reads the backups of all clusters that have owned a prefix.
@@ -63,7 +63,8 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 			return nil, err
 		}
 	}
-	// A loss is stored before the file that shows it, so it is listed afterwards.
+	// List the generations after reading the files. A broker stores a loss before the first file
+	// that reflects the loss, so this listing includes every loss that the files reflect.
 	listed, err := listGenerations(ctx, store, prefix, "")
 	if err != nil {
 		return nil, err
@@ -109,7 +110,8 @@ func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix st
 	return err
 }
 
-// readNewest returns the newest generation that can be read, or nil, and what is wrong with the newer ones.
+// readNewest returns the file of the newest readable generation, or nil. unreadable contains the
+// errors of the newer generations.
 func (s series) readNewest(ctx context.Context, store objstore.Store, prefix string) (f *File, unreadable []error, err error) {
 	for _, g := range slices.Backward(s.files) {
 		f, err := g.Read(ctx, store, prefix)
@@ -130,7 +132,8 @@ func (c *Cluster) fileOf(broker int32) *File {
 	return nil
 }
 
-// isUseless reports whether an error is about an object, and not about the way to the store.
+// isUseless reports whether err means that the object is missing or damaged, as opposed to a failed
+// request.
 func isUseless(err error) bool {
 	return errors.Is(err, ErrUnreadable) || errors.Is(err, objstore.ErrNotFound)
 }
@@ -154,7 +157,8 @@ func (c *Cluster) add(ctx context.Context, store objstore.Store, key, name strin
 	return nil
 }
 
-// read repeats a failed request itself. A caller could only read the objects of all brokers again, and another one would fail then.
+// read downloads and decodes one object, with retries. If the caller retried instead, it would read
+// the objects of all brokers again, and might never finish on an unreliable store.
 func read[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (*T, error) {
 	var f *T
 	damaged := 0
@@ -189,7 +193,7 @@ func readOnce[T any](ctx context.Context, store objstore.Store, key string, deco
 	return decode(content)
 }
 
-// Read is Load and Merge. It repeats a request that fails.
+// Read calls Load, with retries, and merges the result.
 func Read(ctx context.Context, store objstore.Store, prefix string) (b *Backup, clusters []*Cluster, err error) {
 	clusters, err = inventory.RetryValue(ctx, func() ([]*Cluster, error) { return Load(ctx, store, prefix) })
 	if err != nil {
@@ -198,7 +202,8 @@ func Read(ctx context.Context, store objstore.Store, prefix string) (b *Backup, 
 	return Merge(clusters), clusters, nil
 }
 
-// ReadCluster is Read for one cluster. The result is empty if that has saved nothing.
+// ReadCluster is like Read, but returns only the objects of one cluster. The result is empty if
+// that cluster has saved nothing.
 func ReadCluster(ctx context.Context, store objstore.Store, prefix string, metadataTopic metadata.UUID) (Cluster, error) {
 	_, clusters, err := Read(ctx, store, prefix)
 	if i := slices.IndexFunc(clusters, func(c *Cluster) bool { return c.MetadataTopic == metadataTopic }); i >= 0 {

@@ -10,20 +10,23 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// Loss says that a new leader lacks something that the backup had: its disk was lost, its election was unclean, or older directories
-// were put back. The generations from then on describe a damaged cluster.
+// Loss records that a new leader lacks data that the backup had. Possible causes are a lost disk,
+// an unclean election, or log directories restored from an older copy. All later generations
+// describe a cluster without that data.
 type Loss struct {
-	Before  time.Time `json:"before"`  // the backup of this time still has all of it
-	Started time.Time `json:"started"` // when the process began that has noticed it
+	Before  time.Time `json:"before"`  // time of the last backup that includes the lost data
+	Started time.Time `json:"started"` // start time of the process that detected the loss
 
 	Logs    []LostLog `json:"logs,omitempty"`
 	Offsets []ID      `json:"offsets,omitempty"` // the topics in which groups have lost offsets
 	Schemas bool      `json:"schemas,omitempty"`
-	// ShareState says that share groups have lost positions, in whichever topics.
+	// ShareState is true if share groups have lost their positions. The affected topics are not
+	// recorded.
 	ShareState bool `json:"share_state,omitempty"`
 	// Settings says that settings of tiered topics or of groups were lost with the metadata.
 	Settings bool `json:"settings,omitempty"`
-	// Unknown says that the object is damaged, so that anything may have been lost.
+	// Unknown is true if the object that records the loss is damaged, so that anything may have
+	// been lost.
 	Unknown bool `json:"-"`
 }
 
@@ -31,7 +34,7 @@ type Loss struct {
 type LostLog struct {
 	Topic       ID    `json:"topic"`
 	Partition   int32 `json:"partition"`
-	LeaderEpoch int32 `json:"leader_epoch"` // of that leader
+	LeaderEpoch int32 `json:"leader_epoch"` // epoch of the leader that lacks the records
 }
 
 func decodeLoss(content []byte) (*Loss, error) {
@@ -39,13 +42,14 @@ func decodeLoss(content []byte) (*Loss, error) {
 	return &l, unpack(content, &l)
 }
 
-// HasRecordsOf reports whether a topic has lost records.
+// HasRecordsOf reports whether the loss includes records of a topic, or may include them.
 func (l *Loss) HasRecordsOf(topic ID) bool {
 	return l.Unknown || slices.ContainsFunc(l.Logs, func(lost LostLog) bool { return lost.Topic == topic })
 }
 
-// Disowns reports whether a segment was copied before the loss, in an epoch that the cluster has used again since. That happens when
-// older metadata is put back, and then only the time tells the two histories apart.
+// Disowns reports whether a segment was copied before the loss, in a leader epoch that the cluster
+// has reused since. Epochs repeat if the metadata is restored from an older copy. Only the time of
+// the upload then distinguishes the two histories.
 func (l *Loss) Disowns(s tiered.Segment) bool {
 	return s.EventMs < l.Started.UnixMilli() && slices.ContainsFunc(l.Logs, func(lost LostLog) bool {
 		isSame := lost.Topic == ID(s.Partition.TopicID) && lost.Partition == s.Partition.Index
@@ -53,15 +57,17 @@ func (l *Loss) Disowns(s tiered.Segment) bool {
 	})
 }
 
-// position says that a leader had all records below end committed.
+// position records that the leader of leaderEpoch had committed all offsets below end.
 type position struct {
 	end         int64
 	leaderEpoch int32
 	at          time.Time
 }
 
-// isLost reports whether a leader lacks records of a saved position. Its log is then shorter, or has filled those offsets in a later
-// epoch. Deletions by users and by retention do neither, and compaction can only make the epoch of an offset seem earlier.
+// isLost reports whether the current leader's lineage lacks records that were committed at a saved
+// position. That is the case if the log is shorter, or has rewritten those offsets in a later
+// epoch. DeleteRecords and retention cause neither condition, and compaction can only make the
+// epoch of an offset appear lower.
 func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bool {
 	if saved.leaderEpoch > leaderEpoch && saved.at.After(l.Started) {
 		return false // this broker does not know yet that it no longer leads
@@ -69,14 +75,16 @@ func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bo
 	return has.End < saved.end || has.EpochAt(saved.end-1) > saved.leaderEpoch
 }
 
-// include moves Before up to when something was last saved. What was saved earlier has stayed in the backup until then.
+// include raises Before to the time at which a lost item was last saved. Items that were saved
+// earlier were still in the backup at that time.
 func (l *Loss) include(savedAt time.Time) {
 	if savedAt.After(l.Before) {
 		l.Before = savedAt.Truncate(time.Millisecond)
 	}
 }
 
-// findLoss compares what a broker leads with the latest files of all brokers. It returns nil if nothing is lost.
+// findLoss compares the partitions that a broker leads with the latest files of all brokers. It
+// returns nil if nothing is lost.
 func findLoss(files []*File, now *Sight, started time.Time) *Loss {
 	l := &Loss{Started: started}
 	l.addLogs(bestLogs(files), now)
@@ -106,7 +114,8 @@ func (l *Loss) addLogs(saved map[ident.TopicIDPartition]Log, sight *Sight) {
 func (l *Loss) addOffsets(saved map[int32]Shard, led []Shard) {
 	for _, now := range led {
 		old := saved[now.Partition]
-		// Older brokers do not save the end, but a log with offsets has a first record.
+		// Older releases do not save End, but a partition that stores committed offsets has at
+		// least one record.
 		if !l.isLost(position{max(old.End, 1), old.LeaderEpoch, old.At}, now.LeaderEpoch, now.Lineage) {
 			continue
 		}
@@ -119,8 +128,9 @@ func (l *Loss) addOffsets(saved map[int32]Shard, led []Shard) {
 	}
 }
 
-// changedTopics returns the topic of each offset of old that is gone or different. A higher one counts too, because a consumer that
-// finds no offset may jump to the end.
+// changedTopics returns the topic of each committed offset in old that is missing or different in
+// now. A higher offset also counts as lost, because a consumer that found no offset may have jumped
+// to the log end.
 func changedTopics(old, now Shard) (topics []ID) {
 	type commit struct {
 		group  string
@@ -143,7 +153,8 @@ func changedTopics(old, now Shard) (topics []ID) {
 	return topics
 }
 
-// addSchemas ignores an empty topic, which does not replace the last copy.
+// addSchemas records whether the schemas topic has lost records. An empty topic does not count,
+// because it never replaces the saved copy.
 func (l *Loss) addSchemas(files []*File, now *Sight) {
 	leader := lastSchemasLeader(files, now.LedSchemas.Topic)
 	if leader == nil || now.LedSchemas.End == 0 {
@@ -156,15 +167,17 @@ func (l *Loss) addSchemas(files []*File, now *Sight) {
 	}
 }
 
-// rebuildJump is less than gregor recover adds to the offset of the metadata, and more than a cluster adds between two backups.
+// rebuildJump is the increase of the metadata offset that indicates rebuilt metadata. gregor
+// recover adds more than this, and a running cluster adds far less between two backups.
 const rebuildJump = 100_000_000
 
 func (s *Sight) isRebuiltSince(old *File) bool {
 	return s.MetadataOffset-old.MetadataOffset > rebuildJump
 }
 
-// addSettings counts a change as a loss only if the metadata does not continue the saved one. A broker catches up when it starts, so
-// it can merely lag behind a file only if that is newer than its process.
+// addSettings records whether settings were lost. Changed settings count only if the metadata was
+// rebuilt or restored from an older copy. A broker catches up with the metadata at its start, so a
+// lower metadata offset than in a file from before that start cannot be mere lag.
 func (l *Loss) addSettings(old *File, now *Sight) {
 	isPutBack := now.MetadataOffset < old.MetadataOffset && old.At.Before(l.Started)
 	if !isPutBack && !now.isRebuiltSince(old) {

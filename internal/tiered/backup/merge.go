@@ -11,43 +11,47 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// rivalWindow is how much older than the newest entry another one may be, and still win by its epoch or offset. Within it the time
-// does not count, because a broker that is cut off from the others goes on writing stale entries. Beyond it the epoch does not
-// count, because a cluster whose metadata was rebuilt may repeat epochs and offsets.
+// rivalWindow decides between entries that several brokers have saved for the same item. Among the
+// entries within this time of the newest entry, the highest epoch or offset wins, because an
+// isolated broker keeps writing stale entries with new timestamps. Older entries always lose,
+// because a cluster with rebuilt metadata may repeat epochs and offsets.
 const rivalWindow = time.Hour
 
-// Backup is what the objects of all brokers and clusters say together.
+// Backup is the merged content of the files of all brokers and clusters.
 type Backup struct {
-	At             time.Time // of the newest object; zero if there is none
+	At             time.Time // time of the newest file; zero if there is none
 	NextProducerID int64
 	Topics         map[metadata.UUID]*Saved
-	Schemas        []*SavedSchemas // of each cluster that had the topic, the oldest first
-	// CompleteAt is the last time at which a cluster that knew every topic of the prefix has listed them. A topic that has older
-	// segments and is not in Topics had been deleted by then.
+	Schemas        []*SavedSchemas // one entry for each cluster with a schemas topic, oldest first
+	// CompleteAt is the time of the last topic list that is known to be complete. The list of a
+	// restored cluster does not qualify. A topic that has only older segments and is missing from
+	// Topics was deleted before this time.
 	CompleteAt time.Time
 	Unreadable []error
-	// AbsentBrokers have no generation that is as old as the time of [ReadAt].
+	// AbsentBrokers lists the brokers that have no generation for the time passed to [ReadAt].
 	AbsentBrokers []int32
 }
 
-// Saved is a topic as the last cluster that had it saw it.
+// Saved is the backup of one topic, taken from the most recent cluster that had the topic.
 type Saved struct {
 	Topic
 	At     time.Time
-	Logs   map[int32]Log // by partition
-	Groups []Group       // by id, each with its offsets in this topic
-	// FormerLogs are those of the cluster from which this one had restored the topic.
+	Logs   map[int32]Log // keyed by partition
+	Groups []Group       // sorted by id, with only the offsets in this topic
+	// FormerLogs contains the logs that the previous cluster saved, if the topic was restored
+	// before.
 	FormerLogs map[int32]Log
-	// Schemas are those of its cluster, or else of the last one before it that had some. It may be nil.
+	// Schemas is the schemas topic of the topic's cluster, or else of the most recent earlier
+	// cluster that had schemas. It may be nil.
 	Schemas *SavedSchemas
 
-	// All topics of a cluster share these.
-	Defaults      map[string]string // for the settings of topics; nil if only older releases have written
+	// The remaining fields are shared by all topics of a cluster.
+	Defaults      map[string]string // topic defaults; nil if only older releases wrote the backup
 	GroupSettings map[string]map[string]string
 	Losses        []*Loss
 }
 
-// Merge returns what the objects say together.
+// Merge combines the files of all brokers and clusters into one Backup.
 func Merge(clusters []*Cluster) *Backup {
 	b := &Backup{Topics: map[metadata.UUID]*Saved{}}
 	var written []*Cluster
@@ -57,7 +61,7 @@ func Merge(clusters []*Cluster) *Backup {
 			written = append(written, c)
 		}
 	}
-	// The clusters have owned the prefix one after the other.
+	// The clusters owned the prefix one after another, so later clusters override earlier clusters.
 	slices.SortFunc(written, func(c, d *Cluster) int { return c.LastWritten().Compare(d.LastWritten()) })
 	for _, c := range written {
 		b.add(c)
@@ -86,7 +90,8 @@ func (b *Backup) add(c *Cluster) {
 	for _, f := range c.Files {
 		b.NextProducerID = max(b.NextProducerID, f.NextProducerID)
 		for _, t := range f.Topics {
-			// A topic that the current object lacks is gone, also if its broker has never seen it.
+			// Mark every topic as deleted for now. The next loop replaces the topics that are still
+			// in the newest metadata.
 			if t.Tiered && topics[t.ID] == nil {
 				t.Deleted = cmp.Or(t.Deleted, current.At)
 				topics[t.ID] = &Saved{Topic: t, At: f.At, Logs: map[int32]Log{}}
@@ -113,14 +118,16 @@ func (b *Backup) add(c *Cluster) {
 		if len(b.Schemas) > 0 {
 			saved.Schemas = b.Schemas[len(b.Schemas)-1]
 		}
-		// A cluster that has not finished restoring a topic knows less about it than the store does.
+		// Skip a topic whose restore is unfinished: the previous cluster's backup of the topic is
+		// more complete.
 		if saved.Settings[metadata.RestoreKey] == "" {
 			b.Topics[metadata.UUID(id)] = saved
 		}
 	}
 }
 
-// dateDeletions gives each deleted topic the first time at which a broker found it gone, so that all earlier generations have it.
+// dateDeletions sets the deletion time of each deleted topic to the earliest time at which a broker
+// noticed the deletion. All generations before that time still contain the topic.
 func dateDeletions(topics map[ID]*Saved, files []*File) {
 	for _, f := range files {
 		for _, t := range f.Topics {
@@ -135,8 +142,9 @@ func withNewestMetadata(files []*File) *File {
 	return best(files, func(f *File) (time.Time, int64) { return f.At, f.MetadataOffset })
 }
 
-// sharedSettings returns the defaults of topics and the settings of groups, which older releases do not save. Where the brokers differ
-// in their retention it takes the longest, because any of them may have led.
+// sharedSettings returns the topic defaults and the group settings, which older releases do not
+// save. If the brokers have different default retentions, it returns the longest, because any
+// broker may have been the leader.
 func sharedSettings(files []*File, current *File) (defaults map[string]string, ofGroups map[string]map[string]string) {
 	files = slices.DeleteFunc(slices.Clone(files), func(f *File) bool { return f.TopicDefaults == nil })
 	if len(files) == 0 {
@@ -144,7 +152,7 @@ func sharedSettings(files []*File, current *File) (defaults map[string]string, o
 	}
 	newest := withNewestMetadata(files)
 	if current.At.Sub(newest.At) > rivalWindow {
-		return nil, newest.GroupSettings // the cluster was rolled back
+		return nil, newest.GroupSettings // the cluster was downgraded, so the saved defaults are stale
 	}
 	defaults = maps.Clone(newest.TopicDefaults)
 	for _, f := range files {
@@ -157,13 +165,14 @@ func sharedSettings(files []*File, current *File) (defaults map[string]string, o
 	return defaults, newest.GroupSettings
 }
 
-// limitOf orders the values of a retention. A negative one means no limit, and becomes higher than all others.
+// limitOf converts a retention setting to a number that is higher for a longer retention. A
+// negative value means no limit, and wraps around to exceed all limits.
 func limitOf(value string) uint64 {
 	n, _ := strconv.ParseInt(value, 10, 64)
 	return uint64(n)
 }
 
-// bestLogs returns what the last leader of each log has saved.
+// bestLogs returns, for each partition, the entry saved by its most recent leader.
 func bestLogs(files []*File) map[ident.TopicIDPartition]Log {
 	rivals := map[ident.TopicIDPartition][]Log{}
 	for _, f := range files {
@@ -179,7 +188,7 @@ func bestLogs(files []*File) map[ident.TopicIDPartition]Log {
 	return winners
 }
 
-// LogOf returns what the last leader of a partition has saved, or a zero Log.
+// LogOf returns the entry saved by the most recent leader of a partition, or a zero Log.
 func (c *Cluster) LogOf(topic metadata.UUID, partition int32) Log {
 	return c.logs[keyOf(ID(topic), partition)]
 }
@@ -192,7 +201,8 @@ func addLogs(topics map[ID]*Saved, files []*File) {
 	}
 }
 
-// bestShards returns what the last leader of each shard has saved.
+// bestShards returns, for each partition of __consumer_offsets, the entry saved by its most recent
+// leader.
 func bestShards(files []*File) map[int32]Shard {
 	rivals := map[int32][]Shard{}
 	for _, f := range files {
@@ -231,7 +241,8 @@ func (s *Saved) addOffset(g Group, o Offset) {
 	last.Offsets = append(last.Offsets, o)
 }
 
-// best returns the entry with the highest rank among those within rivalWindow of the newest, and of those the newest.
+// best returns the highest-ranked entry among the entries within rivalWindow of the newest entry.
+// If ranks are equal, the newer entry wins.
 func best[T any](rivals []T, measure func(T) (at time.Time, rank int64)) T {
 	winner := slices.MaxFunc(rivals, func(a, b T) int {
 		atA, _ := measure(a)

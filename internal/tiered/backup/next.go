@@ -11,31 +11,34 @@ import (
 )
 
 const (
-	// keepHandedOver is how long a broker repeats what it last knew about a log or a shard that another broker now leads.
+	// keepHandedOver is how long a broker keeps its last entry for a partition in its file after
+	// another broker has become the leader.
 	keepHandedOver = 24 * time.Hour
 	// keptDeletions is how many deleted topics a broker remembers.
 	keptDeletions = 10_000
 )
 
-// Sight is what a broker sees at one moment.
+// Sight is the state of one broker at one moment, from which the next backup file is built.
 type Sight struct {
-	File // without what the broker could not read
+	File // omits the parts that the broker failed to read
 
 	// LogLedElsewhere and ShardLedElsewhere report whether another broker is the leader.
 	LogLedElsewhere   func(topic ID, partition int32) bool
 	ShardLedElsewhere func(partition int32) bool
-	// LedSchemas is zero unless this broker leads the topic of the schemas. ReadSchemas then returns its batches.
+	// LedSchemas describes the schemas topic if this broker leads it, and is zero otherwise.
+	// ReadSchemas returns the batches of that topic.
 	LedSchemas     SchemasLog
 	SchemasLineage catalog.Lineage
 	ReadSchemas    func(ctx context.Context) ([]byte, error)
 	// ShareStateTopic is the id of __share_group_state. Its logs are saved only so that their next leader can notice a loss.
 	ShareStateTopic ID
-	// Lacks says why something that this broker leads is not in File.
+	// Lacks is the error, if any, that kept data led by this broker out of File.
 	Lacks error
 }
 
-// next returns the object that replaces last. What the broker no longer sees stays as it was: its new leader may not have written
-// it yet, or may not exist. So a broker that has just started, or is about to stop, never empties the backup.
+// next returns the file that replaces last. It carries over the entries of partitions that the
+// broker no longer leads, because a new leader may not exist or may not have saved them yet. So a
+// broker that is starting or stopping never empties the backup.
 func next(last *File, now *Sight) *File {
 	f := now.File
 	f.Version = fileVersion
@@ -110,7 +113,7 @@ func nextShards(last *File, now *Sight) []Shard {
 	return shards
 }
 
-// keepUnread gives the groups that could not be read the offsets that they had.
+// keepUnread copies the offsets from the last file into the groups that could not be read.
 func keepUnread(shards []Shard, last *File) {
 	known := map[string][]Offset{}
 	for _, s := range last.Shards {

@@ -15,35 +15,38 @@ import (
 )
 
 const (
-	// DefaultSchemasTopic is the default of schema.registry.topic. Older brokers do not name the topic in their objects.
+	// DefaultSchemasTopic is the default of schema.registry.topic. It is assumed for files of older
+	// releases, which do not record the topic's name.
 	DefaultSchemasTopic = "_schemas"
 	// MaxSchemasBytes limits a copy of the schemas, which its writer and its reader hold in memory.
 	MaxSchemasBytes = 512 << 20
 )
 
-// SchemasLog is the topic of the schema registry, as its leader saw it. Equal values stand for the same schemas.
+// SchemasLog identifies a version of the schema registry's topic. Equal values imply equal schemas.
 type SchemasLog struct {
 	Topic       ID    `json:"topic"`
 	LeaderEpoch int32 `json:"leader_epoch"`
 	End         int64 `json:"end"` // the high watermark
 }
 
-// SchemasCopy names a copy of all batches of that topic.
+// SchemasCopy identifies an uploaded copy of all batches of the schema registry's topic.
 type SchemasCopy struct {
 	SchemasLog
 	Segment ID        `json:"segment"`
-	At      time.Time `json:"at"` // when the copy was last seen to be complete
+	At      time.Time `json:"at"` // when the copy was last known to be up to date
 }
 
-// schemasFolders returns what the keys of a broker's copies begin with, between the prefix and a '-'. Each copy is in both folders.
-// Release 0.3.0 reads only the first, but after a rollback it also deletes all earlier copies there.
+// schemasFolders returns the two folders that hold a broker's copies of the schemas, relative to
+// the prefix and without the trailing topic id. Each copy is written to both. Release 0.3.0 reads
+// only the first folder, but after a downgrade it also deletes all earlier copies in that folder.
 func schemasFolders(cluster metadata.UUID, broker int32) []string {
 	c := owner.Cluster{MetadataTopic: cluster}
 	return []string{c.Key("", fmt.Sprint("schemas-", broker)), c.Key("", fmt.Sprint("kept-schemas-", broker))}
 }
 
-// segmentIn returns the copy as a segment, so that it has the checksums, the compression and the encryption of all other records. The
-// folder takes the place of the topic's name. That puts it among gregor's own objects, where no listing takes it for part of a topic.
+// segmentIn describes the copy as a remote segment, so that it gets the same checksums, compression
+// and encryption as other records. The folder is used as the topic name. This places the objects
+// below gregor/, where listings do not mistake them for segments of a topic.
 func (c *SchemasCopy) segmentIn(folder string) tiered.Segment {
 	return tiered.Segment{
 		Partition: tiered.Partition{Topic: folder, TopicID: metadata.UUID(c.Topic)},
@@ -55,14 +58,15 @@ func (c *SchemasCopy) segmentIn(folder string) tiered.Segment {
 // SavedSchemas is the topic of the schema registry of one cluster.
 type SavedSchemas struct {
 	Topic
-	Cluster metadata.UUID // its Cluster.MetadataTopic
-	Copy    *SchemasCopy  // nil if no leader has made one
-	Losses  []*Loss       // of its cluster
+	Cluster metadata.UUID // the MetadataTopic of the cluster that saved the schemas
+	Copy    *SchemasCopy  // nil if no leader has uploaded a copy
+	Losses  []*Loss       // the losses of that cluster
 
-	broker int32 // that has made it
+	broker int32 // the broker that uploaded Copy
 }
 
-// schemas returns nil if the cluster had no such topic, or one with tiered storage, which is restored like any other.
+// schemas returns the saved schemas topic. It returns nil if the cluster had no such topic, or if
+// the topic was tiered and is therefore restored like any other topic.
 func (c *Cluster) schemas(current *File) *SavedSchemas {
 	name := cmp.Or(current.SchemasTopic, DefaultSchemasTopic)
 	i := slices.IndexFunc(current.Topics, func(t Topic) bool { return t.Name == name && !t.Tiered })
@@ -77,7 +81,8 @@ func (c *Cluster) schemas(current *File) *SavedSchemas {
 	return saved
 }
 
-// lastSchemasLeader returns the file that names the last copy of a topic, or nil.
+// lastSchemasLeader returns the file that refers to the most recent copy of a schemas topic, or
+// nil.
 func lastSchemasLeader(files []*File, topic ID) *File {
 	leaders := slices.DeleteFunc(slices.Clone(files), func(f *File) bool { return f.Schemas == nil || f.Schemas.Topic != topic })
 	if len(leaders) == 0 {
@@ -86,7 +91,8 @@ func lastSchemasLeader(files []*File, topic ID) *File {
 	return best(leaders, func(f *File) (time.Time, int64) { return f.Schemas.At, int64(f.Schemas.LeaderEpoch) })
 }
 
-// Batches downloads the copy, if there is one. It repeats a request that fails.
+// Batches downloads the saved batches of the schemas topic, with retries. It returns nil if no copy
+// was saved.
 func (s *SavedSchemas) Batches(ctx context.Context, bucket *layout.Bucket) (batches []byte, err error) {
 	if s.Copy == nil {
 		return nil, nil

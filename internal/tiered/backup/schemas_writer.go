@@ -14,15 +14,18 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// A copy of the schemas is never written over. A broker uploads a new one before a file names it, and deletes it after the last
-// generation that does. So each file names a complete copy wherever the broker stops. It never touches that of another broker or cluster.
+// A copy of the schemas is never overwritten. A broker uploads a new copy before any file refers to
+// it, and deletes a copy only after the last generation that refers to it. So every file refers to
+// a complete copy, wherever the broker crashes. A broker never touches the copies of other brokers
+// or clusters.
 
 func (w *Writer) schemasFolders() []string {
 	return schemasFolders(w.o.Cluster().MetadataTopic, w.o.Broker)
 }
 
-// saveSchemas sets sight.Schemas if this broker leads the topic. It trusts no copy of an earlier process, which may have had a key pair
-// that is about to be given up.
+// saveSchemas uploads the schemas topic if this broker leads it and it has changed, and sets
+// sight.Schemas. It never reuses a copy from an earlier process, which may be encrypted with a key
+// pair that is being retired.
 func (w *Writer) saveSchemas(ctx context.Context, sight *Sight) error {
 	if sight.LedSchemas.End == 0 {
 		return nil
@@ -45,7 +48,7 @@ func (w *Writer) uploadSchemas(ctx context.Context, sight *Sight, fresh SchemasC
 	if err != nil {
 		return err
 	}
-	w.untilThin = 0 // a failed upload leaves objects
+	w.untilThin = 0 // prune soon, because a failed upload leaves objects behind
 	for _, folder := range w.schemasFolders() {
 		err = w.o.Allow(ctx)
 		if err != nil {
@@ -63,7 +66,8 @@ func (w *Writer) uploadSchemas(ctx context.Context, sight *Sight, fresh SchemasC
 	return nil
 }
 
-// deleteOldSchemas deletes the copies, whole or not, that no kept generation names.
+// deleteOldSchemas deletes the complete and partial copies of the schemas that no generation in
+// kept refers to.
 func (w *Writer) deleteOldSchemas(ctx context.Context, kept []Generation) error {
 	var old []string
 	for _, folder := range w.schemasFolders() {

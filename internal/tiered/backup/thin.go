@@ -5,19 +5,21 @@ import (
 	"time"
 )
 
-// What a broker keeps. Only periods that have a generation count, and nothing is compared with the present time. So a clock that jumps
-// by years costs one period of each kind, and a cluster that writes without pause cannot push out those of earlier hours and days.
+// These constants set how many generations a broker keeps: the latest generations, and one for each
+// of the last ten-minute periods, hours and days. Only periods that contain a generation count, and
+// the current time is never used. So a clock that jumps by years displaces only one period of each
+// length, and frequent writes cannot displace the generations of earlier hours and days.
 const (
 	keptLatest     = 20
 	keptTenMinutes = 18
 	keptHours      = 48
 	keptDays       = 30
-	keptLosses     = 10 // the latest, and also the first ones of each day
+	keptLosses     = 10 // applies to the latest losses, and to the first losses of each day
 	day            = 24 * time.Hour
 )
 
-// surplus returns the generations and losses that a broker need not keep. It keeps what counts at the time before each loss of any
-// broker, however old that is.
+// surplus returns the generations and losses of a broker that may be deleted. It never includes the
+// generation that was current just before a recorded loss of any broker, however old that loss is.
 func surplus(all map[int32]series, broker int32) []Generation {
 	own := all[broker]
 	kept := map[Generation]bool{}
@@ -27,13 +29,15 @@ func surplus(all map[int32]series, broker int32) []Generation {
 		}
 	}
 	keep(lastOf(own.files, keptLatest)...)
-	// All brokers keep the last generation of a period, so those fit together.
+	// Every broker keeps the last generation of a period, so the kept generations of all brokers
+	// describe the same moment.
 	for length, count := range map[time.Duration]int{10 * time.Minute: keptTenMinutes, time.Hour: keptHours, day: keptDays} {
 		for _, period := range lastOf(periods(own.files, length), count) {
 			keep(period[len(period)-1])
 		}
 	}
-	// Among many losses the first ones matter most, because the cluster was whole before them.
+	// In a series of losses the first losses matter most, because the cluster was intact before
+	// them.
 	keep(lastOf(own.losses, keptLosses)...)
 	for _, period := range lastOf(periods(own.losses, day), keptDays) {
 		keep(period[:min(len(period), keptLosses)]...)
@@ -48,7 +52,8 @@ func surplus(all map[int32]series, broker int32) []Generation {
 	return slices.DeleteFunc(slices.Concat(own.files, own.losses), func(g Generation) bool { return kept[g] })
 }
 
-// periods groups generations by time. The period that was written to last comes last.
+// periods groups generations into time periods of the given length. The most recently written
+// period comes last.
 func periods(generations []Generation, length time.Duration) [][]Generation {
 	var order []int64
 	members := map[int64][]Generation{}

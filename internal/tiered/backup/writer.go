@@ -20,33 +20,33 @@ import (
 )
 
 const (
-	// shortestInterval is the time between two objects at least, however often topics change.
+	// shortestInterval is the minimum time between two backups, however often topics change.
 	shortestInterval = time.Second
 	lookTimeout      = 20 * time.Second
 	writeTimeout     = 5 * time.Minute
 )
 
-// Options are what a Writer needs.
+// Options configure a Writer.
 type Options struct {
 	Bucket   *layout.Bucket
 	Broker   int32
 	Interval time.Duration
 	Cluster  func() owner.Cluster
-	Allow    func(ctx context.Context) error // [owner.Guard.Allow]
+	Allow    func(ctx context.Context) error // checks that this cluster may write; see [owner.Guard.Allow]
 	Look     func(ctx context.Context) *Sight
 
 	Log   *slog.Logger // may be nil
 	Board *health.Board
 }
 
-// Writer writes the objects of one broker.
+// Writer periodically writes the backup of one broker.
 type Writer struct {
 	o       Options
 	store   objstore.Store
 	wake    chan struct{}
 	started time.Time
 
-	// Only Run uses these.
+	// The remaining fields are used only by the goroutine of Run.
 	written
 	logged time.Time
 }
@@ -57,11 +57,12 @@ func NewWriter(o Options) *Writer {
 	return &Writer{o: o, store: o.Bucket.Store(), wake: make(chan struct{}, 1), started: time.Now().UTC()}
 }
 
-// Wake asks for the next object before the interval has passed, because a topic has changed. It does not block.
+// Wake requests a backup before the interval has elapsed, for example after a topic has changed. It
+// does not block.
 func (w *Writer) Wake() { wake.Up(w.wake) }
 
-// Run writes at each interval until ctx ends. It also writes if nothing has changed, because a restore tells by the time of the
-// object whether the cluster still runs.
+// Run writes the backup at each interval until ctx ends. It writes even if nothing has changed,
+// because a restore uses the file's time to decide whether the cluster is still running.
 func (w *Writer) Run(ctx context.Context) {
 	pauses := backoff.Backoff{First: shortestInterval, Max: w.o.Interval}
 	for {
@@ -71,7 +72,8 @@ func (w *Writer) Run(ctx context.Context) {
 			return
 		}
 		w.report(err)
-		// The first object does not wait for the interval: the cluster may become the owner at any moment.
+		// Until the first backup, retry sooner than the interval: the cluster may become the owner
+		// of the prefix at any moment.
 		if w.last == nil {
 			due = time.Now().Add(pauses.Next())
 		}
@@ -88,7 +90,7 @@ func (w *Writer) Run(ctx context.Context) {
 
 func (w *Writer) report(err error) {
 	if owner.IsRefusal(err) {
-		err = nil // the guard reports that
+		err = nil // owner.Guard reports ownership problems itself
 	}
 	w.o.Board.Track(health.RemoteBackupFailing, "", err)
 }
@@ -110,13 +112,20 @@ func (w *Writer) write(ctx context.Context) error {
 	sight := w.o.Look(lookCtx)
 	stopLooking()
 	sight.IntervalMs = w.o.Interval.Milliseconds()
+	// Store a loss before any file that reflects the loss. A loss is detected by comparison with
+	// the latest files, so overwriting this broker's file first could destroy the evidence. In this
+	// order a crash leaves either the Loss, or the files from which the next process detects it
+	// again.
 	err = w.recordLoss(ctx, sight)
 	if err != nil {
 		return err
 	}
 	unsavedSchemas := w.saveSchemas(ctx, sight)
-	// The new object counts as the last one even if the write fails: it may have been stored, and it lacks nothing of the old one.
+	// The new file becomes w.last even if the write fails. The store may have accepted the write
+	// anyway, and the new file carries over all entries of the old file that are still needed.
 	w.last = next(w.last, sight)
+	// Store the generation before overwriting the latest file, so that every overwritten file has
+	// an immutable version, to which readers can fall back.
 	err = w.addGeneration(ctx)
 	if err != nil {
 		return err

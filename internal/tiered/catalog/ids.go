@@ -6,11 +6,11 @@ import (
 	"gregor/internal/metadata"
 )
 
-// idIndex finds the segments of a partition by id, which is all that an update names.
+// idIndex finds the segments of a partition by id, because an update record contains no offset.
 //
-// A map from ids to first offsets would take up to 57 bytes a segment, almost as much as the segment. This is a map from a hash of
-// 32 bits to a first offset, and a second map for the few ids whose hash is taken. A partition whose segments fit one leaf
-// needs neither.
+// A map from ids to first offsets would need up to 57 bytes per segment, almost as much as the
+// segment itself. So byHash is keyed by a 32-bit hash of the id, and collided holds the few ids
+// whose hash is already in use. Neither map is built while all segments fit into one leaf.
 type idIndex struct {
 	byHash   map[uint32]packedOffset
 	collided map[metadata.UUID]int64

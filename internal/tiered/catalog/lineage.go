@@ -10,11 +10,12 @@ import (
 
 // Lineage is the history of a log: the leader epoch of each of its offsets.
 //
-// One leader writes all records of an epoch, and followers take a record only after all that precede it. So two logs that have the
-// same epoch at an offset have the same record there, and the same records before it. After an unclean election, the store may
-// have segments of a history that was given up. The first part of such a segment can still belong to the lineage.
+// One leader writes all records of an epoch, and a follower appends a record only after all
+// preceding records. So two logs with the same epoch at an offset have the same records up to that
+// offset. After an unclean election, the store may contain segments of an abandoned history. The
+// first part of such a segment can still belong to the lineage.
 type Lineage struct {
-	Epochs     []logfile.EpochStart // ascending
+	Epochs     []logfile.EpochStart // sorted by epoch
 	Start, End int64                // the log start, and the offset after the last record
 }
 
@@ -32,12 +33,12 @@ func (l Lineage) EpochAt(offset int64) int32 {
 	return epoch
 }
 
-// Has reports whether the lineage has the records of a segment up to the last one. It is false for a segment that ends below Start.
-// The state of the segment does not matter.
+// Has reports whether all records of a segment, through its last record, belong to the lineage. It
+// is false for a segment that ends below Start. The segment's state is ignored.
 func (l Lineage) Has(s tiered.Segment) bool { return l.ValidEnd(s) > s.Last }
 
-// ValidEnd returns the offset after the last record of a segment that the lineage has too. It returns s.First if they share no
-// record at or above Start. The state of the segment does not matter.
+// ValidEnd returns the offset after the last record of a segment that belongs to the lineage. It
+// returns s.First if no record at or above Start does. The segment's state is ignored.
 func (l Lineage) ValidEnd(s tiered.Segment) int64 { return l.validEnd(s.First, s.Last, s.Epochs) }
 
 func (l Lineage) validEndOf(e *entry) int64 {
@@ -49,7 +50,8 @@ func (l Lineage) validEnd(first, last int64, epochs []logfile.EpochStart) int64 
 	if len(epochs) == 0 || len(l.Epochs) == 0 {
 		return first
 	}
-	// Either list may have lost its entries below a log start. They are compared from where both know the epoch.
+	// Either list of epochs may have been truncated at a log start, so begin at the first offset
+	// that both lists cover.
 	offset := max(first, l.Start, epochs[0].Start, l.Epochs[0].Start)
 	limit := min(last, l.End-1) + 1
 	valid := first
@@ -57,8 +59,9 @@ func (l Lineage) validEnd(first, last int64, epochs []logfile.EpochStart) int64 
 		ours, ourEnd := epochAt(l.Epochs, offset)
 		theirs, theirEnd := epochAt(epochs, offset)
 		offset = min(ourEnd, theirEnd, limit)
-		// A difference does not end the search. A replica that has fetched a compacted log sees an epoch begin with its first remaining
-		// record, and the same epoch at a later offset proves that the history is the same.
+		// A mismatch does not end the search. On a replica that has fetched a compacted log, an
+		// epoch appears to begin at its first surviving record. A match at a later offset still
+		// proves that the histories are the same.
 		if ours == theirs {
 			valid = offset
 		}
@@ -79,7 +82,8 @@ func epochAt(epochs []logfile.EpochStart, offset int64) (epoch int32, end int64)
 	return epochs[next-1].Epoch, end
 }
 
-// rangeOf returns the offsets that the lineage has in an epoch. If there are none, end is not above start.
+// rangeOf returns the offset range [start, end) of an epoch in the lineage. The range is empty if
+// the epoch has no records.
 func (l Lineage) rangeOf(epoch int32) (start, end int64) {
 	i := sort.Search(len(l.Epochs), func(i int) bool { return l.Epochs[i].Epoch >= epoch })
 	if i == len(l.Epochs) || l.Epochs[i].Epoch != epoch {

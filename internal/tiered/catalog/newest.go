@@ -1,6 +1,7 @@
 package catalog
 
-// LastDeleted returns the epoch of the newest record of any lineage whose finished segment was deleted, and the offset after it; or -1 and 0.
+// LastDeleted describes the newest record, in any lineage, whose finished segment was deleted. It
+// returns the record's leader epoch and the following offset, or -1 and 0 if nothing was deleted.
 func (v View) LastDeleted() (epoch int32, end int64) {
 	if len(v.deletedEnds) == 0 {
 		return -1, 0
@@ -9,7 +10,7 @@ func (v View) LastDeleted() (epoch int32, end int64) {
 	return last.epoch, last.end
 }
 
-// LastDeletedEnd returns the offset of LastDeleted.
+// LastDeletedEnd is like LastDeleted, but returns only the offset.
 func (v View) LastDeletedEnd() int64 {
 	_, end := v.LastDeleted()
 	return end

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// PartitionFor returns which of the n partitions of the topic has the records of p.
+// PartitionFor returns which of the n partitions of __remote_log_metadata stores the records about
+// p.
 func PartitionFor(p tiered.Partition, n int32) int32 {
 	high := binary.BigEndian.Uint64(p.TopicID[:8])
 	low := binary.BigEndian.Uint64(p.TopicID[8:])

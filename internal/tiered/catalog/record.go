@@ -22,7 +22,7 @@ const (
 	DeletePartition
 )
 
-// Deletion says how far the deletion of a partition has come. The numbers are Kafka's.
+// Deletion is the stage that the deletion of a partition has reached. The values match Kafka's.
 type Deletion int8
 
 // The states of a deleted partition.
@@ -32,13 +32,13 @@ const (
 	DeletionFinished
 )
 
-// Record is the value of a record in the topic.
+// Record is the decoded value of a record in __remote_log_metadata.
 type Record struct {
 	Kind Kind
 	// Segment is complete in an AddSegment. An UpdateSegment has Partition, ID, State, Custom, Broker and EventMs.
 	// A DeletePartition has Partition, Broker and EventMs.
 	Segment  tiered.Segment
-	Deletion Deletion // of a DeletePartition
+	Deletion Deletion // set only if Kind is DeletePartition
 }
 
 // ErrNewerFormat is wrapped by the error for a record of a type or version that this program does not know.
@@ -49,13 +49,15 @@ const (
 	txnIndexEmptyTag = 0
 )
 
-// EncodeAdd returns the record that begins the copy of a segment. Its state is CopyStarted, whatever s says.
+// EncodeAdd encodes the record that begins the copy of a segment. The encoded state is always
+// CopyStarted.
 func EncodeAdd(s tiered.Segment) ([]byte, error) {
 	s.State = tiered.CopyStarted
 	return Encode(Record{Kind: AddSegment, Segment: s})
 }
 
-// EncodeUpdate returns the record that gives a segment the state of s. It also replaces the custom metadata, so s must carry it.
+// EncodeUpdate encodes the record that moves a segment to s.State. The record also replaces the
+// custom metadata, so s.Custom must be set.
 func EncodeUpdate(s tiered.Segment) ([]byte, error) {
 	if s.State == tiered.CopyStarted {
 		return nil, fmt.Errorf("segment %s of %s: an update cannot start a copy", s.ID, s.Partition)
@@ -63,12 +65,13 @@ func EncodeUpdate(s tiered.Segment) ([]byte, error) {
 	return Encode(Record{Kind: UpdateSegment, Segment: s})
 }
 
-// EncodeMarkDeleted returns the record that says that the topic of a partition was deleted.
+// EncodeMarkDeleted encodes the record that marks a partition as belonging to a deleted topic.
 func EncodeMarkDeleted(p tiered.Partition, broker int32, eventMs int64) ([]byte, error) {
 	return Encode(Record{Kind: DeletePartition, Segment: tiered.Segment{Partition: p, Broker: broker, EventMs: eventMs}})
 }
 
-// Encode returns a record in Kafka's format. It refuses what Kafka cannot decode: at such a record, Kafka stops reading the topic.
+// Encode encodes a record in Kafka's format. It rejects records that Kafka cannot decode, because
+// Kafka would stop reading the topic at such a record.
 func Encode(r Record) ([]byte, error) {
 	if err := r.check(); err != nil {
 		return nil, err
@@ -221,14 +224,16 @@ func readEpoch(d *codec.Decoder) logfile.EpochStart {
 	return epoch
 }
 
-// byEpoch sorts epochs in place. Kafka reads them into a map, so the last entry of an epoch counts.
+// byEpoch sorts epochs in place, and removes duplicates. The last entry of an epoch wins, as in
+// Kafka, which reads the entries into a map.
 func byEpoch(epochs []logfile.EpochStart) []logfile.EpochStart {
 	slices.Reverse(epochs)
 	slices.SortStableFunc(epochs, func(a, b logfile.EpochStart) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	return slices.CompactFunc(epochs, func(a, b logfile.EpochStart) bool { return a.Epoch == b.Epoch })
 }
 
-// readCustom returns nil for null, but not for custom metadata of no bytes.
+// readCustom decodes custom metadata. It returns nil for null, and a non-nil slice for empty
+// metadata.
 func readCustom(d *codec.Decoder) []byte {
 	if len(d.B) > 0 && d.B[0] == 0 {
 		d.Int8()
@@ -241,7 +246,7 @@ func readCustom(d *codec.Decoder) []byte {
 	return custom
 }
 
-// check reports what Kafka's decoder would refuse.
+// check returns an error if Kafka's decoder would reject r.
 func (r Record) check() error {
 	s := r.Segment
 	if len(s.Partition.Topic) > math.MaxInt16 {

@@ -7,12 +7,14 @@ import (
 	"gregor/internal/tiered"
 )
 
-// A run is a series of finished segments of one leader epoch, each of which begins where the one before it ends. Nearly all nodes of a
-// tree hold a run. A walk can take such a node as one large segment, and then it costs as much as there are epochs, gaps and overlaps.
+// A run is a sequence of adjacent finished segments of one leader epoch. In nearly all tree nodes,
+// the segments form a run. A traversal can treat such a node as one large segment, so its cost
+// depends on the number of epochs, gaps and overlaps, and not on the number of segments.
 
-// digest describes the segments below a node. It is computed when a view is taken, so loading many records does not pay for it.
+// digest summarizes the segments below a node. It is computed only when a view is taken, which
+// keeps the initial load fast.
 type digest struct {
-	first, last  int64 // only of a run
+	first, last  int64 // offset range; valid only if isRun
 	maxTimestamp int64
 	size         int64
 	highestEpoch int32
@@ -43,7 +45,8 @@ func (d *digest) extend(next digest) {
 	d.hasAborts = d.hasAborts || next.hasAborts
 }
 
-// updateDigest computes the digests of the nodes that a generation has made or changed. No view refers to those yet.
+// updateDigest recomputes the digests of the nodes created in the given generation. No view refers
+// to these nodes yet, so they may be modified.
 func (n *node) updateDigest(generation uint64) digest {
 	switch {
 	case n.generation != generation:
@@ -61,7 +64,7 @@ func (n *node) updateDigest(generation uint64) digest {
 	return n.digest
 }
 
-// isRunOf reports whether the segments are a run of which a log has every record.
+// isRunOf reports whether the segments form a run whose records all belong to lineage l.
 func (d *digest) isRunOf(l Lineage) bool {
 	epoch, end := epochAt(l.Epochs, d.first)
 	return d.isRun && epoch >= 0 && epoch == d.highestEpoch && d.first >= l.Start && d.last < min(end, l.End)
@@ -88,8 +91,9 @@ func (v View) HighestEpoch() int32 {
 	return v.root.digest.highestEpoch
 }
 
-// Skim is [View.From] for a caller that only passes most segments. It offers runs of them to passes, and yields one segment in the place
-// of each run that this accepts. Such a segment has no id, and cannot be read. A nil passes accepts none.
+// Skim is like [View.From], but can skip over many segments in one step. It calls passes with a
+// summary of each run of adjacent segments. If passes returns true, Skim yields the summary instead
+// of the individual segments. A summary has no id, and cannot be read. passes may be nil.
 func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		from := max(offset, l.Start)
@@ -120,7 +124,8 @@ func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool
 	}
 }
 
-// OutsideRuns is [View.All] without most of the finished segments of which a log has every record.
+// OutsideRuns is like [View.All], but omits most of the finished segments that belong entirely to
+// lineage l.
 func (v View) OutsideRuns(l Lineage) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		v.root.walk(func(n *node) bool { return n.digest.isRunOf(l) }, func(e *entry) bool { return yield(e.segment(v.partition)) })

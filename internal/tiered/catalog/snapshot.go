@@ -8,11 +8,12 @@ import (
 	"gregor/internal/tiered"
 )
 
-// chunkBytes is the size at which a chunk takes no more segments.
+// chunkBytes is the size at which a snapshot chunk is considered full.
 const chunkBytes = 64 << 10
 
-// Chunks yields all that a view knows, in small pieces for [State.Load]. A piece is valid until the next one is yielded.
-// Each has the partition with its deletions, and then segments up to its end.
+// Chunks serializes the view into small chunks for [State.Load]. Each chunk contains the partition,
+// its deletion state, and a sequence of segments. A chunk is valid only until the next chunk is
+// yielded.
 func (v View) Chunks() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		e := &codec.Encoder{}
@@ -33,7 +34,8 @@ func (v View) Chunks() iter.Seq[[]byte] {
 	}
 }
 
-// beginChunk begins a piece for the segments of one name, and returns its size so far.
+// beginChunk resets e, writes the chunk header for segments with the topic name of p, and returns
+// the header's size.
 func (v View) beginChunk(e *codec.Encoder, p tiered.Partition) int {
 	e.B = e.B[:0]
 	writePartition(e, p)
@@ -45,7 +47,7 @@ func (v View) beginChunk(e *codec.Encoder, p tiered.Partition) int {
 	return len(e.B)
 }
 
-// Load adds a piece from [View.Chunks]. After an error the state must be discarded.
+// Load adds a chunk from [View.Chunks] to the state. After an error the state must be discarded.
 func (s *State) Load(chunk []byte) error {
 	d := &codec.Decoder{B: chunk}
 	p := readPartition(d)
@@ -54,7 +56,8 @@ func (s *State) Load(chunk []byte) error {
 		state = &partitionState{View: View{partition: p}}
 		s.keep(state)
 	}
-	// An older release keeps the deletions under each name apart.
+	// Merge the deletions with those from earlier chunks, because older releases saved them
+	// separately for each topic name.
 	state.deleted = d.Bool() || state.deleted
 	ends := codec.ReadArray(d, func(d *codec.Decoder) epochEnd {
 		return epochEnd{epoch: d.Int32(), end: d.Int64()}

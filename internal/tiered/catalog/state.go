@@ -14,19 +14,20 @@ import (
 // Such records are normal: requests are repeated, and a former leader may still write.
 var ErrIgnored = errors.New("record ignored")
 
-// maxDeletedEpochs bounds the epochs for which a partition remembers deletions. The highest ones matter. To forget one can only
-// lower [View.DeletedEnd], which is the safe side.
+// maxDeletedEpochs limits the leader epochs for which a partition remembers deletions. The lowest
+// epochs are dropped first. That is safe, because it can only lower [View.DeletedEnd].
 const maxDeletedEpochs = 64
 
-// State is what a sequence of records says. The zero value is empty. One goroutine at a time may use it, also for View.
+// State is the result of applying a sequence of records. The zero value is empty. No method is safe
+// for concurrent use, not even View.
 type State struct {
-	partitions map[tiered.Partition]*partitionState // by Unnamed
+	partitions map[tiered.Partition]*partitionState // keyed by Partition.Unnamed
 	segments   int
 }
 
 type partitionState struct {
 	View
-	generation uint64 // of the nodes that no view refers to
+	generation uint64 // tree nodes of this generation are not yet shared with a view
 	ids        idIndex
 }
 
@@ -42,7 +43,8 @@ func (s *State) Partitions() []tiered.Partition {
 	return all
 }
 
-// View returns the segments of a partition as they are now. It costs as much as the changes since the last view.
+// View returns an immutable snapshot of a partition's segments. Its cost is proportional to the
+// changes since the previous call.
 func (s *State) View(p tiered.Partition) View {
 	state := s.partitions[p.Unnamed()]
 	if state == nil {
@@ -122,7 +124,8 @@ func ignored(s tiered.Segment, reason string) error {
 	return fmt.Errorf("%w: segment %s of %q: %s", ErrIgnored, s.ID, s.Partition, reason)
 }
 
-// add adds a segment. As in Kafka, it replaces one with the same id whose copy has not finished.
+// add adds a segment. As in Kafka, the new segment replaces a segment with the same id that is
+// still in state CopyStarted.
 func (p *partitionState) add(s tiered.Segment) error {
 	if s.State != tiered.CopyStarted {
 		return ignored(s, "a new segment must begin with the start of its copy")
@@ -181,8 +184,9 @@ func (p *partitionState) count(e *entry, sign int) {
 	p.bytes[e.state] += int64(sign) * int64(e.size)
 }
 
-// isReplaced reports whether other finished segments have all records of one. Its deletion then gives up no record, and says nothing
-// about earlier ones: a leader deletes a lost copy after it has made a new one.
+// isReplaced reports whether other finished segments contain all records of e. A leader deletes
+// such a segment after it has uploaded a lost copy again. That deletion discards no records, so it
+// must not be taken as evidence of a higher log start.
 func (p *partitionState) isReplaced(e *entry) bool {
 	var room [1]logfile.EpochStart
 	own := Lineage{Epochs: e.epochs(&room), Start: e.first, End: e.last + 1}
@@ -199,7 +203,7 @@ func (p *partitionState) isReplaced(e *entry) bool {
 	return end > e.last
 }
 
-// noteDeletion remembers how far each epoch of a finished segment reached.
+// noteDeletion adds the end offset of each leader epoch in the deleted segment e to deletedEnds.
 func (p *partitionState) noteDeletion(e *entry) {
 	ends := slices.Clone(p.deletedEnds)
 	var room [1]logfile.EpochStart
@@ -217,7 +221,8 @@ func (p *partitionState) noteDeletion(e *entry) {
 	p.deletedEnds = ends
 }
 
-// raised adds an end to a list, which it may change in place.
+// raised inserts next into ends, or raises the existing entry of that epoch. It may modify ends in
+// place.
 func raised(ends []epochEnd, next epochEnd) []epochEnd {
 	at, found := slices.BinarySearchFunc(ends, next.epoch, func(e epochEnd, epoch int32) int { return cmp.Compare(e.epoch, epoch) })
 	if found {

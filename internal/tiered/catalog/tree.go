@@ -24,25 +24,25 @@ func (k *key) compare(other *key) int {
 	return bytes.Compare(k.id[:], other.id[:])
 }
 
-// entry is a segment in 72 bytes.
+// entry is a compact form of tiered.Segment, which occupies 72 bytes.
 type entry struct {
 	key
 	last          int64
 	maxTimestamp  int64
 	eventMs       int64
-	rare          *rareFields // nil if it has one epoch that starts at first, no custom metadata, and the name of its view
+	rare          *rareFields // nil for a typical segment
 	size          int32
 	broker        int32
-	epoch         int32 // the only one, unless rare has epochs
+	epoch         int32 // the segment's only leader epoch, unless rare.epochs is set
 	state         tiered.State
 	txnIndexEmpty bool
 }
 
-// rareFields is never changed, because views share it.
+// rareFields holds the fields that few segments need. It is immutable, because views share it.
 type rareFields struct {
-	epochs []logfile.EpochStart
+	epochs []logfile.EpochStart // nil if the segment has one epoch, which starts at its first offset
 	custom []byte
-	topic  string // the name in its keys, if that is not the one of its view
+	topic  string // topic name in the object keys, if it differs from the view's
 }
 
 func entryOf(s tiered.Segment, view tiered.Partition) entry {
@@ -84,7 +84,8 @@ func (e *entry) setRare(rare rareFields) {
 	}
 }
 
-// epochs returns the epochs of the segment. It uses room if there is only one.
+// epochs returns the leader epochs of the segment. A single epoch is stored in room, to avoid an
+// allocation.
 func (e *entry) epochs(room *[1]logfile.EpochStart) []logfile.EpochStart {
 	if e.rare != nil && e.rare.epochs != nil {
 		return e.rare.epochs
@@ -131,10 +132,10 @@ const fanOut = 56
 // A node is removed when it is empty, and is never merged with another. Segments are deleted from the oldest on, so few stay sparse.
 type node struct {
 	generation uint64
-	entries    []entry // of a leaf
-	children   []*node // of an inner node
-	lowest     key     // no key below this node is lower, and all keys below the nodes to its left are
-	maxLast    int64   // no segment below this node ends later
+	entries    []entry // set in leaves
+	children   []*node // set in inner nodes
+	lowest     key     // lower bound of the subtree's keys, above all keys of the nodes to the left
+	maxLast    int64   // upper bound of the last offsets in the subtree
 	count      int
 	unfinished int
 	digest     digest
@@ -152,7 +153,7 @@ func (n *node) writable(generation uint64) *node {
 	return &c
 }
 
-// summarized computes the summary of a node from its content.
+// summarized recomputes the counts and bounds of n from its entries or children, and returns n.
 func (n *node) summarized() *node {
 	n.count = len(n.entries)
 	n.unfinished = 0
@@ -197,7 +198,7 @@ func (n *node) get(k *key) *entry {
 	return &n.entries[i]
 }
 
-// at returns the entry with i entries before it.
+// at returns the entry at index i in key order.
 func (n *node) at(i int) *entry {
 	for n.children != nil {
 		child := 0
@@ -210,7 +211,7 @@ func (n *node) at(i int) *entry {
 	return &n.entries[i]
 }
 
-// inserted returns the root of a tree that also has e. root may be nil.
+// inserted inserts e into the tree, and returns the new root. root may be nil.
 func inserted(root *node, e *entry, generation uint64) *node {
 	if root == nil {
 		return (&node{generation: generation, entries: []entry{*e}}).summarized()
@@ -250,8 +251,8 @@ func (n *node) insert(e *entry, rightmost bool) *node {
 	return (&node{generation: n.generation, entries: entries, children: children}).summarized()
 }
 
-// insertOrSplit inserts an item at index i. If there is no room, it returns two parts. At the end of the tree, where nearly all
-// segments are added, the left part stays full.
+// insertOrSplit inserts an item at index i, and splits the slice if it is full. Nearly all segments
+// are appended at the right edge of the tree, so a split at that edge leaves the left part full.
 func insertOrSplit[T any](items []T, i int, item T, rightmost bool) (left, right []T) {
 	if len(items) < fanOut {
 		if len(items) == cap(items) {
@@ -266,7 +267,8 @@ func insertOrSplit[T any](items []T, i int, item T, rightmost bool) (left, right
 	return slices.Clone(all[:fanOut/2]), slices.Clone(all[fanOut/2:])
 }
 
-// replaced returns a tree that has e instead of the entry with its key. Both end at the same offset.
+// replaced returns a tree in which e replaces the entry with the same key. Both entries must have
+// the same last offset.
 func (n *node) replaced(e *entry, generation uint64) *node {
 	n = n.writable(generation)
 	if n.children == nil {
@@ -282,7 +284,8 @@ func (n *node) replaced(e *entry, generation uint64) *node {
 	return n
 }
 
-// without returns a tree without e, which it has. It returns nil if that was the last entry.
+// without removes e, which must be in the tree, and returns the new tree. It returns nil if e was
+// the only entry.
 func (n *node) without(e *entry, generation uint64) *node {
 	if n.count == 1 {
 		return nil
@@ -303,7 +306,8 @@ func (n *node) without(e *entry, generation uint64) *node {
 	return n
 }
 
-// walk visits the entries in order, except those below nodes that skip names. It returns false as soon as visit does.
+// walk visits the entries in order, omitting the subtrees for which skip returns true. It stops and
+// returns false when visit returns false.
 func (n *node) walk(skip func(*node) bool, visit func(*entry) bool) bool {
 	if n == nil || skip != nil && skip(n) {
 		return true

@@ -10,11 +10,12 @@ import (
 	"gregor/internal/tiered"
 )
 
-// trimTopic is not a valid name of a topic.
+// trimTopic is the topic name in trim records. The colon makes it invalid for a real topic.
 const trimTopic = "gregor:trimmed"
 
-// EncodeTrim returns the record which says that no reader needs the records below an offset, for a partition from [TokenPartition].
-// It tells a trimmed topic from one that has lost records. Like a token, it has no effect on the segments.
+// EncodeTrim encodes a record which announces that the catalog records below an offset are
+// obsolete. Readers use it to distinguish a trimmed topic from a topic that has lost records. Like
+// a token, it has no effect on segments. p must come from [TokenPartition].
 func EncodeTrim(p tiered.Partition, below int64, broker int32, eventMs int64) ([]byte, error) {
 	p.Topic = trimTopic
 	var id metadata.UUID
@@ -22,7 +23,8 @@ func EncodeTrim(p tiered.Partition, below int64, broker int32, eventMs int64) ([
 	return EncodeToken(p, id, broker, eventMs)
 }
 
-// TrimmedBelow returns the offset of a record from [EncodeTrim], and 0 for any other.
+// TrimmedBelow returns the offset announced by a record from [EncodeTrim], or 0 for any other
+// record.
 func (r Record) TrimmedBelow() int64 {
 	if r.Kind != UpdateSegment || r.Segment.Partition.Topic != trimTopic {
 		return 0
@@ -30,25 +32,31 @@ func (r Record) TrimmedBelow() int64 {
 	return int64(binary.BigEndian.Uint64(r.Segment.ID[:]))
 }
 
-// Needs finds the first record of a partition of the topic that a reader needs. The zero value has seen no record.
+// Needs computes how far one partition of __remote_log_metadata can be trimmed. The zero value is
+// ready for use.
 //
-// A reader that begins there comes to the same segments in the same states. The records of a segment depend only on each other, those
-// of an existing one are all kept, and updates whose addition is gone are ignored. It also learns how far each log was deleted.
-// It forgets the deletions of earlier epochs, and deleted topics without segments. Both can only make it delete less.
+// A reader that starts at [Needs.First] arrives at the same segments in the same states: the
+// records of a segment depend only on each other, all records of existing segments are kept, and
+// updates of segments whose addition was trimmed are ignored. The reader also learns how far each
+// log was deleted. It misses only deletions in earlier epochs and deleted topics without segments,
+// and both omissions can only make it delete less.
 //
-// The last deletions of a log without segments can be written again, so an idle topic does not hold the trim up. An existing segment
-// cannot: a repetition that came after its deletion would bring it back, and Apache Kafka picks among overlapping segments by their order.
+// The last deletions of a log without segments can be appended again, so an idle topic does not
+// block trimming. The records of an existing segment must not be repeated: a repetition that
+// arrived after the segment's deletion would revive the segment, and Apache Kafka chooses among
+// overlapping segments by record order.
 type Needs struct {
 	state      State
 	partitions map[tiered.Partition]*partitionNeeds
 }
 
-// partitionNeeds has the offsets of the records that are needed for one partition.
+// partitionNeeds tracks the catalog offsets of the records that must be kept for one tiered
+// partition.
 type partitionNeeds struct {
-	added           map[metadata.UUID]int64 // of the segments that exist
-	newest, highest deletedSegment          // by epoch, and by offset
-	mark            int64                   // of the deletion of the topic
-	barrier         int64                   // nothing from here on may go
+	added           map[metadata.UUID]int64 // offset of the AddSegment record of each existing segment
+	newest, highest deletedSegment          // the deleted segments with the latest epoch and the highest offset
+	mark            int64                   // offset of the record that marks the topic as deleted
+	barrier         int64                   // no record at or above this offset may be trimmed
 }
 
 type deletedSegment struct {
@@ -71,7 +79,7 @@ func (n *Needs) of(p tiered.Partition) *partitionNeeds {
 	return n.partitions[p]
 }
 
-// Apply takes the next record, and the offset of its batch.
+// Apply processes the next record. offset is the base offset of the record's batch.
 func (n *Needs) Apply(offset int64, r Record) {
 	s := r.Segment
 	p := n.of(s.Partition.Unnamed())
@@ -81,7 +89,9 @@ func (n *Needs) Apply(offset int64, r Record) {
 	case r.Kind == AddSegment && !existed && !isIgnored:
 		p.added[s.ID] = offset
 	case r.Kind == AddSegment && existed && before.State == tiered.DeleteStarted:
-		p.barrier = min(p.barrier, p.added[s.ID]) // without the records before it, this late one would bring the segment back
+		// This late duplicate is ignored only because of the segment's earlier records. If those
+		// records were trimmed, the duplicate would revive the segment.
+		p.barrier = min(p.barrier, p.added[s.ID])
 	case isIgnored || r.Kind == AddSegment:
 	case r.Kind == DeletePartition && r.Deletion == DeletionFinished:
 		delete(n.partitions, s.Partition.Unnamed())
@@ -94,7 +104,8 @@ func (n *Needs) Apply(offset int64, r Record) {
 	}
 }
 
-// isReplaced is for a segment that the state has.
+// isReplaced reports whether other finished segments contain all records of s, which must be in the
+// state.
 func (n *Needs) isReplaced(s tiered.Segment) bool {
 	e := entryOf(s, s.Partition)
 	return n.state.partitions[s.Partition.Unnamed()].isReplaced(&e)
@@ -121,8 +132,8 @@ func (p *partitionNeeds) noteDeletion(s deletedSegment) {
 	}
 }
 
-// First returns the offset of the first batch that is needed, or math.MaxInt64. A reader may also begin at any batch before it.
-// The records of [Needs.Repeats] must be appended first.
+// First returns the offset of the first batch that must be kept, or math.MaxInt64. Before trimming
+// up to this offset or a lower batch, the caller must append the records from [Needs.Repeats].
 func (n *Needs) First() int64 {
 	first := int64(never)
 	for _, p := range n.partitions {
@@ -138,8 +149,10 @@ func (n *Needs) First() int64 {
 	return first
 }
 
-// Repeats returns the records that tell again how far the logs without segments were deleted, as far as that is written below an offset.
-// The records of a log must be appended in one batch, so that no reader sees their segment exist.
+// Repeats returns the records that must be appended before the topic is trimmed below an offset.
+// For each log without segments, they add and delete its last deleted segments again, which
+// preserves how far the log was deleted. The records of one log must be appended in one batch, so
+// that no reader sees these segments as existing.
 func (n *Needs) Repeats(below int64) map[tiered.Partition][]Record {
 	repeats := map[tiered.Partition][]Record{}
 	for id, p := range n.partitions {

@@ -15,19 +15,21 @@ import (
 type View struct {
 	partition   tiered.Partition
 	root        *node
-	bytes       [tiered.DeleteFinished]int64 // by state
+	bytes       [tiered.DeleteFinished]int64 // total size of the segments in each state
 	counts      [tiered.DeleteFinished]int
 	deletedEnds []epochEnd // ascending by epoch; never changed in place
 	deleted     bool
 }
 
-// epochEnd is the offset after the highest record of an epoch that was in a finished segment when its deletion began.
+// epochEnd records how far the finished segments of one leader epoch were deleted. end is the
+// offset after the highest deleted record.
 type epochEnd struct {
 	epoch int32
 	end   int64
 }
 
-// Partition returns whose segments these are. It has the name of the first one that was recorded; each segment has its own.
+// Partition returns the partition of the view, with the topic name of its first catalog record.
+// Individual segments may have a different topic name.
 func (v View) Partition() tiered.Partition { return v.partition }
 
 // Same reports whether two views of a partition are certain to have the same content. It takes constant time.
@@ -54,7 +56,7 @@ func (v View) Total(state tiered.State) (segments int, bytes int64) {
 	return v.counts[state], v.bytes[state]
 }
 
-// At returns the segment that has i others before it.
+// At returns the segment at index i, in the order of first offsets.
 func (v View) At(i int) tiered.Segment { return v.root.at(i).segment(v.partition) }
 
 // Get returns the segment with a first offset and an id.
@@ -93,7 +95,7 @@ func (v View) Reaching(offset int64) iter.Seq[tiered.Segment] {
 	}
 }
 
-// Holding yields the segments that have an offset, in all states and of all lineages.
+// Holding yields the segments that contain the given offset, in all states and of all lineages.
 func (v View) Holding(offset int64) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		v.reaching(offset, func(e *entry) bool { return e.first <= offset && yield(e.segment(v.partition)) })
@@ -105,8 +107,9 @@ func (v View) reaching(offset int64, visit func(*entry) bool) {
 	v.root.walk(endsBefore, func(e *entry) bool { return e.last < offset || visit(e) })
 }
 
-// Find returns a finished segment that has the record of the lineage at an offset. Its records belong to the lineage only below
-// [Lineage.ValidEnd]. Among several, it returns the one that is valid furthest, and among those the one that ends first.
+// Find returns a finished segment that contains the lineage's record at offset. The segment's
+// records belong to the lineage only below [Lineage.ValidEnd]. If several segments qualify, Find
+// prefers the highest ValidEnd, and then the lowest last offset.
 func (v View) Find(l Lineage, offset int64) (tiered.Segment, bool) {
 	var best *entry
 	bestEnd := offset
@@ -130,8 +133,9 @@ func (v View) Find(l Lineage, offset int64) (tiered.Segment, bool) {
 	return best.segment(v.partition), true
 }
 
-// FindInEpoch returns a finished segment that has an offset in an epoch, for a caller that has no lineage. Among several, it
-// returns the one that ends first, because nothing is known of the records after that offset.
+// FindInEpoch is like Find, but needs only the leader epoch of the offset instead of a lineage. If
+// several segments qualify, it returns the segment that ends first, because the later records may
+// belong to another history.
 func (v View) FindInEpoch(offset int64, epoch int32) (tiered.Segment, bool) {
 	return v.Find(Lineage{Epochs: []logfile.EpochStart{{Epoch: epoch, Start: offset}}, Start: offset, End: offset + 1}, offset)
 }
@@ -142,8 +146,9 @@ func (v View) From(l Lineage, offset int64) iter.Seq[tiered.Segment] {
 	return v.Skim(l, offset, nil)
 }
 
-// CopiedEnd returns the first offset at or above from whose record no finished segment of the lineage has, and the epoch of the
-// record before it. If the record at from is missing, it returns from and -1. It passes each run of segments in few steps.
+// CopiedEnd returns the end of the gapless range, starting at from, that finished segments of the
+// lineage cover. lastEpoch is the leader epoch of the range's last record. If offset from is not
+// copied, the results are from and -1. Runs of adjacent segments are skipped in few steps.
 func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {
 	end = from
 	for s := range v.Skim(l, from, func(tiered.Segment) bool { return true }) {
@@ -158,8 +163,9 @@ func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {
 	return end, l.EpochAt(end - 1)
 }
 
-// DeletedEnd returns the offset after the highest record of the lineage that was in a finished segment when a broker began to
-// delete it, or 0. A gap below it was made on purpose. Records below it may still exist, in other segments or locally.
+// DeletedEnd returns the offset after the highest record of the lineage whose finished segment was
+// deleted or is being deleted, or 0. A gap below this offset is intentional. Records below it may
+// still exist, in other segments or locally.
 func (v View) DeletedEnd(l Lineage) int64 {
 	var highest int64
 	for _, deleted := range v.deletedEnds {
@@ -174,9 +180,10 @@ func (v View) DeletedEnd(l Lineage) int64 {
 	return highest
 }
 
-// precedesEpochs reports whether deleted records are older than all that the lineage knows of. A crash of Apache Kafka leaves such a
-// log: it shortens the epochs at once, and stores the log start up to a minute later. A log that has lost its epochs looks the same,
-// so no finished segment may end below the deleted records.
+// precedesEpochs reports whether the deleted records lie between the log start and the first leader
+// epoch of the lineage. Apache Kafka can leave such a log after a crash, because it truncates the
+// epochs immediately but saves the log start up to a minute later. A log that has lost its epochs
+// looks the same, so the result is false if a finished segment still ends within the deleted range.
 func (v View) precedesEpochs(deleted epochEnd, l Lineage) bool {
 	if len(l.Epochs) == 0 || deleted.epoch > l.Epochs[0].Epoch || deleted.end > l.Epochs[0].Start || deleted.end <= l.Start {
 		return false

@@ -10,11 +10,14 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// writerPatience is how long brokers that have just started get to become writers.
+// writerPatience is how long the check waits for newly started brokers to appear as writers in the
+// claim.
 const writerPatience = 4 * owner.DefaultLease
 
-// challengeOwner fails, or makes checkOwner fail, if the cluster is a copy, whose orphans are the newest segments of the original.
-// Silence proves nothing, because the original may be stopped. It is accepted only from brokers that are too old to answer.
+// challengeOwner makes the brokers that own the prefix replace their token. If this cluster is a
+// clone, either challengeOwner or the next checkOwner fails. This matters because the newest
+// segments of the original look like orphans to a clone. A missing answer proves nothing, since the
+// original may be stopped, and is accepted only if the brokers are too old to answer.
 func (c *Check) challengeOwner(ctx context.Context) error {
 	deadline := time.Now().Add(writerPatience)
 	for {
@@ -34,7 +37,8 @@ func (c *Check) challengeOwner(ctx context.Context) error {
 	}
 }
 
-// checkRolledBack compares the segments if the claim is from before a rollback, because every copy since then has its token.
+// checkRolledBack handles a cluster that was downgraded to a release without tokens. Every clone
+// made since the downgrade contains the claim's token, so it compares the newest segments instead.
 func (c *Check) checkRolledBack(ctx context.Context) error {
 	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
 	if err != nil || !claim.HadWriters() {

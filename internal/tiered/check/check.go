@@ -26,17 +26,19 @@ const segmentsAtOnce = 8
 
 // Options say what to check.
 type Options struct {
-	Topics []string // none: all
-	Verify bool     // read all objects
+	Topics []string // topics to check; empty means all
+	Verify bool     // download all objects and verify their content
 
 	MinAge time.Duration
-	// UnknownTopics allows to delete the objects of topics that the cluster neither has nor is known to have deleted.
+	// UnknownTopics permits deleting the objects of topics that neither exist nor are recorded as
+	// deleted.
 	UnknownTopics bool
-	// EarlierGenerations allows to delete the orphans that only a restore to an earlier time needs.
+	// EarlierGenerations permits deleting orphans that only a restore to an earlier time would
+	// need.
 	EarlierGenerations bool
 }
 
-// Check is a check that has run.
+// Check holds the report of [Run], and the state needed to delete the reported orphans.
 type Check struct {
 	Report
 	o       Options
@@ -47,16 +49,18 @@ type Check struct {
 	before  map[tiered.Partition]catalog.View // the catalog before the listing
 	listed  *inventory.Inventory
 	backup  *backup.Backup
-	writers []*backup.Cluster // of the backup
+	writers []*backup.Cluster // the clusters that have written a backup
 	cluster *admin.Cluster
 	logs    logs
 }
 
 // Run checks a cluster against its store, and changes nothing.
 //
-// The cluster copies and deletes meanwhile, so the catalog is read before and after the listing. A segment is in the catalog before
-// its first object is written, and is marked before its first object is deleted. So one that is finished both times had all its
-// objects throughout, and a listed object that the catalog has neither time is an orphan, or is gone by now.
+// The cluster keeps copying and deleting, so Run reads the catalog both before and after it lists
+// the store. A segment is added to the catalog before its first object is written, and is marked as
+// DeleteStarted before its first object is deleted. So a segment that is finished in both reads
+// must have had all its objects during the listing. A listed object that appears in neither read is
+// an orphan, or has been deleted since.
 func Run(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*Check, error) {
 	c := &Check{o: o, client: client, bucket: bucket}
 	c.Report = Report{
@@ -127,7 +131,8 @@ func (c *Check) readStore(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkOwner returns nil if the cluster owns the prefix. Unlike a broker it never claims it.
+// checkOwner returns nil if the cluster owns the prefix. Unlike a broker, it never claims a free
+// prefix.
 func (c *Check) checkOwner(ctx context.Context) error {
 	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
 	if err != nil {
@@ -161,7 +166,8 @@ func (c *Check) readCatalogAgain(ctx context.Context) error {
 	return c.findKept(ctx, c.cluster)
 }
 
-// checkTopicNames keeps a misspelled name from passing for a sound topic.
+// checkTopicNames rejects unknown topic names, so that a misspelled topic is not reported as
+// healthy.
 func (c *Check) checkTopicNames(context.Context) error {
 	for _, name := range c.o.Topics {
 		inStore := slices.ContainsFunc(c.listed.Segments, func(s *inventory.Stored) bool { return s.Partition.Topic == name })
@@ -173,7 +179,7 @@ func (c *Check) checkTopicNames(context.Context) error {
 	return nil
 }
 
-// partitions returns those of the catalog that the check covers, in order.
+// partitions returns the partitions in the catalog that the check covers, sorted.
 func (c *Check) partitions() []tiered.Partition {
 	all := slices.DeleteFunc(c.catalog.Partitions(), func(p tiered.Partition) bool { return !c.covers(p.Topic) })
 	slices.SortFunc(all, comparePartitions)
@@ -189,13 +195,14 @@ func isFinished(view catalog.View, s tiered.Segment) bool {
 	return isKnown && known.State == tiered.CopyFinished
 }
 
-// finding is what is wrong with one segment.
+// finding describes the problems of one segment.
 type finding struct {
 	missing []string
 	damage  error
 }
 
-// checkSegments looks for the objects of the segments that logs need.
+// checkSegments checks the objects of all finished segments that have records at or above their log
+// start.
 func (c *Check) checkSegments(ctx context.Context) error {
 	var segments []tiered.Segment
 	for _, p := range c.partitions() {
@@ -218,7 +225,8 @@ func (c *Check) checkSegments(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Reading may have taken hours, in which retention has gone on.
+	// Verification may take hours. Refresh the catalog, so that segments deleted by retention in
+	// the meantime are not reported as missing.
 	err = c.catalog.Sync(ctx)
 	if err != nil {
 		return err
@@ -269,7 +277,8 @@ func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err e
 	return f, nil
 }
 
-// lookFor is for a segment whose custom metadata names keys outside the listing, or that may be in an archive.
+// lookFor reads one byte of each object, and returns the missing keys. It is used where the listing
+// is not enough: for archived objects, and for keys that custom metadata places outside the prefix.
 func (c *Check) lookFor(ctx context.Context, keys []string) (missing []string, err error) {
 	for _, key := range keys {
 		err := inventory.Retry(ctx, func() error {

@@ -1,10 +1,11 @@
-// Package check compares the store with what a cluster knows of it, while the cluster runs: gregor tiered check.
+// Package check implements gregor tiered check, which compares the store with the catalog of a
+// running cluster.
 //
-//	report.go       what a check finds
-//	check.go        the order of its steps, and missing and damaged objects
-//	gaps.go         offsets that are neither local nor in a segment
-//	orphans.go      objects that no partition needs, which of them may go, and their deletion
-//	challenge.go    whether the cluster is a copy, which must delete no orphans
-//	generations.go  the orphans that a restore to an earlier time needs
-//	trash.go        topics that are in the trash, or have come back under another name
+// [Run] only reads. It finds missing and damaged objects, gaps, and orphans. A gap is a range of a
+// log that is neither local nor in a known segment. An orphan is a stored segment that no partition
+// of the cluster uses.
+//
+// An orphan may be the last copy of its records: the catalog may have lost entries, the cluster may
+// be a clone of the real owner, or a restore may need the segment. So [Check.DeleteOrphans] keeps
+// an orphan whenever there is doubt, and checks ownership again before each deletion.
 package check

@@ -15,21 +15,25 @@ import (
 )
 
 const (
-	// leaderPatience is how long the check waits for a partition without a leader. It goes on without.
+	// leaderPatience is how long the check waits for a partition's leader before it skips the
+	// partition.
 	leaderPatience = 5 * time.Second
 )
 
-// logs is what the leaders say about the partitions with tiered storage. The keys of the maps are [tiered.Partition.Unnamed].
+// logs holds the offsets that leaders report for tiered partitions. Partitions in map keys are
+// [tiered.Partition.Unnamed].
 type logs struct {
 	partitions []tiered.Partition
-	names      map[metadata.UUID]string // of their topics in the cluster
+	names      map[metadata.UUID]string // current topic names, by topic id
 	localStart map[tiered.Partition]int64
 	start      map[tiered.Partition]int64
-	// doubt says why a partition may need records that the catalog lacks.
+	// doubt maps a partition to the reason why it may need segments that the catalog lacks. The
+	// complete orphans of such a partition are kept.
 	doubt map[tiered.Partition]string
 }
 
-// readLogs reads the local starts. That comes before the catalog, which then has the copies of all that was deleted locally.
+// readLogs fetches the local start offsets. It must run before the catalog is refreshed, so that
+// the catalog lists the copies of all records that were deleted locally.
 func (c *Check) readLogs(ctx context.Context) error {
 	cluster, err := c.client.DescribeAll(ctx)
 	if err != nil {
@@ -72,7 +76,9 @@ func (c *Check) readLogs(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// findGaps reads the log starts. That comes after the catalog, because a leader raises its start before it deletes a segment.
+// findGaps fetches the log start offsets, and reports the ranges that no segment covers. It must
+// run after the catalog is refreshed: a leader raises the log start before it deletes a segment, so
+// an expired segment never looks like a gap.
 func (c *Check) findGaps(ctx context.Context) error {
 	answered := slices.SortedFunc(maps.Keys(c.logs.localStart), comparePartitions)
 	var err error
@@ -95,7 +101,7 @@ func (c *Check) findGaps(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// gapsIn returns the offsets from start to below end that no finished segment has.
+// gapsIn returns the ranges within [start, end) that no finished segment covers.
 func gapsIn(view catalog.View, start, end int64) []Gap {
 	p := view.Partition()
 	var gaps []Gap

@@ -14,11 +14,13 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// KeptForGeneration is why an orphan is kept that has records of an earlier state of its topic.
+// KeptForGeneration is the value of Orphan.Kept for an orphan that a restore to an earlier time may
+// need.
 const KeptForGeneration = "a restore of an earlier generation of the backup may need it"
 
-// keepForGenerations keeps the whole orphans that a restore to an earlier time can reach, unless the cluster has another copy of their
-// records. Such a restore goes on past the end that its generation knows, so only the start counts.
+// keepForGenerations protects the complete orphans that a restore to an earlier time could use,
+// unless the cluster has another copy of their records. Only the saved log starts limit this,
+// because such a restore continues past the saved log ends.
 func (c *Check) keepForGenerations(ctx context.Context) error {
 	var due []*Orphan
 	for i := range c.Orphans {
@@ -43,7 +45,7 @@ func (c *Check) keepForGenerations(ctx context.Context) error {
 		}
 		m, err := inventory.ReadManifest(ctx, c.bucket, due[i].segment)
 		if errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) {
-			return nil // no restore can use it
+			return nil // no restore can use a segment without a valid manifest
 		}
 		if err == nil && m.Segment.Last >= start && !c.hasOtherCopy(m.Segment) {
 			due[i].Kept = KeptForGeneration
@@ -52,7 +54,7 @@ func (c *Check) keepForGenerations(ctx context.Context) error {
 	})
 }
 
-// lowestStarts returns where each log starts in the generation that reaches furthest back.
+// lowestStarts returns the lowest start offset of each log in any generation of the backup.
 func (c *Check) lowestStarts(ctx context.Context) (map[ident.TopicIDPartition]int64, error) {
 	starts := map[ident.TopicIDPartition]int64{}
 	err := backup.VisitGenerations(ctx, c.bucket.Store(), c.Prefix, c.writers, func(_ backup.Generation, f *backup.File, err error) {
@@ -70,7 +72,8 @@ func (c *Check) lowestStarts(ctx context.Context) (map[ident.TopicIDPartition]in
 	return starts, err
 }
 
-// hasOtherCopy reports whether the catalog has all records of a segment, in segments whose objects exist.
+// hasOtherCopy reports whether other segments in the catalog contain all records of s, and have all
+// their objects.
 func (c *Check) hasOtherCopy(s tiered.Segment) bool {
 	saved := c.backup.Topics[s.Partition.TopicID]
 	if saved != nil && slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) }) {

@@ -11,16 +11,17 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// deletionsAtOnce is the number of segments that are deleted after one look at the claim.
+// deletionsAtOnce is the number of segments that are deleted between two ownership checks.
 const deletionsAtOnce = 300
 
-// Why an orphan is kept.
+// These are values of Orphan.Kept.
 const (
 	KeptYoung        = "it is too young"
 	KeptUnknownTopic = "the cluster does not know its topic, which a restore may need"
 )
 
-// findOrphans finds the segments that the catalog lacks, and those that it has for a topic that is gone without a trace.
+// findOrphans finds the stored segments that the catalog lacks. It also finds the catalog's
+// segments of topics that have disappeared without a recorded deletion.
 func (c *Check) findOrphans() {
 	deleted := c.deletedTopics()
 	for _, stored := range c.listed.Segments {
@@ -47,8 +48,9 @@ func (c *Check) findOrphans() {
 	}
 }
 
-// deletedTopics returns the topics whose deletion a broker has recorded in the catalog. What the backup says is not enough for
-// deleting: it also counts a topic as deleted that has vanished with lost metadata.
+// deletedTopics returns the topics whose deletion a broker has recorded in the catalog. The backup
+// is not sufficient evidence, because it also marks a topic as deleted that vanished with lost
+// metadata.
 func (c *Check) deletedTopics() map[metadata.UUID]bool {
 	deleted := map[metadata.UUID]bool{}
 	for _, p := range c.partitions() {
@@ -124,12 +126,15 @@ func (c *Check) delete(ctx context.Context, orphans []*Orphan) error {
 	if err != nil {
 		return err
 	}
-	// As for a broker, the catalog comes first. The brokers then finish these deletions there.
+	// Record the deletion before removing any object, as a broker does, so that the catalog never
+	// lists a finished segment without objects. The brokers later record DeleteFinished.
 	err = c.catalog.Record(ctx, inCatalog, tiered.DeleteStarted)
 	if err != nil {
 		return err
 	}
 	err = inventory.Retry(ctx, func() error {
+		// Check ownership before every attempt. Another cluster may have taken the prefix over and
+		// restored these segments in the meantime.
 		err := c.checkOwner(ctx)
 		if err != nil {
 			return err
@@ -145,7 +150,8 @@ func (c *Check) delete(ctx context.Context, orphans []*Orphan) error {
 	return nil
 }
 
-// stillOrphans leaves out what a restore has taken since the check.
+// stillOrphans returns the given orphans, except for segments that a restore has adopted since the
+// check.
 func (c *Check) stillOrphans(ctx context.Context, orphans []*Orphan) ([]*Orphan, error) {
 	err := c.catalog.Sync(ctx)
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 type Report struct {
 	Store  string `json:"store"`
 	Prefix string `json:"prefix"`
-	// NotOwner says why the cluster does not own the prefix. It is empty if it does.
+	// NotOwner explains why the cluster does not own the prefix. It is empty for the owner.
 	NotOwner string    `json:"notOwner,omitempty"`
 	BackupAt time.Time `json:"backupAt,omitzero"` // when a broker last saved settings and offsets
 
-	Segments int   `json:"segments"` // whose copy has finished
-	Bytes    int64 `json:"bytes"`    // of their objects
-	Verified int   `json:"verified"` // how many of them were read
+	Segments int   `json:"segments"` // number of finished segments that were checked
+	Bytes    int64 `json:"bytes"`    // total size of the checked objects
+	Verified int   `json:"verified"` // segments that were read completely without an error
 
 	Missing []Fault  `json:"missing"`
 	Damaged []Fault  `json:"damaged"`
@@ -52,8 +52,8 @@ type Fault struct {
 	Partition int32    `json:"partition"`
 	First     int64    `json:"firstOffset"`
 	Last      int64    `json:"lastOffset"`
-	Keys      []string `json:"keys,omitempty"`  // of the objects that are missing
-	Error     string   `json:"error,omitempty"` // what is damaged
+	Keys      []string `json:"keys,omitempty"`  // keys of the missing objects
+	Error     string   `json:"error,omitempty"` // description of the damage
 }
 
 func faultOf(s tiered.Segment) Fault {
@@ -68,7 +68,7 @@ type Gap struct {
 	Last      int64  `json:"lastOffset"`
 }
 
-// Orphan is a segment, or a part of one, that no partition of the cluster has.
+// Orphan is a complete or partial segment in the store that no partition of the cluster uses.
 type Orphan struct {
 	Topic     string    `json:"topic"`
 	TopicID   string    `json:"topicId"`
@@ -76,7 +76,7 @@ type Orphan struct {
 	Keys      []string  `json:"keys"`
 	Bytes     int64     `json:"bytes"`
 	Modified  time.Time `json:"modified,omitzero"`
-	// Kept says why it must not be deleted. It is empty if it may.
+	// Kept is the reason why the orphan must not be deleted. It is empty if deletion is safe.
 	Kept    string `json:"kept,omitempty"`
 	Deleted bool   `json:"deleted,omitempty"`
 

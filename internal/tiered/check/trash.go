@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// findKept finds the topics that are in the trash, or have another name than in the store. A user who may not list the trash can still
-// check, as long as the objects of unknown topics stay.
+// findKept finds the topics that are in the trash, or whose name differs from their name in the
+// store. A user who may not list the trash can still run the check, unless Options.UnknownTopics
+// would allow deleting such topics.
 func (c *Check) findKept(ctx context.Context, cluster *admin.Cluster) error {
 	partitions := c.partitions()
 	for _, stored := range c.listed.Segments {
@@ -29,7 +30,8 @@ func (c *Check) findKept(ctx context.Context, cluster *admin.Cluster) error {
 	return err
 }
 
-// offsets asks the leaders of partitions that have the names of the store. The keys of the result have no names.
+// offsets sends ListOffsets for partitions, after translating their topic names in the store to the
+// current names. The result is keyed by [tiered.Partition.Unnamed].
 func (c *Check) offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64) (map[tiered.Partition]int64, error) {
 	served := make([]tiered.Partition, len(partitions))
 	for i, p := range partitions {

@@ -1,24 +1,17 @@
-// Package feed follows and writes __remote_log_metadata. Each broker reads all partitions of the topic from their leaders, with
-// Kafka's protocol, so a leader may be Apache Kafka. A snapshot on the local disk spares a start most of that reading.
+// Package feed reads and writes __remote_log_metadata, the topic that stores the catalog of remote
+// segments. Each broker fetches all partitions of this topic from their leaders over Kafka's
+// protocol, so a leader may run Apache Kafka. The broker's state for one such partition is called a
+// shard.
 //
-// Only the topic is authoritative. A snapshot, and what was read from a former leader, is used only after the present leader has
-// shown that it has the same batch at the same offset.
+// Only the topic is authoritative. State that comes from the local snapshot or from a former leader
+// is confirmed by fetching the last applied batch again from the current leader. If the batch
+// differs, the shard is read again from its start. The file remote-log-metadata-snapshot only
+// speeds up a start, and can be deleted at any time.
 //
-// The caller must call MetadataChanged after each change of the metadata, and Close at the end.
+// By default the topic has 50 partitions and 3 replicas, or as many replicas as __consumer_offsets
+// if that topic has fewer. The controller refuses to add partitions, to set a retention, and to
+// delete the topic while any topic is tiered.
 //
-// Files:
-//
-// By default the topic has 50 partitions and 3 replicas, or as many as __consumer_offsets if that has fewer. The controller refuses to
-// delete it while a topic is tiered, to add partitions, and to give it a retention. The file remote-log-metadata-snapshot only shortens a
-// start, and can be deleted at any time.
-//
-//	feed.go      what the other parts ask
-//	topic.go     creates the topic, and keeps a fetcher for each leader
-//	fetcher.go   reads the partitions that one broker leads
-//	shard.go     what is known of one partition of the topic
-//	write.go     appends records, and waits until they are applied
-//	token.go     writes and finds the tokens of the owner
-//	trim.go      deletes the records that nobody needs
-//	requests.go  Kafka's requests
-//	snapshot.go  the file, and when it is written
+// The caller must call [Feed.MetadataChanged] after each metadata change, and [Feed.Close] at the
+// end.
 package feed

@@ -23,28 +23,29 @@ import (
 )
 
 var (
-	// ErrNotLoaded says that this broker has not yet read what the topic has about a partition.
+	// ErrNotLoaded reports that this broker has not yet read the catalog records of a partition.
 	ErrNotLoaded = errors.New("this broker has not yet read " + ident.RemoteLogTopic)
-	// ErrClosed is the error of calls that Close has ended.
+	// ErrClosed is returned by calls that Close has interrupted.
 	ErrClosed = errors.New("the broker no longer follows " + ident.RemoteLogTopic)
 )
 
 // DefaultTimeout is the default of Options.Timeout.
 const DefaultTimeout = 2 * time.Minute
 
-// Client returns the way to a broker, also to this one.
+// Client returns a requestor for any broker, including the local broker.
 type Client = func(broker int32) kmsg.Requestor
 
 // Options are the parts of a broker that a Feed needs.
 type Options struct {
 	NodeID int32
 	Image  func() *metadata.Image
-	// Connect returns connections that nobody else uses, and the function that closes them. It does no I/O.
+	// Connect returns a client with dedicated connections, and a function that closes them. It does
+	// no I/O.
 	Connect func() (client Client, closeAll func())
-	// Create passes a request of the broker itself to the active controller. done is called at most once.
+	// Create sends this broker's CreateTopics request to the active controller.
 	Create request.Controller
 
-	// The shape of a new topic. An existing one is used as it is.
+	// Partitions, ReplicationFactor and MinISR apply only if the feed has to create the topic.
 	Partitions        int32
 	ReplicationFactor int16
 	MinISR            int
@@ -53,7 +54,8 @@ type Options struct {
 	Timeout time.Duration
 
 	FS vfs.FS
-	// Dirs returns the log directories that are online. The snapshot is a file in one of them. With nil there is no snapshot.
+	// Dirs returns the online log directories, one of which stores the snapshot. If Dirs is nil, no
+	// snapshot is used.
 	Dirs func() []string
 
 	// Changed is called when the view of a partition has changed. Loaded is called when View has stopped returning ErrNotLoaded for
@@ -65,31 +67,34 @@ type Options struct {
 	Logger   *slog.Logger
 }
 
-// Feed knows the remote segments of the whole cluster. Its methods may be called from any goroutine.
+// Feed keeps this broker's in-memory catalog of all remote segments up to date. It is safe for
+// concurrent use.
 type Feed struct {
 	o            Options
 	ctx          context.Context
 	cancel       context.CancelFunc
 	running      sync.WaitGroup
 	closing      sync.Once
-	client       Client // for all but long polls
+	client       Client // used for all requests except the fetchers'
 	closeClient  func()
 	imageChanged chan struct{}
 	saveDue      chan struct{}
 	problems     health.Board
 	stopWatching func()
-	tokenHome    atomic.Int32 // the partition that gets the next token, modulo their number
+	tokenHome    atomic.Int32 // partition that receives the next token, modulo the partition count
 
-	mu       sync.Mutex // a leaf; guards the rest, and the shards
+	// mu guards the fields below and the shards. No other lock is acquired while it is held.
+	mu       sync.Mutex
 	topicID  metadata.UUID
-	shards   []*shard      // nil while the metadata has no topic
+	shards   []*shard      // nil while the topic does not exist
 	progress chan struct{} // closed and replaced when the shards have changed
 	unsaved  int           // records that were read since the last snapshot
 	read     int64         // records that were read since New
-	changes  int64         // those of them that have had an effect
+	changes  int64         // records since New that changed the catalog
 }
 
-// New returns a Feed. In the background it creates the topic if that is missing, and reads it.
+// New returns a Feed. In the background, the feed creates __remote_log_metadata if necessary, and
+// starts reading it.
 func New(o Options) *Feed {
 	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
@@ -107,7 +112,8 @@ func New(o Options) *Feed {
 	return f
 }
 
-// Close ends all calls that wait, and writes a snapshot if that is worth it. It waits for no other broker.
+// Close interrupts all waiting calls, and writes a snapshot if enough records were read since the
+// last snapshot. It waits for no other broker.
 func (f *Feed) Close() {
 	f.closing.Do(func() {
 		f.cancel()
@@ -118,7 +124,7 @@ func (f *Feed) Close() {
 	})
 }
 
-// MetadataChanged makes the feed look at Options.Image. It does not block.
+// MetadataChanged notifies the feed that Options.Image has changed. It does not block.
 func (f *Feed) MetadataChanged() { wake.Up(f.imageChanged) }
 
 // View returns the segments of a partition, as far as this broker has read the topic. It never waits. The error is ErrNotLoaded
@@ -133,8 +139,8 @@ func (f *Feed) View(p tiered.Partition) (catalog.View, error) {
 	return s.state.View(p), nil
 }
 
-// Reachable returns an error while the partition of the topic that has the records of p has no leader, or cannot be read from it.
-// Sync and the writes would wait then. It never waits itself.
+// Reachable returns an error while the catalog partition responsible for p has no leader or cannot
+// be fetched. Sync and writes would block in that case. Reachable itself never blocks.
 func (f *Feed) Reachable(p tiered.Partition) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -145,7 +151,8 @@ func (f *Feed) Reachable(p tiered.Partition) error {
 	return fmt.Errorf("%s is not available: %w", s.name(), s.failure)
 }
 
-// shardOf returns nil while there is no topic. The caller holds mu.
+// shardOf returns the shard that stores the records about p, or nil while the topic does not exist.
+// The caller holds mu.
 func (f *Feed) shardOf(p tiered.Partition) *shard {
 	if len(f.shards) == 0 {
 		return nil
@@ -153,7 +160,8 @@ func (f *Feed) shardOf(p tiered.Partition) *shard {
 	return f.shards[catalog.PartitionFor(p, int32(len(f.shards)))]
 }
 
-// Partitions returns the partitions that the loaded part of the topic has records of, in no order. Some may have no segments left.
+// Partitions returns the tiered partitions in all loaded shards, in no particular order. Some may
+// have no segments left.
 func (f *Feed) Partitions() []tiered.Partition {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -166,7 +174,8 @@ func (f *Feed) Partitions() []tiered.Partition {
 	return all
 }
 
-// Leads reports whether this broker leads the partition of the topic that has the records of p.
+// Leads reports whether this broker leads the partition of __remote_log_metadata that stores the
+// records about p.
 func (f *Feed) Leads(p tiered.Partition) bool {
 	topic := f.topic()
 	if topic == nil {
@@ -175,7 +184,7 @@ func (f *Feed) Leads(p tiered.Partition) bool {
 	return topic.Partitions[catalog.PartitionFor(p, int32(len(topic.Partitions)))].Leader == f.o.NodeID
 }
 
-// TopicID returns the id of the topic, or false while it does not exist.
+// TopicID returns the id of __remote_log_metadata, or false while that topic does not exist.
 func (f *Feed) TopicID() (metadata.UUID, bool) {
 	topic := f.topic()
 	if topic == nil {
@@ -184,7 +193,7 @@ func (f *Feed) TopicID() (metadata.UUID, bool) {
 	return topic.ID, true
 }
 
-// topic returns the topic as the metadata has it now, or nil.
+// topic returns __remote_log_metadata from the current metadata image, or nil.
 func (f *Feed) topic() *metadata.Topic {
 	topic := f.o.Image().Topic(ident.RemoteLogTopic)
 	if topic == nil || len(topic.Partitions) == 0 {
@@ -200,7 +209,7 @@ func (f *Feed) Loaded(ctx context.Context) error {
 	return f.await(ctx, f.allLoaded)
 }
 
-// allLoaded is called with mu held.
+// allLoaded reports whether the topic exists and all shards are loaded. The caller holds mu.
 func (f *Feed) allLoaded() bool {
 	for _, s := range f.shards {
 		if !s.loaded {
@@ -210,7 +219,7 @@ func (f *Feed) allLoaded() bool {
 	return len(f.shards) > 0
 }
 
-// Sync returns when the view of p has all that was committed before the call.
+// Sync waits until the view of p reflects all records that were committed before the call.
 func (f *Feed) Sync(ctx context.Context, p tiered.Partition) error {
 	ctx, cancel := f.withTimeout(ctx)
 	defer cancel()
@@ -231,15 +240,15 @@ func (f *Feed) Sync(ctx context.Context, p tiered.Partition) error {
 	return nil
 }
 
-// Stats are the figures of a Feed.
+// Stats contains the metrics of a Feed.
 type Stats struct {
-	Partitions  int   // of the topic
-	Loaded      int   // how many of them are loaded
-	Segments    int   // of the whole cluster
-	RecordsRead int64 // from the topic, since New
+	Partitions  int   // partitions of __remote_log_metadata
+	Loaded      int   // partitions that were read to their end
+	Segments    int   // remote segments in the whole cluster
+	RecordsRead int64 // records fetched since New
 }
 
-// Stats returns the present figures.
+// Stats returns the current metrics.
 func (f *Feed) Stats() Stats {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -252,7 +261,7 @@ func (f *Feed) Stats() Stats {
 	return stats
 }
 
-// segments is called with mu held.
+// segments returns the number of segments in all shards. The caller holds mu.
 func (f *Feed) segments() int {
 	n := 0
 	for _, s := range f.shards {
@@ -261,7 +270,7 @@ func (f *Feed) segments() int {
 	return n
 }
 
-// update changes shards under the lock, and wakes those who wait.
+// update calls change with mu held, and wakes the goroutines that wait in await.
 func (f *Feed) update(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -288,7 +297,7 @@ func (f *Feed) await(ctx context.Context, done func() bool) error {
 	}
 }
 
-// untilClosed returns a context that Close ends too.
+// untilClosed derives a context that is canceled when the feed is closed.
 func (f *Feed) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	if f.ctx.Err() != nil {
@@ -301,7 +310,7 @@ func (f *Feed) untilClosed(ctx context.Context) (context.Context, context.Cancel
 	}
 }
 
-// withTimeout returns a context that Close and Options.Timeout end too.
+// withTimeout is like untilClosed, but the context also ends after Options.Timeout.
 func (f *Feed) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := f.untilClosed(ctx)
 	ctx, stopTimer := context.WithTimeout(ctx, f.o.Timeout)

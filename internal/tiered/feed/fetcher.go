@@ -18,10 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// longPoll is how long a Fetch waits for records. A change of leaders does not wait for it, because it closes the connection.
+// longPoll is how long a Fetch waits for records. It does not delay a leader change, which closes
+// the connection.
 const longPoll = 10 * time.Second
 
-// fetcher reads the partitions that one broker leads in certain epochs. It has a connection of its own.
+// fetcher reads the catalog partitions that one broker leads, over a dedicated connection. It is
+// replaced when a leader epoch changes.
 type fetcher struct {
 	f       *Feed
 	broker  int32
@@ -39,7 +41,7 @@ type cursor struct {
 	leadership
 	shard   *shard
 	phase   phase
-	end     int64 // of the leader's log when the comparison began
+	end     int64 // the leader's end offset when the comparison began
 	pause   backoff.Backoff
 	retryAt time.Time
 }
@@ -75,8 +77,9 @@ func (r *fetcher) stop() {
 	<-r.done
 }
 
-// askForEnds begins the comparison for the partitions that are due. The end comes from ListOffsets and not from the high watermark
-// in a Fetch: that of a new leader may lag, and ListOffsets is refused until it has caught up (KIP-207).
+// askForEnds fetches the end offsets of the partitions in phase askingForEnd whose retry is due. It
+// uses ListOffsets instead of the high watermark in a Fetch response: a new leader's high watermark
+// may lag, but the leader refuses ListOffsets until it has caught up (KIP-207).
 func (r *fetcher) askForEnds(ctx context.Context) {
 	var due []*cursor
 	var partitions []ident.TopicPartition
@@ -115,7 +118,7 @@ func (r *fetcher) askForEnds(ctx context.Context) {
 	}
 }
 
-// confirm notes that the state of a shard is made of the records of this leader.
+// confirm records that the shard's state matches the log of this fetcher's leader.
 func (r *fetcher) confirm(c *cursor) {
 	c.phase = reading
 	r.f.update(func() {
@@ -124,7 +127,8 @@ func (r *fetcher) confirm(c *cursor) {
 	})
 }
 
-// publish passes on what was read, unless the shard must be read again.
+// publish notifies waiters of the applied records, unless the shard must be read again from its
+// start.
 func (r *fetcher) publish(c *cursor, changed changes) {
 	if c.shard.position >= c.end && r.f.settleMissed(c.shard) {
 		c.phase = askingForEnd
@@ -133,7 +137,8 @@ func (r *fetcher) publish(c *cursor, changed changes) {
 	r.f.publish(c.shard, c.end, changed)
 }
 
-// fetch sends one Fetch for the partitions that have not failed, and waits no longer than until one of the others is due.
+// fetch sends one Fetch for all partitions that are ready. The request waits at most until the next
+// retry of a failed partition is due.
 func (r *fetcher) fetch(ctx context.Context) {
 	wait := longPoll
 	var ready []*cursor
@@ -166,7 +171,8 @@ func (r *fetcher) fetch(ctx context.Context) {
 			r.fail(ctx, c, err)
 		}
 	}
-	// A response is limited in size, and is filled in order. Each partition is the first in turn.
+	// The leader fills a response in request order up to a size limit. Rotate the partitions, so
+	// that none starves.
 	r.cursors = append(r.cursors[1:], r.cursors[0])
 }
 
@@ -203,7 +209,8 @@ func (r *fetcher) take(c *cursor, batches []byte) error {
 	return nil
 }
 
-// compare checks that the leader has the batch that was read last. Logs that agree in a batch agree in all before it.
+// compare checks that b, from the current leader, equals the last applied batch. If two logs agree
+// in one batch, they agree in all earlier batches.
 func (r *fetcher) compare(c *cursor, b record.Batch) {
 	if markOf(b) == c.shard.last {
 		r.confirm(c)
@@ -213,7 +220,8 @@ func (r *fetcher) compare(c *cursor, b record.Batch) {
 	c.phase = askingForEnd
 }
 
-// outOfRange handles a start that has passed the offset. If it has not, the log has shrunk, and the next comparison finds that.
+// outOfRange handles OFFSET_OUT_OF_RANGE. If the log start has passed offset, the shard skips
+// ahead. Otherwise the leader's log was truncated, which the next comparison detects.
 func (r *fetcher) outOfRange(ctx context.Context, c *cursor, offset int64) error {
 	start, err := c.offset(ctx, r.to, request.Earliest)
 	if err != nil {

@@ -23,7 +23,8 @@ const (
 	longestPause = 2 * time.Second
 )
 
-// leadership is a partition of the topic in one leader epoch. A broker refuses to read it in another one.
+// leadership identifies a catalog partition in one leader epoch. Reads carry the epoch, so a broker
+// in a different epoch refuses them.
 type leadership struct {
 	partition int32
 	epoch     int32

@@ -19,29 +19,31 @@ const (
 	maxBatchRecordBytes = 16 << 20
 )
 
-// shard is what is known of one partition of the topic. Its fetcher changes it under Feed.mu, and may read without the lock what
-// only it changes. That is all but leaderEpoch, failure and the state, which View changes too.
+// shard is the state read from one partition of __remote_log_metadata. Its fetcher writes the
+// fields under Feed.mu, and may read them without the lock. The exceptions are leaderEpoch, failure
+// and state, which other goroutines also modify.
 type shard struct {
 	index    int32
 	state    catalog.State
 	position int64     // the offset of the next record
 	last     batchMark // the batch before position; the zero value if it is not known
 
-	leaderEpoch int32 // the one that is followed now
-	leader      int32 // who has confirmed that the state is made of its records
-	leaderSince int32 // and in which epoch; noEpoch if nobody has
-	loaded      bool  // the end was reached once
-	failure     error // why it cannot be read now
-	skipped     int   // records that could not be used, since the start of the broker
+	leaderEpoch int32 // the partition's leader epoch in the current metadata
+	leader      int32 // the broker whose log was last confirmed to match state
+	leaderSince int32 // leader epoch of that confirmation, or noEpoch
+	loaded      bool  // the partition was read to its end at least once
+	failure     error // the current read error, if any
+	skipped     int   // number of unusable records since the broker started
 
-	missed  span  // the records that were gone when it came to them, until it has found out why
-	trimmed int64 // nobody needs the records below it, says the topic
+	missed  span  // offsets that were deleted before they were read; see settleMissed
+	trimmed int64 // highest offset announced by a trim record
 }
 
-// span is the offsets from one up to another. It is empty if to is 0.
+// span is the offset range [from, to). It is empty if to is 0.
 type span struct{ from, to int64 }
 
-// batchMark tells a batch from one that has replaced it. The checksum covers the timestamps, and the random ids in the records.
+// batchMark identifies a batch, so that a different batch at the same offset is detected. The
+// checksum covers the timestamps and the random ids in the records.
 type batchMark struct {
 	known bool
 	base  int64
@@ -58,10 +60,11 @@ func newShard(index int32) *shard {
 
 func (s *shard) name() string { return fmt.Sprintf("%s-%d", ident.RemoteLogTopic, s.index) }
 
-// confirmed reports whether the present leader has confirmed the state. The caller holds Feed.mu.
+// confirmed reports whether the state is known to match the current leader's log. The caller holds
+// Feed.mu.
 func (s *shard) confirmed() bool { return s.leaderSince != noEpoch && s.leaderSince == s.leaderEpoch }
 
-// noteFailure records why a shard cannot be read, or with nil that it can.
+// noteFailure sets the read error of a shard, or clears it if err is nil.
 func (f *Feed) noteFailure(s *shard, err error) {
 	f.mu.Lock()
 	s.failure = err
@@ -72,17 +75,19 @@ func (f *Feed) noteFailure(s *shard, err error) {
 // changes collects the partitions whose views have changed.
 type changes map[tiered.Partition]struct{}
 
-// apply applies a batch whose checksum is right.
+// apply applies a batch whose checksum has been verified.
 //
-// A record that cannot be used is skipped, although Apache Kafka stops reading there. To stop would end all copying and all remote
-// reads for good, because the record stays. To skip destroys nothing: a segment that is unknown or unfinished lets no local data
-// be deleted, and a segment whose deletion was missed is deleted again.
+// It skips unusable records, whereas Apache Kafka stops reading. Stopping would end all copying and
+// all remote reads permanently, because the record stays in the topic. Skipping loses no data: an
+// unknown or unfinished segment never allows local data to be deleted, and a segment whose deletion
+// was missed is deleted again.
 func (f *Feed) apply(s *shard, b record.Batch, changed changes) {
 	records, skipped, firstErr := f.decode(s, b)
 	f.mu.Lock()
 	for _, r := range records {
 		s.trimmed = max(s.trimmed, r.TrimmedBelow())
-		// The decoder has checked the record, so an error only says that it does not fit the state. Kafka ignores it too.
+		// The record is well-formed, so an error only means an invalid state transition. Kafka also
+		// ignores such records.
 		if s.state.Apply(r) != nil {
 			continue
 		}
@@ -107,7 +112,8 @@ func (f *Feed) apply(s *shard, b record.Batch, changed changes) {
 	}
 }
 
-// decode returns the records of a batch from the position of the shard on, how many it has skipped, and why the first one.
+// decode decodes the records of a batch at or above the shard's position. It also returns the
+// number of unusable records, and the first error.
 func (f *Feed) decode(s *shard, b record.Batch) (records []catalog.Record, skipped int, firstErr error) {
 	if b.IsControl() {
 		return nil, 0, nil
@@ -143,7 +149,8 @@ func (f *Feed) decode(s *shard, b record.Batch) (records []catalog.Record, skipp
 	return records, skipped, firstErr
 }
 
-// publish wakes those who wait for a shard whose leader has confirmed it. end is where the leader's log ended a moment ago.
+// publish wakes the waiters of a confirmed shard, and announces the changed partitions. The shard
+// becomes loaded when it reaches end, a recent end offset of the leader's log.
 func (f *Feed) publish(s *shard, end int64, changed changes) {
 	becameLoaded := !s.loaded && s.position >= end
 	partitions := slices.Collect(maps.Keys(changed))
@@ -162,8 +169,9 @@ func (f *Feed) publish(s *shard, end int64, changed changes) {
 	}
 }
 
-// restart forgets a state that is made of records which the topic no longer has. To keep it would let this broker delete local
-// segments whose copies no other broker knows of.
+// restart discards a shard's state after the topic has lost records that the state was built from.
+// With the old state, this broker could delete local segments whose copies no other broker knows
+// about.
 func (f *Feed) restart(s *shard, reason string) {
 	f.o.Logger.Error("records about remote segments are lost, so this broker reads the topic again; run gregor tiered check",
 		"partition", s.name(), "read_up_to", s.position, "reason", reason)
@@ -171,7 +179,7 @@ func (f *Feed) restart(s *shard, reason string) {
 	f.forget(s)
 }
 
-// forget has a shard read from its beginning.
+// forget resets a shard, so that its partition is read again from the start.
 func (f *Feed) forget(s *shard) {
 	var forgotten []tiered.Partition
 	f.update(func() {
@@ -188,7 +196,8 @@ func (f *Feed) forget(s *shard) {
 	f.announce(forgotten)
 }
 
-// skipTo goes on at the start of a partition whose first records were deleted.
+// skipTo advances a shard to the log start of its partition, after the earlier records were
+// deleted.
 func (f *Feed) skipTo(s *shard, start int64) {
 	f.update(func() {
 		if start > s.position {
@@ -200,7 +209,9 @@ func (f *Feed) skipTo(s *shard, start int64) {
 	})
 }
 
-// settleMissed is called at the end of a partition. It reports whether the shard must be read again.
+// settleMissed decides whether the records that skipTo skipped were trimmed or lost. It is called
+// at the end of the partition, when all trim records have been read. It reports whether the shard
+// must be read again.
 func (f *Feed) settleMissed(s *shard) (again bool) {
 	missed := s.missed
 	if missed.to == 0 {
@@ -209,11 +220,13 @@ func (f *Feed) settleMissed(s *shard) (again bool) {
 	f.update(func() { s.missed = span{} })
 	switch {
 	case s.trimmed < missed.to:
-		// What is known stays: a segment does not cease to exist with its records.
+		// The records were lost. Keep the state, because the known segments still exist in the
+		// store.
 		f.o.Logger.Warn("records about remote segments were deleted before this broker read them; it does not know the segments that they added",
 			"partition", s.name(), "from", missed.from, "to", missed.to)
 	case missed.from > 0:
-		// The topic has all segments that exist, and the state may have others, whose deletions were trimmed.
+		// The trimmed records may include deletions of segments that are still in the state. The
+		// remaining records describe all existing segments, so start over from them.
 		f.forget(s)
 		return true
 	}

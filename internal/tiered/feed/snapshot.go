@@ -17,11 +17,13 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// SnapshotFile is the name of the snapshot in a log directory. It is a file, because Apache Kafka passes over files there, and
-// refuses to start with a directory that is not a partition's.
+// SnapshotFile is the name of the snapshot in a log directory. It is a plain file, because Apache
+// Kafka ignores unknown files in a log directory, but refuses to start with an unknown
+// subdirectory.
 //
-// It is a sequence of frames. Each has the length and the CRC32C of the rest, its kind, and its content. A header comes first. Each
-// partition of the topic follows with its position and its chunks. The last frame says that nothing is missing.
+// The snapshot is a sequence of frames. Each frame consists of a length, a CRC32C, a kind and the
+// content. A header frame comes first, followed by a position frame and chunk frames for each
+// shard. An end frame proves that the file is complete.
 const SnapshotFile = "remote-log-metadata-snapshot"
 
 const (
@@ -32,15 +34,17 @@ const (
 )
 
 const (
-	// snapshotVersion must be raised when the catalog learns a new kind of record. Older snapshots have skipped those.
+	// snapshotVersion must be raised when the catalog supports a new kind of record, because older
+	// snapshots were built without such records.
 	snapshotVersion = 1
 	frameHeadBytes  = 8
 	// saveAfterRecords is the least number of records for which a running broker writes a snapshot.
 	saveAfterRecords = 1000
 )
 
-// worthSaving allows a start after a crash to read a tenth as many records as there are segments. So a record costs the writing of
-// at most ten segments, however many there are. The caller holds mu.
+// worthSaving reports whether a snapshot is due. The unsaved records must amount to a tenth of the
+// number of segments. This bounds the replay after a crash, and limits the amortized cost of a
+// record to writing ten segments. The caller holds mu.
 func (f *Feed) worthSaving() bool {
 	return f.unsaved >= saveAfterRecords && f.unsaved >= f.segments()/10 && !f.catchingUp()
 }
@@ -66,7 +70,8 @@ func (f *Feed) saveWhenDue() {
 	}
 }
 
-// saveAtClose does not delay a stop by a large snapshot that would spare the next start only a few records.
+// saveAtClose writes a final snapshot, unless the snapshot is large and would save the next start
+// only a few records.
 func (f *Feed) saveAtClose() {
 	f.mu.Lock()
 	due := f.unsaved > f.segments()/100
@@ -83,7 +88,8 @@ type savedShard struct {
 	views    []catalog.View
 }
 
-// save writes the snapshot to the first directory that takes it, and removes the others. It holds no lock while it writes.
+// save writes the snapshot to the first log directory where the write succeeds, and removes the
+// snapshots in other directories. It holds no lock while it writes.
 func (f *Feed) save() {
 	if f.o.Dirs == nil {
 		return
@@ -91,7 +97,10 @@ func (f *Feed) save() {
 	f.mu.Lock()
 	if slices.ContainsFunc(f.shards, func(s *shard) bool { return s.missed.from > 0 }) {
 		f.mu.Unlock()
-		return // the state may have segments whose deletions were trimmed
+		// A shard that has skipped records may still list segments whose deletions were trimmed.
+		// The snapshot does not store the skipped range, so a restart would keep these segments
+		// forever.
+		return
 	}
 	id := f.topicID
 	var shards []savedShard
@@ -110,7 +119,7 @@ func (f *Feed) save() {
 			continue
 		}
 		for _, other := range slices.Concat(dirs[:i], dirs[i+1:]) {
-			// One that stays is only older: the next start reads more of the topic.
+			// A leftover snapshot is harmless: it only makes the next start read more of the topic.
 			_ = f.o.FS.Remove(filepath.Join(other, SnapshotFile))
 		}
 		return
@@ -170,7 +179,7 @@ func header(id metadata.UUID, partitions int) []byte {
 	return e.B
 }
 
-// loadShards returns the shards of a topic as a snapshot has them, or empty ones.
+// loadShards loads the shards from the first usable snapshot, or returns empty shards.
 func (f *Feed) loadShards(topic *metadata.Topic) []*shard {
 	var dirs []string
 	if f.o.Dirs != nil {
@@ -245,7 +254,7 @@ func (s *shard) readPosition(content []byte) error {
 
 type frameReader struct {
 	r    io.Reader
-	left int64 // bytes
+	left int64 // unread bytes in the file
 	buf  []byte
 }
 

@@ -16,10 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tokenBatchBytes is more than the batch of a token has. A broker also returns a larger first batch whole.
+// tokenBatchBytes is the fetch size for reading a token. It is large enough for a token's batch,
+// and a broker returns a larger first batch anyway.
 const tokenBatchBytes = 1 << 10
 
-// NewToken writes a token, and returns when it is committed. Any partition of the topic will do, so the next one is taken if one fails.
+// NewToken appends an ownership token, and returns once it is committed. A token may be in any
+// catalog partition, so after a failure NewToken tries the next partition.
 func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 	topic := f.topic()
 	if topic == nil {
@@ -41,8 +43,8 @@ func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 	}
 }
 
-// CommitPending returns when View has all records of a partition that had reached the topic before the call, also those that were not
-// committed yet. It commits a token after them.
+// CommitPending is like Sync, but also waits for the records about p that were appended but not yet
+// committed. It does so by committing a token behind these records.
 func (f *Feed) CommitPending(ctx context.Context, p tiered.Partition) error {
 	topic := f.topic()
 	if topic == nil {
@@ -69,7 +71,8 @@ func (f *Feed) writeToken(ctx context.Context, home, n int32) (catalog.Token, er
 	return catalog.Token{Partition: home, Offset: end - 1, ID: id}, err
 }
 
-// HasToken reports whether the topic has a token that was committed before the call. It asks the leader, and not the snapshot.
+// HasToken reports whether the topic contains a token that was committed before the call. It reads
+// from the partition's leader, because local state may be stale.
 func (f *Feed) HasToken(ctx context.Context, token catalog.Token) (has bool, err error) {
 	topic := f.topic()
 	if topic == nil {
@@ -126,7 +129,8 @@ func (f *Feed) findToken(ctx context.Context, at destination, token catalog.Toke
 	return false, nil
 }
 
-// Changes counts the records that have had an effect since New. Tokens have none.
+// Changes returns the number of records since New that have changed the catalog. Tokens do not
+// count.
 func (f *Feed) Changes() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()

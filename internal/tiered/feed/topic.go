@@ -13,7 +13,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// creationPatience is how long the creation may fail without a warning. It fails until enough brokers have started.
+// creationPatience is how long the topic's creation may fail before a warning is logged. Failures
+// are normal until enough brokers have started.
 const creationPatience = 20 * time.Second
 
 var errNoLeader = errors.New("the partition has no leader")
@@ -47,7 +48,7 @@ func (f *Feed) followTopic() {
 	}
 }
 
-// replaceShards forgets all that was read. No fetcher runs.
+// replaceShards discards the current shards, and installs new shards. All fetchers must be stopped.
 func (f *Feed) replaceShards(id metadata.UUID, shards []*shard) {
 	var old []*shard
 	f.update(func() {
@@ -72,7 +73,8 @@ func (f *Feed) announce(changed []tiered.Partition) {
 	}
 }
 
-// assign starts a fetcher for each leader. One whose partitions or leader epochs have changed is replaced.
+// assign starts one fetcher for each leader, and replaces the fetchers whose partitions or leader
+// epochs have changed.
 func (f *Feed) assign(fetchers map[int32]*fetcher, topic *metadata.Topic) {
 	byLeader := map[int32][]leadership{}
 	for i, p := range topic.Partitions {
@@ -95,7 +97,8 @@ func (f *Feed) assign(fetchers map[int32]*fetcher, topic *metadata.Topic) {
 	})
 }
 
-// stopFetchers ends the fetchers that do not read exactly what is wanted of their broker.
+// stopFetchers stops each fetcher whose partitions and leader epochs differ from its entry in
+// wanted.
 func stopFetchers(fetchers map[int32]*fetcher, wanted map[int32][]leadership) {
 	for broker, running := range fetchers {
 		if !slices.Equal(running.led, wanted[broker]) {
@@ -105,7 +108,8 @@ func stopFetchers(fetchers map[int32]*fetcher, wanted map[int32][]leadership) {
 	}
 }
 
-// create returns when the metadata has the topic, or the feed is closed.
+// create keeps requesting the creation of __remote_log_metadata until the topic is in the metadata
+// or the feed is closed.
 func (f *Feed) create() {
 	defer f.problems.Clear(health.RemoteMetadataUnavailable, ident.RemoteLogTopic)
 	began := time.Now()
@@ -121,7 +125,7 @@ func (f *Feed) create() {
 					"topic", ident.RemoteLogTopic, "replication_factor", f.o.ReplicationFactor, "error", err.Error())
 			}
 		}
-		// A change of the metadata may be the topic, or the broker that was missing.
+		// A metadata change ends the pause, because it may add the topic or a missing broker.
 		select {
 		case <-time.After(pause.Next()):
 		case <-f.imageChanged:
@@ -130,7 +134,8 @@ func (f *Feed) create() {
 	}
 }
 
-// askForTopic leaves no setting to the defaults of the cluster that could lose or refuse a record.
+// askForTopic sends one request to create the topic. It overrides every setting whose cluster
+// default could lose or reject a record.
 func (f *Feed) askForTopic() error {
 	topic := request.NewTopic(ident.RemoteLogTopic, f.o.Partitions, f.o.ReplicationFactor, map[string]string{
 		"cleanup.policy":                 "delete",

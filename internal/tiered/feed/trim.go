@@ -19,23 +19,28 @@ import (
 const (
 	firstTrim    = time.Hour
 	trimInterval = 24 * time.Hour
-	// trimTimeout limits the trim of one partition, which reads all of it.
+	// trimTimeout limits the trimming of one partition, which has to read the whole partition.
 	trimTimeout = time.Hour
-	// trimAge is the age below which no record is trimmed. All readers that run have long read the older ones.
+	// trimAge is the minimum age of trimmed records. Every running broker has long since read such
+	// records.
 	trimAge = 30 * 24 * time.Hour
-	// minTrimRecords is the least that is worth a trim, which writes a record itself.
+	// minTrimRecords is the minimum number of records that a trim must remove, since each trim also
+	// appends a record.
 	minTrimRecords = 1000
 )
 
 // TrimOptions are the parts of a broker that trimming needs.
 type TrimOptions struct {
-	// Allow reports whether the topic may be trimmed now, and returns the token that must stay.
+	// Allow reports whether the topic may be trimmed now. It also returns the claim's token, which
+	// must not be trimmed.
 	Allow func(context.Context) (catalog.Token, bool)
-	// RaiseStart raises the log start of a partition of the topic, if this broker still leads it in an epoch.
+	// RaiseStart raises the log start of a catalog partition, if this broker still leads it in
+	// leaderEpoch.
 	RaiseStart func(partition int32, offset int64, leaderEpoch int32) error
 }
 
-// KeepTrimmed deletes the records that nobody needs from the start of the partitions that this broker leads, until ctx ends.
+// KeepTrimmed periodically deletes obsolete records from the start of the catalog partitions that
+// this broker leads. It runs until ctx ends.
 func (f *Feed) KeepTrimmed(ctx context.Context, o TrimOptions) {
 	for wait := firstTrim; clock.Sleep(ctx, wait); wait = trimInterval {
 		topic := f.topic()
@@ -76,6 +81,8 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 		return err
 	}
 	needed := min(scan.kept, scan.needs.First())
+	// Keep the claim's token. Without it, the cluster would look like an outdated clone after its
+	// next restart, and could no longer write to the store.
 	if token.Partition == home {
 		needed = min(needed, token.Offset)
 	}
@@ -87,7 +94,8 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 			return err
 		}
 	}
-	// The record comes first, so a reader never finds a start that the topic does not explain.
+	// Commit the trim record before raising the log start. A reader that finds a higher start
+	// without this record must assume that records were lost.
 	value, err := catalog.EncodeTrim(p, needed, f.o.NodeID, time.Now().UnixMilli())
 	if err == nil {
 		_, err = f.appendOnce(ctx, p, [][]byte{value})
@@ -101,7 +109,7 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 	return err
 }
 
-// repeat appends old records of a log without segments again.
+// repeat appends the records from [catalog.Needs.Repeats] for a partition that has no segments.
 func (f *Feed) repeat(ctx context.Context, idle tiered.Partition, records []catalog.Record) error {
 	view, err := f.View(idle)
 	if err != nil {
@@ -121,7 +129,7 @@ func (f *Feed) repeat(ctx context.Context, idle tiered.Partition, records []cata
 	return err
 }
 
-// scanForTrim reads a whole partition.
+// scanForTrim reads a whole catalog partition to find out which records must be kept.
 func (f *Feed) scanForTrim(ctx context.Context, at destination) (*trimScan, error) {
 	first, firstErr := at.offset(ctx, f.client(at.broker), request.Earliest)
 	end, endErr := at.offset(ctx, f.client(at.broker), request.Latest)
@@ -141,14 +149,14 @@ func (f *Feed) scanForTrim(ctx context.Context, at destination) (*trimScan, erro
 	return scan, nil
 }
 
-// trimScan is the state of the reading before a trim.
+// trimScan accumulates the result of scanForTrim.
 type trimScan struct {
 	needs   catalog.Needs
 	youngMs int64
 	start   int64
 	next    int64
-	kept    int64 // the first batch that is young, or that this release cannot read
-	trimmed int64 // how far earlier trims went
+	kept    int64 // offset of the first batch that is too recent to trim, or cannot be decoded
+	trimmed int64 // highest offset announced by an earlier trim
 }
 
 func (s *trimScan) take(batches []byte) error {
@@ -171,7 +179,7 @@ func (s *trimScan) take(batches []byte) error {
 	}
 }
 
-// apply reports whether all records of a batch can be read.
+// apply passes the records of a batch to s.needs, and reports whether all of them could be decoded.
 func (s *trimScan) apply(b record.Batch) bool {
 	isReadable := true
 	for r, err := range b.RecordsWithin(maxBatchRecordBytes) {

@@ -16,16 +16,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// batchBytes is the size at which a batch takes no more records.
+// batchBytes is the size at which a batch is considered full.
 const batchBytes = 64 << 10
 
 // errLeaderChanged ends a wait for an offset that the new leader may never reach.
 var errLeaderChanged = errors.New("the leader has changed")
 
-// Add records that the copy of a segment begins. It returns when the record is committed and View has it. The feed sets the
-// broker and the time. After an error the record may still arrive, and the caller must not use the id again.
+// Add records that the copy of a segment begins, and returns once the record is committed and
+// visible in View. The feed sets Broker and EventMs. After an error the record may still be
+// committed, so the caller must not reuse the segment id.
 //
-// The record is sent only once. A second one could arrive after the segment is deleted, and would bring it back.
+// Add never retries the write. A duplicate could arrive after the segment's deletion, and would
+// revive the segment.
 func (f *Feed) Add(ctx context.Context, s tiered.Segment) error {
 	value, err := catalog.EncodeAdd(f.stamped(s))
 	if err != nil {
@@ -44,9 +46,11 @@ func (f *Feed) Add(ctx context.Context, s tiered.Segment) error {
 	return f.checkState(s)
 }
 
-// Update gives each segment the State and the Custom that it has in the argument. It returns when the records are committed and
-// View has them. The feed sets the broker and the time. The error wraps [catalog.ErrIgnored] if a segment is not in that state then,
-// or in a later one of its deletion. After any error some records may have arrived, or may still arrive.
+// Update records the State and Custom of each given segment, and returns once the records are
+// committed and visible in View. The feed sets Broker and EventMs. The error wraps
+// [catalog.ErrIgnored] if a segment did not reach the requested state, unless a requested deletion
+// is already complete. After any error, some records may have been committed or may still be
+// committed.
 func (f *Feed) Update(ctx context.Context, segments ...tiered.Segment) error {
 	for len(segments) > 0 {
 		p := segments[0].Partition
@@ -112,7 +116,8 @@ func (f *Feed) checkState(want tiered.Segment) error {
 	return fmt.Errorf("%w: segment %s of %s is deleted or not known", catalog.ErrIgnored, want.ID, want.Partition)
 }
 
-// appendUntilDone is for records that may arrive twice, and late: no state of a segment is left for an earlier one.
+// appendUntilDone appends records, with retries. Late duplicates of the records must be harmless.
+// That holds for updates, because a segment never returns to an earlier state.
 func (f *Feed) appendUntilDone(ctx context.Context, p tiered.Partition, values [][]byte) error {
 	ctx, cancel := f.withTimeout(ctx)
 	defer cancel()
@@ -122,7 +127,8 @@ func (f *Feed) appendUntilDone(ctx context.Context, p tiered.Partition, values [
 	})
 }
 
-// appendOnce returns the offset after the records.
+// appendOnce sends one Produce, waits until the records are applied, and returns the offset after
+// them.
 func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]byte) (int64, error) {
 	to, err := f.awaitLeader(ctx, p)
 	if err != nil {
@@ -143,7 +149,8 @@ func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]by
 	return end, f.awaitOffset(ctx, to, end)
 }
 
-// retry repeats try until it succeeds, it fails in a way that lasts, or ctx ends. It returns the error that says most.
+// retry calls try until it succeeds, fails permanently, or ctx ends. If ctx ends, the error
+// includes the last failure before that.
 func (f *Feed) retry(ctx context.Context, try func() error) error {
 	pause := newBackoff()
 	var previous error
@@ -164,14 +171,14 @@ func (f *Feed) retry(ctx context.Context, try func() error) error {
 	}
 }
 
-// isLasting reports whether a broker has refused for good, or until other brokers are back. The caller has better things to do
-// than to wait for that.
+// isLasting reports whether an immediate retry is pointless: the error is not retriable, or too few
+// replicas are in sync.
 func isLasting(err error) bool {
 	refusal, isAnswer := errors.AsType[*kerr.Error](err)
 	return isAnswer && (!refusal.Retriable || refusal == kerr.NotEnoughReplicas)
 }
 
-// destination is the leader of the partition of the topic that has the records of some partition.
+// destination identifies a catalog partition and the leader to which requests for it are sent.
 type destination struct {
 	leadership
 	broker  int32
@@ -183,7 +190,8 @@ func (d destination) wrap(err error) error {
 	return fmt.Errorf("%s at broker %d: %w", d.shard.name(), d.broker, err)
 }
 
-// awaitLeader waits until the shard of p is loaded, and its present leader has answered the fetcher.
+// awaitLeader waits until the shard of p is loaded and confirmed by its current leader, and returns
+// that leader.
 func (f *Feed) awaitLeader(ctx context.Context, p tiered.Partition) (destination, error) {
 	var to destination
 	name := ident.RemoteLogTopic

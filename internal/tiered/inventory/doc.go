@@ -1,5 +1,7 @@
-// Package inventory lists the segments below a prefix of the store.
+// Package inventory lists the segments below a prefix of the store, by grouping the listed objects
+// by segment. A listing is not atomic, so callers that compare it with the catalog must allow for
+// concurrent uploads and deletions.
 //
-//	inventory.go  the listing, by segment
-//	requests.go   makes many requests to the store, and repeats those that fail
+// The package also provides [Retry] and [InParallel] for code that sends many requests to the
+// store.
 package inventory

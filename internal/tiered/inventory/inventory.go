@@ -29,19 +29,20 @@ type Key struct {
 // KeyOf returns the key of a segment.
 func KeyOf(s tiered.Segment) Key { return Key{Partition: s.Partition, First: s.First, ID: s.ID} }
 
-// Segment returns a segment with what the key says of it.
+// Segment returns a segment in which only the fields of the key are set.
 func (k Key) Segment() tiered.Segment {
 	return tiered.Segment{Partition: k.Partition, First: k.First, ID: k.ID}
 }
 
-// Stored is what the store has of a segment.
+// Stored describes the listed objects of one segment.
 type Stored struct {
 	Key
-	Log, Indexes, Manifest int64     // the sizes of its objects, or Absent
-	Modified               time.Time // of the newest one
-	// Foreign says that its keys also begin with the longer prefix of another cluster.
+	Log, Indexes, Manifest int64     // size of each object, or Absent
+	Modified               time.Time // modification time of the newest object
+	// Foreign is true if the segment's keys also match a longer prefix that another cluster has
+	// claimed.
 	Foreign bool
-	// Archived says that the storage class of one of its objects is an archive.
+	// Archived is true if one of the objects is in an archive storage class.
 	Archived bool
 }
 
@@ -53,7 +54,7 @@ func (s *Stored) IsComplete() bool {
 // Bytes returns the size of the objects that exist.
 func (s *Stored) Bytes() int64 { return max(s.Log, 0) + max(s.Indexes, 0) + max(s.Manifest, 0) }
 
-// Objects returns the keys of the objects that exist, and of the others.
+// Objects returns the keys of the segment's existing objects and of its missing objects.
 func (s *Stored) Objects(bucket *layout.Bucket) (present, absent []string) {
 	sizes := []int64{s.Log, s.Indexes, s.Manifest}
 	for i, key := range bucket.Keys(s.Segment()).All() {
@@ -66,17 +67,20 @@ func (s *Stored) Objects(bucket *layout.Bucket) (present, absent []string) {
 	return present, absent
 }
 
-// Inventory is a listing of a prefix. An object that was written or deleted meanwhile may be in it or not.
+// Inventory is a listing of a prefix. It may or may not include objects that were written or
+// deleted during the listing.
 type Inventory struct {
 	Segments []*Stored // in the order of their keys
-	// Others counts the objects that are neither parts of segments nor gregor's own, and FirstOther is the key of one.
+	// Others counts the objects that are neither parts of segments nor below gregor/. FirstOther is
+	// the key of the first such object.
 	Others     int
 	FirstOther string
 
 	byKey map[Key]*Stored
 }
 
-// Find returns what the store has of a segment, which may be nothing.
+// Find returns the listed objects of a segment. It never returns nil: for an unknown segment all
+// sizes are Absent.
 func (inv *Inventory) Find(key Key) *Stored {
 	if stored := inv.byKey[key]; stored != nil {
 		return stored
@@ -89,7 +93,8 @@ func Take(ctx context.Context, bucket *layout.Bucket) (*Inventory, error) {
 	return takeBelow(ctx, bucket, bucket.Prefix())
 }
 
-// OfPartition lists the segments of one partition under all names that its topic has had, by their first offsets.
+// OfPartition lists the segments of one partition under each of the given topic names, sorted by
+// first offset.
 func OfPartition(ctx context.Context, bucket *layout.Bucket, p tiered.Partition, names []string) (*Inventory, error) {
 	all := &Inventory{byKey: map[Key]*Stored{}}
 	for _, name := range names {
@@ -129,7 +134,8 @@ func take(ctx context.Context, bucket *layout.Bucket, below string) (*Inventory,
 			}
 			continue
 		}
-		// All segments of a partition share one copy of its name, instead of keeping a whole key each.
+		// The parsed topic name points into the object's key. Reuse the previous name, so that not
+		// every key stays in memory.
 		if s.Partition != last {
 			last = s.Partition
 		}
@@ -172,7 +178,9 @@ func (inv *Inventory) add(key Key, kind layout.Kind, object objstore.Object) {
 	}
 }
 
-// markForeign is for prefixes that do not end with a slash: below "prod", topic "a" of the prefix "prod2" looks like a topic "2a".
+// markForeign marks the segments that also lie below one of the given prefixes of other clusters.
+// This can happen if a prefix does not end with a slash: below "prod", topic "a" of the prefix
+// "prod2" looks like a topic "2a".
 func (inv *Inventory) markForeign(bucket *layout.Bucket, prefixes []string) {
 	for _, stored := range inv.Segments {
 		folder := bucket.TopicPrefix(stored.Partition.Topic, stored.Partition.TopicID)

@@ -16,13 +16,14 @@ import (
 
 const (
 	tries = 8
-	// corruptTries is how often bytes must be wrong before they count as damaged in the store, rather than on their way.
+	// corruptTries is how many attempts must return corrupt data before the object counts as
+	// damaged. A single failure may be corruption in transit.
 	corruptTries = 3
 	firstPause   = 50 * time.Millisecond
 )
 
-// Retry repeats a request to the store for some seconds, while its error may pass. Its last error is final, so that the tries of
-// nested calls do not multiply.
+// Retry retries a store request for a few seconds while its error is transient. When it gives up,
+// it marks the error as [Final], so that nested calls do not multiply the attempts.
 func Retry(ctx context.Context, request func() error) error {
 	var attempts, corrupt int
 	pauses := backoff.Backoff{First: firstPause, Max: firstPause << tries}
@@ -65,7 +66,8 @@ func isFinal(err error) bool {
 		errors.Is(err, owner.ErrBehind) || errors.As(err, &finalError{})
 }
 
-// InParallel calls work for 0 to n-1 on some goroutines. The first error ends it.
+// InParallel calls work for each i in [0, n), on a limited number of goroutines. The first error
+// cancels the remaining work, and is returned.
 func InParallel(ctx context.Context, n, goroutines int, work func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -17,21 +17,22 @@ const DefaultChunkSize = 4 << 20
 var (
 	// ErrCorrupt means that the store has returned other bytes than were stored. The next request may return the right ones.
 	ErrCorrupt = errors.New("the remote segment is damaged")
-	// ErrNoKey means that a segment is encrypted, or is to be, and that the key pair for it is not configured.
+	// ErrNoKey means that the key pair needed to encrypt or decrypt a segment is not configured.
 	ErrNoKey = errors.New("the key pair for the remote segment is missing")
 )
 
-// Options say how segments are written. A segment is read as its manifest says, whatever they are; only Prefix and Keys matter then.
+// Options control how segments are written. Reads use only Prefix and Keys, and take everything
+// else from the segment's manifest.
 type Options struct {
-	Prefix    string // begins every key as it is; no '/' is added
+	Prefix    string // prepended to every key; no '/' is added
 	ChunkSize int    // bytes that are compressed and encrypted together; 0 is DefaultChunkSize
 
 	Compress          bool
-	CompressHeuristic bool // with Compress: not a segment whose first batch is compressed
+	CompressHeuristic bool // do not compress a segment whose first batch is already compressed
 
 	Encrypt bool
 	KeyID   string             // the pair in Keys that protects new segments
-	Keys    map[string]KeyPair // by id
+	Keys    map[string]KeyPair // key pairs by id
 
 	CustomFields []CustomField
 }
@@ -44,7 +45,7 @@ type Bucket struct {
 	buffers bufferPool
 }
 
-// New returns the segments of a store. It makes no request, and the caller closes the store.
+// New returns a Bucket backed by store. It sends no request. The caller must close the store.
 func New(store objstore.Store, o Options) *Bucket {
 	o.ChunkSize = cmp.Or(o.ChunkSize, DefaultChunkSize)
 	return &Bucket{store: store, o: o}
@@ -53,7 +54,7 @@ func New(store objstore.Store, o Options) *Bucket {
 // Store returns the store of the bucket.
 func (b *Bucket) Store() objstore.Store { return b.store }
 
-// Prefix returns what begins every key.
+// Prefix returns the common prefix of all keys.
 func (b *Bucket) Prefix() string { return b.o.Prefix }
 
 // Delete removes the objects of segments, whichever of them exist. The manifests go first, so that an interrupted deletion leaves

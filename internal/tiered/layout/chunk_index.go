@@ -14,9 +14,9 @@ const maxChunkListBytes = 10 << 20
 
 // chunkIndex says where each chunk of the records is in their object.
 type chunkIndex struct {
-	chunkSize int64 // of each chunk but the last, before compression and encryption
-	fileSize  int64 // of the records
-	overhead  int64 // what encryption adds to each chunk, if ends is nil
+	chunkSize int64 // bytes in each chunk except the last, before compression and encryption
+	fileSize  int64 // total bytes of records
+	overhead  int64 // bytes that encryption adds to each chunk
 	// ends has the position after each compressed chunk. It is nil if the chunks are not compressed.
 	ends []int64
 }
@@ -26,7 +26,8 @@ func (c *chunkIndex) count() int64 { return (c.fileSize + c.chunkSize - 1) / c.c
 // plainSize returns the bytes of records in chunk i.
 func (c *chunkIndex) plainSize(i int64) int64 { return min(c.chunkSize, c.fileSize-i*c.chunkSize) }
 
-// storedStart returns the position of chunk i in the object. For the number of chunks it returns the size of the object.
+// storedStart returns the position of chunk i in the object. If i is the number of chunks, it
+// returns the object's size.
 func (c *chunkIndex) storedStart(i int64) int64 {
 	switch {
 	case i == 0:
@@ -105,7 +106,8 @@ func (c *chunkIndex) setEnds(z *zstdCodec, frame []byte) error {
 	}
 	var end int64
 	for i, size := range sizes {
-		// A reader allocates this size. zstd never adds as much as is allowed here.
+		// Readers allocate this many bytes, so reject implausible sizes. The limit exceeds the
+		// worst-case expansion of zstd.
 		plain := c.plainSize(int64(i))
 		if size <= c.overhead || size > plain+plain/64+1024 {
 			return fmt.Errorf("its chunk %d cannot take %d bytes for %d", i, size, plain)
@@ -117,8 +119,9 @@ func (c *chunkIndex) setEnds(z *zstdCodec, frame []byte) error {
 	return nil
 }
 
-// encodeSizes writes the number of sizes; if there are several, the smallest but for the last, a width in bytes, and what each but
-// the last has above the smallest; then the last.
+// encodeSizes encodes chunk sizes in the plugin's format. The count comes first, and the size of
+// the last chunk comes last. Any other sizes lie in between, as their minimum, a width in bytes,
+// and the difference of each size from that minimum.
 func encodeSizes(sizes []int64) []byte {
 	out := binary.BigEndian.AppendUint32(nil, uint32(len(sizes)))
 	others := sizes[:len(sizes)-1]

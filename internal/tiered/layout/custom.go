@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// CustomField is a fact that an upload returns for the custom metadata of its segment. The number is the field's tag.
+// CustomField selects a field that Upload includes in a segment's custom metadata. The value is the
+// field's tag.
 type CustomField int
 
 // The fields that the plugin knows.
@@ -17,7 +18,7 @@ const (
 	ObjectKey                       // the keys without prefix and suffix
 )
 
-// ParseCustomField returns the field that the plugin's settings call by a name.
+// ParseCustomField parses a field name as it appears in the plugin's settings.
 func ParseCustomField(name string) (CustomField, error) {
 	i := slices.Index([]string{"REMOTE_SIZE", "OBJECT_PREFIX", "OBJECT_KEY"}, name)
 	if i < 0 {
@@ -56,7 +57,8 @@ func compactString(s string) []byte {
 	return append(binary.AppendUvarint(nil, uint64(len(s)+1)), s...)
 }
 
-// customLocation is what custom metadata says about the keys of its segment; nil where it says nothing.
+// customLocation holds the key prefix and path from a segment's custom metadata. A field is nil if
+// the metadata omits it.
 type customLocation struct {
 	prefix, path *string
 }

@@ -1,24 +1,15 @@
-// Package layout stores a segment as three objects, in the layout of Aiven's plugin for Apache Kafka, and reads what either
-// program has stored.
+// Package layout stores a segment as three objects, in the format of Aiven's tiered storage plugin
+// for Apache Kafka ("the plugin"). It reads segments written by either program.
 //
-//	<prefix><topic>-<topic id>/<partition>/<first offset>-<segment id>.log           the records, in chunks
-//	                                                                  .indexes       the indexes, joined
-//	                                                                  .rsm-manifest  where the chunks and the indexes are
+//	<prefix><topic>-<topic id>/<partition>/<first offset>-<segment id>
+//	    .log           the records, in chunks
+//	    .indexes       the concatenated indexes
+//	    .rsm-manifest  the positions of the chunks and indexes
 //
-// The manifest is written last and deleted first, so a segment that has a manifest is complete. The package makes each request
-// once: the caller repeats what fails, and asks whether the cluster may write.
+// A chunk is the unit of compression and encryption. A block is the unit of the checksums that
+// gregor appends to the indexes, in a trailer that the plugin ignores.
 //
-//	bucket.go         the options, the errors, and deletion
-//	keys.go           the keys of a segment
-//	custom.go         the plugin's custom metadata
-//	manifest.go       the manifest
-//	chunk_index.go    where each chunk is
-//	transform.go      compression and encryption of one chunk
-//	key_pair.go       the RSA keys that protect the key of each segment
-//	trailer.go        the checksums that gregor adds behind the indexes
-//	upload.go         writes a segment
-//	open.go           reads the manifest and the indexes
-//	records.go        reads a range of the records
-//	look.go           whether the store serves a segment now
-//	verify.go         checks batches against their segment
+// The manifest is written last and deleted first, so a segment with a manifest is complete. The
+// caller must retry failed requests, and must check that the cluster owns the prefix before it
+// uploads or deletes.
 package layout

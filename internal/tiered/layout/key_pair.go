@@ -19,7 +19,7 @@ type KeyPair struct {
 	private *rsa.PrivateKey
 }
 
-// Fingerprint tells key pairs apart. It is made from the public key alone.
+// Fingerprint returns a short hash that identifies the key pair. It depends only on the public key.
 func (k KeyPair) Fingerprint() string {
 	sum := sha3.Sum256(k.private.N.Bytes())
 	return fmt.Sprintf("%x", sum[:8])
@@ -45,7 +45,7 @@ func LoadKeyPair(publicPEM, privatePEM []byte) (KeyPair, error) {
 	return KeyPair{private: private}, nil
 }
 
-// parsePublicKey goes by the content of the PEM block and not by its label, as the plugin does.
+// parsePublicKey parses an RSA public key. Like the plugin, it ignores the label of the PEM block.
 func parsePublicKey(text []byte) (*rsa.PublicKey, error) {
 	if block, _ := pem.Decode(text); block != nil {
 		key, _ := x509.ParsePKIXPublicKey(block.Bytes)

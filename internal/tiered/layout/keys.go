@@ -56,7 +56,7 @@ func (b *Bucket) configuredKeys(s tiered.Segment) Keys {
 	return keysAt(b.o.Prefix + segmentPath(s))
 }
 
-// TopicPrefix returns what the keys of all segments of a topic begin with.
+// TopicPrefix returns the common key prefix of all segments of a topic.
 func (b *Bucket) TopicPrefix(topic string, id metadata.UUID) string {
 	return fmt.Sprintf("%s%s-%s/", b.o.Prefix, topic, id)
 }
@@ -66,8 +66,8 @@ func segmentPath(s tiered.Segment) string {
 	return fmt.Sprintf("%s-%s/%d/%020d-%s", p.Topic, p.TopicID, p.Index, s.First, s.ID)
 }
 
-// ParseKey returns what the key of an object says about its segment: Partition, ID and First. It reports false for a key that no
-// segment below the bucket's prefix can have.
+// ParseKey extracts a segment's Partition, ID and First from an object key. It reports false unless
+// the key is a valid segment key below the bucket's prefix.
 func (b *Bucket) ParseKey(key string) (s tiered.Segment, kind Kind, ok bool) {
 	path, found := strings.CutPrefix(key, b.o.Prefix)
 	dot := strings.LastIndexByte(path, '.')
@@ -100,7 +100,8 @@ func parseSegmentPath(path string) (s tiered.Segment, ok bool) {
 	s.Partition = tiered.Partition{Topic: topic, TopicID: topicID, Index: int32(index)}
 	s.ID = id
 	s.First = int64(first)
-	// Numbers and ids have several spellings, and only one of them is the key of this segment.
+	// Numbers and ids can be spelled in several ways. Accept only the canonical spelling, which
+	// reads and deletions use.
 	return s, segmentPath(s) == path
 }
 

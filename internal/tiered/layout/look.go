@@ -11,8 +11,9 @@ import (
 // lookAttempts is how often the store must return wrong bytes before a copy counts as damaged.
 const lookAttempts = 3
 
-// Look returns nil if the store serves a segment now. With three requests it reads the manifest, the end of the indexes and the last
-// block of the records, so it finds an object that is missing, cut short or archived. Only Verify finds damage in the middle.
+// Look checks cheaply that a segment can be read now. With three requests it reads the manifest,
+// the end of the indexes and the last block of records, so it detects missing, truncated and
+// archived objects. Only Verify detects damage elsewhere.
 func (b *Bucket) Look(ctx context.Context, s tiered.Segment) (err error) {
 	for range lookAttempts {
 		err = b.readEnds(ctx, s)
@@ -39,7 +40,8 @@ func (b *Bucket) readEnds(ctx context.Context, s tiered.Segment) error {
 	return err
 }
 
-// IsLost reports whether an error of Look is about the copy itself, and not about the way to it.
+// IsLost reports whether err means that a segment is missing, archived or damaged, as opposed to a
+// failed request.
 func IsLost(err error) bool {
 	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrArchived) || errors.Is(err, ErrCorrupt)
 }

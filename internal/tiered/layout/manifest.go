@@ -20,11 +20,13 @@ import (
 const (
 	// maxManifestBytes leaves room for the largest list of chunk sizes that the plugin accepts.
 	maxManifestBytes = 16 << 20
-	// maxIndexBytes limits one index. The largest is a producer snapshot, of which this holds ten million producers.
+	// maxIndexBytes limits the size of one index. The largest index is the producer snapshot, and
+	// this limit allows ten million producers.
 	maxIndexBytes = 512 << 20
 )
 
-// Index names one of the indexes of a segment. The numbers are their order in the object.
+// Index identifies one of the indexes of a segment. Upload stores the indexes in the order of these
+// values.
 type Index int
 
 // The indexes of a segment.
@@ -48,14 +50,15 @@ func (i Index) In(all *log.SegmentIndexes) *[]byte {
 
 // Manifest describes the objects of a segment.
 type Manifest struct {
-	// Segment is the segment as its leader described it, in the state CopyFinished and without custom metadata. The earliest versions
-	// of the plugin do not record this: then Described is false, only Size and what the key says are set, and Last is the
-	// highest possible offset.
+	// Segment is the description recorded at the upload, in state CopyFinished and without custom
+	// metadata. The earliest versions of the plugin record no description. In that case Described
+	// is false, only Size and the fields from the key are valid, and Last is the highest possible
+	// offset.
 	Segment   tiered.Segment
 	Described bool
 
 	Compressed bool
-	KeyID      string // of the pair that protects the segment; "" if it is not encrypted
+	KeyID      string // id of the key pair; empty if the segment is not encrypted
 
 	chunks     chunkIndex
 	indexes    [indexCount]*indexRange // nil for a transaction index that does not exist
@@ -66,7 +69,8 @@ type Manifest struct {
 // LogBytes returns the size of the object with the records.
 func (m *Manifest) LogBytes() int64 { return m.chunks.storedStart(m.chunks.count()) }
 
-// IndexBytes returns the size of all indexes. Their object is larger if gregor has written it.
+// IndexBytes returns the total size of the indexes, without the trailer that gregor appends to
+// their object.
 func (m *Manifest) IndexBytes() int64 {
 	var end int64
 	for _, r := range m.indexes {
@@ -203,8 +207,8 @@ func (m *Manifest) setEncryption(j *encryptionJSON) error {
 	return nil
 }
 
-// setIndexes accepts the indexes in any order, as long as they follow each other without a gap. That is how the plugin writes them,
-// and it shows a wrong digit in a position or a size.
+// setIndexes validates and stores the index ranges. They may be in any order, but must be
+// contiguous, as the plugin writes them. This check also detects a corrupted position or size.
 func (m *Manifest) setIndexes(j indexesJSON) error {
 	m.indexes = [indexCount]*indexRange{j.Offsets, j.Times, j.Producers, j.Epochs, j.Transactions}
 	for i := range Transactions {
@@ -275,7 +279,8 @@ func (m *Manifest) setSegment(j *segmentJSON) error {
 	return nil
 }
 
-// match checks that the manifest is that of s. Of a segment without a size, only what a key says is known.
+// match checks that the manifest describes s. If s.Size is 0, only the fields from the object key
+// are compared.
 func (m *Manifest) match(s tiered.Segment) error {
 	own := &m.Segment
 	if s.Size > 0 && own.Size != s.Size {

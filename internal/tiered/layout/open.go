@@ -12,8 +12,9 @@ import (
 	"gregor/internal/tiered"
 )
 
-// Manifest reads the manifest of a segment, with one request. It is enough that s has what ParseKey returns. No key pair is needed,
-// and so the checksum of the manifest is not compared; Open does that.
+// Manifest reads the manifest of a segment, usually with one request. s needs only the fields that
+// ParseKey sets. Unlike Open, Manifest needs no key pair, and does not verify the manifest's
+// checksum.
 func (b *Bucket) Manifest(ctx context.Context, s tiered.Segment) (*Manifest, error) {
 	key := b.Keys(s).Manifest
 	data, err := b.readManifest(ctx, key)
@@ -79,8 +80,8 @@ func (b *Bucket) Open(ctx context.Context, s tiered.Segment, wanted ...Index) (*
 // HasChecksums reports whether the segment has a trailer. Then every byte that Records yields is the one that was uploaded.
 func (o *Opened) HasChecksums() bool { return o.trailer != nil }
 
-// Committed returns the producers whose transactions are open at the end of the segment, and were committed after it. Segments of the
-// plugin and of older releases name none.
+// Committed returns the producer ids whose transactions are open at the end of the segment and were
+// committed later. It returns nil for segments written by the plugin or by older releases.
 func (o *Opened) Committed() []int64 {
 	if o.trailer == nil {
 		return nil
@@ -88,8 +89,8 @@ func (o *Opened) Committed() []int64 {
 	return o.trailer.committed
 }
 
-// LaterEpochs returns the leader epochs that followed the segment in the log from which it was copied. Segments of the plugin and of
-// older releases name none.
+// LaterEpochs returns the leader epochs that followed the segment in the log from which it was
+// copied. It returns nil for segments written by the plugin or by older releases.
 func (o *Opened) LaterEpochs() []int32 {
 	if o.trailer == nil {
 		return nil
@@ -111,7 +112,8 @@ func (o *Opened) readIndexes(ctx context.Context, wanted []Index) (log.SegmentIn
 	var indexes log.SegmentIndexes
 	key := o.keys.Indexes
 	order := slices.DeleteFunc(o.indexOrder(), func(i Index) bool { return !slices.Contains(wanted, i) })
-	// A range must not begin at the end of its object.
+	// Stores reject a range that begins at the end of the object, so read at least the last byte of
+	// the indexes.
 	position := max(0, o.IndexBytes()-1)
 	if len(order) > 0 {
 		position = min(position, o.indexes[order[0]].Position)
@@ -169,7 +171,8 @@ func (o *Opened) compareChecksums(indexes log.SegmentIndexes, wanted []Index) er
 	return nil
 }
 
-// fill reads len(p) bytes. Unlike io.ReadFull, it tells an object that is too short from a body that was cut.
+// fill reads len(p) bytes. Unlike io.ReadFull, it distinguishes an object that is too short
+// (ErrCorrupt) from an interrupted download.
 func fill(body io.Reader, key string, p []byte) error {
 	for len(p) > 0 {
 		n, err := body.Read(p)
@@ -188,7 +191,8 @@ func skip(body io.Reader, key string, n int64) error {
 	return nil
 }
 
-// readGrowing reads size bytes. The size may be wrong, so a large one is allocated only as the bytes arrive.
+// readGrowing reads size bytes. It grows the buffer as data arrives, so that a corrupt size does
+// not cause a huge allocation.
 func readGrowing(body io.Reader, key string, size int) ([]byte, error) {
 	var data []byte
 	for len(data) < size {

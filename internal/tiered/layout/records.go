@@ -8,7 +8,8 @@ import (
 	"sync"
 )
 
-// ChunkSize returns how many bytes of records can only be downloaded together; 1 if the object is the plain segment.
+// ChunkSize returns the smallest unit of records that can be downloaded, in bytes. It is 1 for a
+// segment that is neither compressed nor encrypted.
 func (o *Opened) ChunkSize() int64 {
 	if !o.Compressed && o.sealer == nil {
 		return 1
@@ -28,15 +29,15 @@ func (o *Opened) BufferBytes() int64 {
 	}
 }
 
-// Range yields a part of the records of a segment, as they were in its file.
+// Range reads a byte range of a segment's records, after decryption and decompression.
 type Range struct {
 	o        *Opened
 	body     io.ReadCloser
-	position int64 // in the records, of the next byte that Fill yields
+	position int64 // position in the segment of the next byte that Fill returns
 	end      int64
 
-	buffers *chunkBuffers // nil if the object is the plain segment
-	unread  []byte        // of the current chunk, from position on
+	buffers *chunkBuffers // nil if the segment is neither compressed nor encrypted
+	unread  []byte        // the rest of the current chunk
 }
 
 type chunkBuffers struct {
@@ -53,8 +54,8 @@ func (p *bufferPool) get() *chunkBuffers {
 	return &chunkBuffers{}
 }
 
-// Records opens the bytes of the records from one position up to another, with one request. Each position is a multiple of
-// BlockSize, or the size of the segment. The caller closes the range.
+// Records opens the byte range [from, end) of the records, with one request. Both positions must be
+// a multiple of BlockSize or the segment's size. The caller must close the range.
 func (o *Opened) Records(ctx context.Context, from, end int64) (*Range, error) {
 	if from < 0 || from >= end || end > o.Segment.Size || !o.isBlockBoundary(from) || !o.isBlockBoundary(end) {
 		return nil, fmt.Errorf("the bytes %d to %d are not whole blocks of %s", from, end, o.keys.Log)

@@ -17,7 +17,7 @@ const (
 	trailerMagic = "gregor\x00\x01"
 	// maxTrailerBytes is far more than the checksums of the largest segment take.
 	maxTrailerBytes = 1 << 20
-	// That leaves room for so many producers and leader epochs.
+	// These limits keep the lists of producer ids and leader epochs within maxTrailerBytes.
 	maxCommitted   = 100_000
 	maxLaterEpochs = 10_000
 )
@@ -26,13 +26,20 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
 
-// trailer has the checksums that the plugin's layout lacks. Nothing there covers the manifest or the indexes, and the checksum of a
-// batch covers neither its offset nor its epoch, and does not say which partition it belongs to.
+// trailer contains the checksums that the plugin's format lacks. That format protects neither the
+// manifest nor the indexes, and a batch's own checksum does not cover its offset, leader epoch or
+// partition.
 //
-// The trailer follows the last index. The plugin reads only the ranges that the manifest lists, so it never sees it. After
-// trailerMagic come big-endian CRC-32C values: of the manifest's facts, of each index, of each block of the records, and of all the
-// values before. They are encrypted if the segment is, since a checksum tells something about the plain text. Before the last value may come
-// two lists, each after its length: 64-bit producer ids, and 32-bit leader epochs. Older releases skip them. A later version may add more.
+// The trailer follows the last index. The plugin never sees it, because the plugin reads only the
+// ranges in the manifest. After trailerMagic come these big-endian values:
+//   - the CRC-32C of the manifest's segment description, of each index, and of each block of
+//     records;
+//   - optionally two lists, each preceded by its length: 64-bit producer ids and 32-bit leader
+//     epochs. Older releases skip them, and later releases may add more;
+//   - the CRC-32C of all preceding values.
+//
+// In an encrypted segment the values are encrypted too, because checksums reveal information about
+// the plain text.
 type trailer struct {
 	facts       uint32
 	indexes     [indexCount]uint32
@@ -41,8 +48,9 @@ type trailer struct {
 	laterEpochs []int32 // see [Opened.LaterEpochs]
 }
 
-// factsChecksum covers what the manifest says about its segment, and not its text, so that a tool may still replace the encrypted
-// data key. What it says about chunks and indexes is checked by reading them.
+// factsChecksum returns a checksum of the segment description in a manifest. It does not cover the
+// JSON text, so a tool may still replace the encrypted data key. The positions of chunks and
+// indexes are verified when they are read.
 func factsChecksum(m *Manifest) uint32 {
 	s := m.Segment
 	text := fmt.Appendf(nil, "%s %d %d %d %t", segmentPath(s), s.Last, s.MaxTimestamp, s.Size, s.TxnIndexEmpty)
@@ -101,7 +109,7 @@ func decodeTrailer(data []byte, s *sealer, recordBytes int64) (*trailer, error) 
 	return t, err
 }
 
-// blockSummer computes the checksums of the blocks of what is written to it.
+// blockSummer is a writer that computes one checksum for every BlockSize bytes.
 type blockSummer struct {
 	sums  []uint32
 	total int64

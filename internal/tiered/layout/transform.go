@@ -54,7 +54,7 @@ func (z *zstdCodec) decompress(dst, frame []byte) ([]byte, error) {
 
 // sealer encrypts and decrypts the chunks and indexes of one segment with AES-256-GCM. A nil sealer leaves them as they are.
 type sealer struct {
-	random cipher.AEAD // chooses an IV, and puts it first
+	random cipher.AEAD // encrypts with a random IV, which it prepends
 	gcm    cipher.AEAD
 	aad    []byte
 }

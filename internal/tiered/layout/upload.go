@@ -47,6 +47,9 @@ func (b *Bucket) Upload(ctx context.Context, s tiered.Segment, c *log.SegmentCop
 	if err := b.store.Put(ctx, keys.Indexes, bytes.NewReader(indexes), int64(len(indexes))); err != nil {
 		return nil, err
 	}
+	// The manifest must be stored last. A restore has no catalog, and treats every segment with all
+	// three objects as finished. If the manifest came earlier, records that failed a check during
+	// the upload could be restored.
 	if err := b.store.Put(ctx, keys.Manifest, bytes.NewReader(manifest), int64(len(manifest))); err != nil {
 		return nil, err
 	}
@@ -78,7 +81,8 @@ func (b *Bucket) putRecords(ctx context.Context, key string, m *Manifest, s *sea
 	if err := b.store.Put(ctx, key, body, size); err != nil {
 		return nil, err
 	}
-	// A store that knows the size need not read up to the end, where the source may still report a failed check.
+	// A store that knows the size may stop reading before EOF. Read to the end, where the source
+	// may still report damaged records.
 	if _, err := io.Copy(io.Discard, source); err != nil {
 		return nil, fmt.Errorf("read the records for %s: %w", key, err)
 	}
@@ -95,16 +99,17 @@ func beginsCompressed(head []byte) bool {
 	return record.Batch(head).Codec() != 0
 }
 
-// chunkEncoder yields the compressed or encrypted chunks of its source, and notes in the manifest where compressed ones end.
+// chunkEncoder is a reader that compresses or encrypts its source chunk by chunk. It records the
+// end position of each compressed chunk in the manifest.
 type chunkEncoder struct {
 	source   io.Reader
 	manifest *Manifest
 	zstd     *zstdCodec
 	sealer   *sealer
 
-	next                      int64  // the chunk that is encoded next
-	unread                    []byte // of the chunk before it
-	plain, compressed, sealed []byte // buffers
+	next                      int64  // index of the next chunk to encode
+	unread                    []byte // the rest of the last encoded chunk
+	plain, compressed, sealed []byte // buffers that are reused for each chunk
 }
 
 func (e *chunkEncoder) Read(p []byte) (int, error) {
@@ -129,7 +134,8 @@ func (e *chunkEncoder) encodeNext() error {
 	chunk := e.plain[:chunks.plainSize(e.next)]
 	_, err := io.ReadFull(e.source, chunk)
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		// Neither error may reach the store, which would take it for the end of an object of unknown size.
+		// Do not pass an EOF error on. The store would treat it as the regular end of an object of
+		// unknown size.
 		return fmt.Errorf("the records end before their size of %d bytes", chunks.fileSize)
 	}
 	if err != nil {

@@ -20,8 +20,8 @@ const (
 	checkedPosition = 21 // the checksum of a batch covers the bytes from here on
 )
 
-// BatchSize returns the size of the batch that begins with head, if it fits into the rest of its segment. head has
-// record.HeaderSize bytes, unless the rest is less.
+// BatchSize returns the size of the batch that begins with head. It fails if the batch exceeds
+// rest, the number of bytes left in the segment. head must have min(record.HeaderSize, rest) bytes.
 func BatchSize(head []byte, rest int64) (int64, error) {
 	size, err := record.SizeOf(head)
 	switch {
@@ -35,14 +35,16 @@ func BatchSize(head []byte, rest int64) (int64, error) {
 	return size, nil
 }
 
-// CheckHeader checks the fields of a batch that its checksum does not cover. next is the offset after the batches before it. A batch
-// may begin above next, because the topic may have been compacted once.
+// CheckHeader checks the fields of a batch that its checksum does not cover. next is the offset
+// after the previous batch. A batch may begin above next, because the topic may have been compacted
+// in the past.
 func CheckHeader(s tiered.Segment, header record.Batch, next int64) error {
 	base := header.BaseOffset()
 	if base < next || base > s.Last || header.LastOffsetDelta() < 0 || header.LastOffset() > s.Last {
 		return fmt.Errorf("it has the offsets %d to %d, where only %d to %d are possible", base, header.LastOffset(), next, s.Last)
 	}
-	// The segment does not know the epochs below what was the log start when it was copied. Converted batches have no epoch.
+	// Two cases are exempt: s.Epochs does not cover offsets below the log start at the time of the
+	// upload, and batches converted from an old format have no epoch.
 	epoch := header.LeaderEpoch()
 	expected := epoch
 	for _, e := range s.Epochs {
@@ -57,18 +59,18 @@ func CheckHeader(s tiered.Segment, header record.Batch, next int64) error {
 	return nil
 }
 
-// BadBatch returns the ErrCorrupt for what is wrong with the batch at a position.
+// BadBatch returns an ErrCorrupt for the batch at a byte position.
 func (o *Opened) BadBatch(position int64, cause error) error {
 	return corrupt(o.keys.Log, "the batch at position %d: %v", position, cause)
 }
 
-// BadIndex returns the ErrCorrupt for what is wrong with an index.
+// BadIndex returns an ErrCorrupt for the object that contains the indexes.
 func (o *Opened) BadIndex(cause error) error {
 	return corrupt(o.keys.Indexes, "%v", cause)
 }
 
-// Verify reads all objects of a segment, and returns ErrCorrupt if anything in them is wrong. It is enough that s has what ParseKey
-// returns.
+// Verify reads all objects of a segment, and returns ErrCorrupt if it finds any damage. s needs
+// only the fields that ParseKey sets.
 func (b *Bucket) Verify(ctx context.Context, s tiered.Segment) error {
 	o, indexes, err := b.Open(ctx, s, Offsets, Times, Producers, Epochs, Transactions)
 	if err != nil {
@@ -102,7 +104,8 @@ func checkIndexes(s tiered.Segment, indexes log.SegmentIndexes) error {
 	return errors.Join(offsetsErr, timesErr, abortedErr, epochsErr, producersErr)
 }
 
-// checkBatches reads the batches of a segment that has no checksums of its own. It holds no batch in memory.
+// checkBatches verifies each batch of a segment that has no trailer. It streams the batches instead
+// of holding them in memory.
 func (o *Opened) checkBatches(s tiered.Segment, source io.Reader) error {
 	header := make(record.Batch, record.HeaderSize)
 	buffer := make([]byte, 32<<10)

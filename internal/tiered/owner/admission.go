@@ -14,44 +14,50 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// Why two copies of a cluster never write at the same time:
+// A cluster and its clone never write at the same time, for these reasons:
 //
-//   - A process writes only within a lease of a reading that lists it as a writer, and has no applicant.
-//   - A writer admits only processes that are registered in its own metadata, and these accept only if they have its token. So all
-//     writers are in one cluster.
-//   - An applicant replaces the writers only if its application has stood for more than a lease. All their readings have expired by
-//     then. If a writer answers at the last moment, the store lets only one of the two changes succeed.
-//     mustOutwaitRival has the rule for a store that cannot do that.
+//   - A process writes only within one lease after reading a claim that lists the process as a
+//     writer and has no applicants.
+//   - A writer admits only processes that are registered in its own metadata, and an admitted
+//     process accepts only if its catalog contains the claim's token. So all writers belong to one
+//     cluster.
+//   - An applicant replaces the writers only after its application has gone unanswered for more
+//     than a lease. By then the leases of all writers have expired. If a writer answers at the last
+//     moment, the conditional write lets only one of the two changes succeed. mustOutwaitRival
+//     covers stores without conditional writes.
 //
-// The new writer draws a new token, which the former ones lack. So they never apply, also if they were only paused.
+// The new writer also creates a new token, which the other cluster's catalog lacks. So that
+// cluster's former writers never apply again, even if they were only paused.
 
 const (
-	// changesPerDecision is how often one call of Allow changes the claim before it leaves the rest to the next.
+	// changesPerDecision limits how often one call of Allow writes the claim.
 	changesPerDecision = 3
-	// takeoverTries is how many writes must fail in a row before the store counts as taking none.
+	// takeoverTries is how often writeClaim attempts to store a claim with a new token.
 	takeoverTries = 4
-	// harmlessRefusals is how often the writers may refuse a process only because their metadata does not have it yet.
+	// harmlessRefusals is how many rejected applications are tolerated silently. The writers'
+	// metadata may simply not contain the new process yet.
 	harmlessRefusals = 6
 )
 
-// admission is what a process remembers on its way to becoming a writer.
+// admission is the state of a process that is trying to become a writer.
 type admission struct {
 	past  Past
-	owned Cluster // who this cluster was when the process last was a writer
+	owned Cluster // the cluster's identity when this process was last a writer
 
 	silence         silence
 	failedReadings  int
 	draft           draft
 	hasApplied      bool
 	applications    int
-	collisions      int // applications that a store without conditions has not confirmed
+	collisions      int // applications that seemed to fail on a store without conditional writes
 	nextApplication time.Time
 }
 
-// decide reads the claim, and changes it until it needs no change. It returns the last reading and its beginning, and an error unless
-// that lets this process write.
+// decide reads the claim, and updates it until no further change is needed. It returns the last
+// claim that it read, and the time at which that read began. The error is nil only if that claim
+// allows this process to write.
 func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, error) {
-	var replaced string // the version
+	var replaced string // version of the claim that the last write tried to replace
 	var writeErr error
 	for changes := 0; ; changes++ {
 		began := time.Now()
@@ -59,7 +65,8 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 		if err != nil {
 			return claim, began, err
 		}
-		// Only reading tells whether a write has failed: its answer may have been lost.
+		// A write may succeed although its response is lost, so only an unchanged version proves
+		// that the write failed.
 		if writeErr != nil && claim.Version == replaced {
 			g.dropBallast(ctx)
 			return claim, began, writeErr
@@ -87,8 +94,9 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 	}
 }
 
-// checkAdmission refuses an admission by a copy. One that was taken while this process waited has its registration too. But that copy
-// has drawn a token when it replaced the writers, which this cluster lacks.
+// checkAdmission rejects an admission that a clone has granted. A clone made while this process was
+// waiting also contains this process's registration. But the clone created a new token when it
+// replaced the writers, and this cluster's catalog lacks that token.
 func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster) error {
 	a := &g.admission
 	if !a.hasApplied || !g.mayWrite(claim, cluster) || claim.Token == a.draft.token {
@@ -101,8 +109,9 @@ func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster
 	return err
 }
 
-// writeClaim repeats the write of a new token at once if it fails, because the wait for the writers would begin anew. The condition
-// keeps a repeated write from replacing their answer.
+// writeClaim replaces old with wanted. If wanted has a new token, it retries failures immediately,
+// because the wait for the writers would otherwise start over. The write is conditional, so a retry
+// cannot overwrite a writer's answer.
 func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	for range takeoverTries {
 		err = write(ctx, g.Store, g.Prefix, wanted)
@@ -113,7 +122,8 @@ func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	return err
 }
 
-// readClaim gives up early unless the last reading was slow too, so that one request that hangs does not keep a writer silent.
+// readClaim reads the claim with a short timeout, which grows if the previous read was slow. So one
+// hanging request does not prevent a writer from answering applicants.
 func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*(DefaultLease+g.lastReadTook))
 	defer cancel()
@@ -127,10 +137,12 @@ func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 	return claim, err
 }
 
-// mustOutwaitRival reports whether a reading that lists this process counts only if the same holds a lease later.
+// mustOutwaitRival reports whether this process must wait one lease and read the claim again before
+// it writes.
 //
-// On a store without conditions, a slow write can replace a claim on which a rival already acts. The rival's readings expire within a
-// lease. A process that could write less than a lease ago need not wait, because no rival gets through its own waits in that time.
+// On a store without conditional writes, a delayed write can overwrite a claim that a rival process
+// already relies on. The rival notices within one lease. A process that was allowed to write less
+// than a lease ago need not wait, because no rival can complete its own waits in that time.
 func (g *Guard) mustOutwaitRival() bool {
 	last := g.last.Load()
 	return objstore.LacksConditions(g.Store) && (last == nil || last.err != nil || time.Since(last.expires) >= min(g.Lease, last.claim.Lease))
@@ -143,14 +155,17 @@ func (g *Guard) mayWrite(claim Claim, cluster Cluster) bool {
 func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	a := &g.admission
 	if !errors.Is(err, objstore.ErrChanged) {
-		a.silence.restart() // if the store takes no writes, the writers could not answer either
+		// Time the writers' silence anew. They need time to see a successful write, and if the
+		// store rejects writes, they cannot answer at all.
+		a.silence.restart()
 	}
 	if err == nil && slices.Contains(wanted.applicants, g.Self) {
 		a.applications++
 		a.nextApplication = time.Now().Add(backoff.Doubled(firstPause, longestPause, a.applications))
 	}
-	// Without conditions, a write that was answered or replaced at once looks like one that has failed. If applicants repeated it
-	// without a pause, no writer would ever see a claim without them. The pause is random, so that they do not collide again.
+	// Without conditional writes, an application that was immediately answered or overwritten looks
+	// like a failed write. If applicants retried without a pause, no writer would ever see a claim
+	// without applicants. The pause is random, so that applicants do not collide again.
 	if errors.Is(err, objstore.ErrChanged) && objstore.LacksConditions(g.Store) && slices.Contains(wanted.applicants, g.Self) {
 		a.collisions++
 		pause := backoff.Doubled(firstPause, longestPause, a.collisions)
@@ -164,7 +179,8 @@ func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	}
 }
 
-// nextClaim returns what this process must write in place of a claim, or why it must leave it alone.
+// nextClaim returns the claim that this process should write next, or an error if it must not
+// change the claim.
 func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Claim, error) {
 	a := &g.admission
 	switch {
@@ -173,7 +189,9 @@ func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Cl
 	case g.mayWrite(claim, cluster):
 		return claim.answered(g.Registered), nil
 	case g.mayWrite(claim, a.owned):
-		// This process has seen both topics, so the claim is its own cluster's. Scripts that delete all topics delete that one too.
+		// __remote_log_metadata was deleted and created again, as scripts that delete all topics
+		// do. This process was a writer under the old topic id, so the claim belongs to its own
+		// cluster.
 		claim.Cluster = cluster
 		claim.Since = time.Now()
 		return g.withNewToken(ctx, &a.draft, claim)
@@ -188,7 +206,7 @@ func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Cl
 	return wanted, err
 }
 
-// checkToken returns nil unless the cluster is behind a claim that names it.
+// checkToken returns ErrBehind if the claim has a token that this cluster's catalog lacks.
 func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	if claim.Token.IsZero() {
 		return nil
@@ -203,7 +221,8 @@ func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	return nil
 }
 
-// join applies to the writers, or replaces them if they have stopped.
+// join returns a claim that adds this process as an applicant, or that replaces the writers if they
+// have stopped or do not answer.
 func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	if err := g.checkToken(ctx, claim); err != nil {
 		return Claim{}, err
@@ -211,7 +230,7 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	a := &g.admission
 	subject := claim.Version
 	if claim.HasWriters() {
-		subject = "the application" // other applicants may change the version
+		subject = "the application" // not the version, which other applicants may change
 		if !slices.Contains(claim.applicants, g.Self) {
 			a.silence.restart()
 			if time.Now().Before(a.nextApplication) {
@@ -235,7 +254,7 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 // wait returns how long a process waits before it replaces the writers.
 func (c Claim) wait() time.Duration {
 	if !c.HadWriters() {
-		return c.Lease // a tool has written the claim, and the former owner's readings must expire
+		return c.Lease // a tool wrote the claim; the former owner's leases must expire
 	}
 	if c.HasWriters() {
 		return answerTime(c.Lease)
@@ -261,14 +280,16 @@ func (g *Guard) claimFreePrefix(ctx context.Context, cluster Cluster) (Claim, er
 		}
 		wasUsed = wasUsed || hasSegments
 	}
-	// Somebody may have deleted the claim. If its writers run, they write it again meanwhile.
+	// The claim may have been deleted by mistake. Wait long enough for any running writers to
+	// create it again.
 	if wasUsed && a.past != WasWriter && !a.silence.hasLasted("no claim", answerTime(g.Lease)) {
 		return Claim{}, ErrWaiting
 	}
 	return g.asOnlyWriter(ctx, Claim{Cluster: cluster, Since: time.Now()})
 }
 
-// asOnlyWriter returns a claim whose former writers count as stopped.
+// asOnlyWriter returns the claim with a new token, with this process as a writer, and with all
+// former writers marked as stopped.
 func (g *Guard) asOnlyWriter(ctx context.Context, claim Claim) (Claim, error) {
 	claim = claim.withStopped(func(Process) bool { return true }).withWriter(g.Self)
 	claim.Lease = g.Lease

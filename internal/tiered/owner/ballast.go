@@ -10,8 +10,8 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// A process must write the claim before it deletes anything, which a full store refuses. So the writers keep an object whose only
-// use is that it can be deleted then.
+// A process must write the claim before it may delete anything, but a full store rejects that
+// write. To avoid this deadlock, writers keep a ballast object that they can delete to free space.
 
 const (
 	ballastName = Folder + "ballast"
@@ -19,11 +19,11 @@ const (
 	ballastBytes = 256 << 10
 )
 
-// keepBallast stores the ballast, and does so again after this process has dropped it, until ctx ends.
+// keepBallast creates the ballast object, and recreates it after dropBallast, until ctx ends.
 func (g *Guard) keepBallast(ctx context.Context) {
 	for ctx.Err() == nil {
 		if !g.hasBallast.Swap(true) && g.storeBallast(ctx) != nil {
-			g.hasBallast.Store(false) // the copies and the backup report a store that fails
+			g.hasBallast.Store(false) // retry silently; uploads and backups already report store failures
 		}
 		clock.Sleep(ctx, longestPause)
 	}
@@ -43,7 +43,8 @@ func (g *Guard) storeBallast(ctx context.Context) error {
 	return g.Store.Put(ctx, g.Prefix+ballastName, incompressible, ballastBytes)
 }
 
-// dropBallast is called when the store can be read, but has not taken the claim. Stores have no common error for being full.
+// dropBallast deletes the ballast object. It is called whenever the claim can be read but not
+// written, because stores have no common error code for being full.
 func (g *Guard) dropBallast(ctx context.Context) {
 	_ = g.Store.Delete(ctx, g.Prefix+ballastName) // the caller reports the failed write
 	g.hasBallast.Store(false)

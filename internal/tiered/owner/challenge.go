@@ -12,14 +12,14 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// Answer is what the writers have done about a [Challenge].
+// Answer is the reaction of the writers to a [Challenge].
 type Answer int
 
 // The answers to a challenge.
 const (
 	Silent Answer = iota // no writer runs
-	Moved                // the claim has a token that was drawn during the call, so only the writers' own cluster has it
-	Stuck                // a writer runs, but has not moved the token
+	Moved                // the claim has a new token, which only the writers' cluster contains
+	Stuck                // a writer is running, but has not replaced the token
 )
 
 // The errors for the answers Stuck and Silent.
@@ -29,14 +29,17 @@ var (
 		"If its brokers have just started, try again in a minute; otherwise see gregor doctor")
 )
 
-// Challenge has the writers move the token. It applies as a process that no cluster has, which they take for a copy.
+// Challenge makes the running writers replace the claim's token. It adds an applicant that is
+// registered in no cluster, which the writers treat as a clone. Afterwards only the writers' own
+// cluster contains the token.
 func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer, error) {
 	self := Process{Broker: -1, Incarnation: ident.NewUUID()}
 	before, err := Read(ctx, store, prefix)
 	if err != nil || !before.HasWriters() {
 		return Silent, err
 	}
-	// Somebody else may be first, or may answer before the store has confirmed the write. The claim has a new version in any case.
+	// ErrChanged means that another process changed the claim first, or answered before the store
+	// confirmed this write. In both cases the claim must be read again.
 	err = write(ctx, store, prefix, before.withApplicant(self))
 	for tries := 1; errors.Is(err, objstore.ErrChanged) && tries < challengeTries; tries++ {
 		now, readErr := Read(ctx, store, prefix)

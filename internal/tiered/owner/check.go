@@ -19,11 +19,13 @@ import (
 const (
 	firstPause   = 250 * time.Millisecond
 	longestPause = 30 * time.Second
-	// claimPatience is how long a broker that has started waits in silence for another one to claim the prefix.
+	// claimPatience is how long a starting broker waits for another broker to claim the prefix
+	// before it reports a problem.
 	claimPatience = 20 * time.Second
 )
 
-// checkUntilPassed says in the log and on the board why the store cannot be used.
+// checkUntilPassed repeats Check until it succeeds or ctx ends, and reports failures to the log and
+// the health board.
 func (g *Guard) checkUntilPassed(ctx context.Context) {
 	began := time.Now()
 	var logged time.Time
@@ -33,7 +35,8 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		// While the brokers get the store one by one, the one that claims the prefix may be the last.
+		// When tiered storage is enabled by a rolling restart, the broker that claims the prefix
+		// may be the last to restart.
 		isEarly := errors.Is(err, ErrNotYet) && (time.Since(began) < claimPatience || !g.Needed())
 		if err == nil || isForeign(err) || isEarly || errors.Is(err, ErrClusterUnknown) {
 			g.Board.Clear(health.RemoteStoreUnusable, "")
@@ -58,7 +61,8 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 	}
 }
 
-// Check tries what tiered storage needs from the store: to read and list, and, if this cluster owns the prefix, to write and delete.
+// Check tests that the store supports the operations of tiered storage: reading and listing and, if
+// this cluster owns the prefix, writing and deleting.
 func (g *Guard) Check(ctx context.Context) error {
 	listCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -76,8 +80,8 @@ func (g *Guard) Check(ctx context.Context) error {
 	return g.probe(ctx)
 }
 
-// probe tries each kind of request that a restore needs, so that a store which lacks one is found before the disaster.
-// Each broker always uses the same key, so crashes leave at most one object behind.
+// probe sends each kind of request that a restore needs, so that missing support is found before a
+// disaster. Each broker always uses the same key, so crashes leave at most one object behind.
 func (g *Guard) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()
@@ -91,7 +95,7 @@ func (g *Guard) probe(ctx context.Context) error {
 		{"reading", func() error { return g.expect(ctx, key, content) }},
 		{"listing", func() error { return g.expectListed(ctx, key) }},
 		{"replacing", func() error { return g.replace(ctx, key, content[1:]) }},
-		{"deleting", func() error { return g.Store.Delete(ctx, key, key+"-missing") }}, // several keys take another kind of request
+		{"deleting", func() error { return g.Store.Delete(ctx, key, key+"-missing") }}, // two keys, to test bulk deletion
 		{"reading the deleted object", func() error { return g.expectMissing(ctx, key) }},
 		{"creating", func() error { return g.Store.Swap(ctx, key, content, "") }},
 		{"deleting", func() error { return g.Store.Delete(ctx, key) }},
@@ -111,7 +115,7 @@ func (g *Guard) expectListed(ctx context.Context, key string) error {
 	return err
 }
 
-// replace writes under a condition, as a takeover does.
+// replace tests a conditional overwrite, which a takeover of the prefix needs.
 func (g *Guard) replace(ctx context.Context, key string, content []byte) error {
 	_, version, err := g.Store.Load(ctx, key)
 	if err != nil {
@@ -132,7 +136,7 @@ func (g *Guard) expectMissing(ctx context.Context, key string) error {
 	return cmp.Or(err, errors.New("the store still has it"))
 }
 
-// expect reads a range of an object, as readers of segments do.
+// expect checks an object's content with a ranged read, which remote fetches also use.
 func (g *Guard) expect(ctx context.Context, key string, content []byte) error {
 	want := content[1 : len(content)-1]
 	body, err := g.Store.Get(ctx, key, 1, int64(len(want)))

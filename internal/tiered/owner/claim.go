@@ -13,24 +13,25 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// Folder follows the prefix in the keys of all objects that are not parts of segments. The folder of a topic ends with its id, so
-// no topic has this one.
+// Folder contains all objects that are not segments of topics, relative to the prefix. It cannot
+// collide with a topic's folder, whose name ends with the topic id.
 const Folder = "gregor/"
 
-// ClaimName follows the prefix in the key of the claim.
+// ClaimName is the key of the claim, relative to the prefix.
 const ClaimName = Folder + "owner.json"
 
-// ClustersFolder follows the prefix in the keys of the objects that each cluster has for itself: its backup, and these marks.
+// ClustersFolder has one subfolder for each cluster, with the cluster's backup and marker objects.
+// It is relative to the prefix.
 const ClustersFolder = Folder + "clusters/"
 
-// Names of the objects with which a restore marks the cluster that it has made.
+// A restore writes these marker objects into the folder of the new cluster.
 const (
 	RestoredName = "restored"  // the cluster has taken the prefix over, so it may lack topics that were never deleted
 	ReadOnlyName = "read-only" // the cluster must not claim the prefix
 )
 
 const (
-	// maxApplicants bounds the claim while brokers crash again and again before they are admitted.
+	// maxApplicants limits the size of the claim if brokers keep crashing before they are admitted.
 	maxApplicants = 1000
 	// maxLease is the longest lease that a claim may have, and so the longest that a restore waits.
 	maxLease = time.Minute
@@ -40,15 +41,16 @@ const (
 var (
 	ErrNotOwner   = errors.New("another cluster owns this place in the store")
 	ErrUnreadable = errors.New("the object that names the owner cannot be read")
-	// ErrBehind is the ErrNotOwner of a cluster that has the ids of the owner.
+	// ErrBehind is a case of ErrNotOwner: the cluster has the owner's ids, but is a clone or has
+	// lost recent state.
 	ErrBehind error = &specialError{ErrNotOwner, "the store has gone on without this cluster, which is a copy, or has lost its newest state"}
-	// ErrWaiting is an ErrNotYet that ends by itself.
+	// ErrWaiting is a case of ErrNotYet that resolves without an operator.
 	ErrWaiting error = &specialError{ErrNotYet, "this broker waits to see whether other brokers with the ids of its cluster use the store"}
 
 	errNotAdmitted error = &specialError{ErrBehind, "the brokers that write to the store do not know this one, which may be a copy"}
 )
 
-// specialError is a case of another error, with a text of its own.
+// specialError matches a more general error in errors.Is, but has its own message.
 type specialError struct {
 	general error
 	text    string
@@ -57,7 +59,8 @@ type specialError struct {
 func (e *specialError) Error() string { return e.text }
 func (e *specialError) Unwrap() error { return e.general }
 
-// Cluster tells clusters apart. The cluster id alone does not: people format a new cluster with the id of the old one.
+// Cluster is the identity of a cluster in the store. The cluster id alone is not unique, because
+// operators often format a new cluster with the old cluster's id.
 type Cluster struct {
 	ID            string
 	MetadataTopic metadata.UUID // the id of its __remote_log_metadata
@@ -78,29 +81,30 @@ type Claim struct {
 	Since   time.Time
 	// Lease is the longest time for which a broker acts on the claim without reading it again.
 	Lease time.Duration
-	// Version is that of the object in the store. It is empty if the prefix is free.
+	// Version is the store's version of the claim object. It is empty if the prefix is unclaimed.
 	Version string
-	// Token is in the owner's catalog. It is zero if an older release has written the claim.
+	// Token identifies a record in the owner's catalog. It is zero if an older release wrote the
+	// claim.
 	Token catalog.Token
 
-	moved      time.Time // when the token last did
-	revision   int64     // rises with each write, because a version may depend only on the content
-	writers    []Process // the last one of each broker
+	moved      time.Time // when Token was last replaced
+	revision   int64     // makes each write unique, because Version may be a hash of the content
+	writers    []Process // the most recently admitted process of each broker
 	applicants []Process
 }
 
 // Process is one run of a broker.
 type Process struct {
 	Broker      int32
-	Incarnation metadata.UUID // of its registration
-	Address     string        // one that it advertises
+	Incarnation metadata.UUID // incarnation id in the broker's registration
+	Address     string        // one of the broker's advertised addresses
 	Files       Files
 	Places      Places
 
-	stopped bool // it was a writer
+	stopped bool // the process was a writer, but may no longer write
 }
 
-// HasWriters reports whether a process may still write.
+// HasWriters reports whether the claim lists a writer that is not marked as stopped.
 func (c Claim) HasWriters() bool {
 	return slices.ContainsFunc(c.writers, func(p Process) bool { return !p.stopped })
 }
@@ -121,7 +125,8 @@ func (c Claim) describeWriters() string {
 	return strings.Join(names, ", ")
 }
 
-// HasAllBrokersOf reports whether the last process of each registered broker is a writer, or was one until it stopped.
+// HasAllBrokersOf reports whether the claim lists the registered process of every broker as a
+// running or stopped writer.
 func (c Claim) HasAllBrokersOf(image *metadata.Image) bool {
 	for b := range image.Brokers() {
 		if !slices.ContainsFunc(c.writers, func(p Process) bool { return p.Incarnation == b.Incarnation }) {
@@ -164,7 +169,8 @@ func (c Claim) answered(registered func(Process) bool) Claim {
 // Free reports whether nobody has claimed the prefix.
 func (c Claim) Free() bool { return c.Version == "" }
 
-// Read returns the claim of a prefix. With ErrUnreadable it still returns one that Replace accepts.
+// Read returns the claim of a prefix. If the error is ErrUnreadable, the returned claim can still
+// be passed to Replace.
 func Read(ctx context.Context, store objstore.Store, prefix string) (Claim, error) {
 	text, version, err := store.Load(ctx, prefix+ClaimName)
 	if errors.Is(err, objstore.ErrNotFound) {
@@ -181,7 +187,8 @@ func Read(ctx context.Context, store objstore.Store, prefix string) (Claim, erro
 	return claim, nil
 }
 
-// write stores a claim if the prefix still has its Version. Error: objstore.ErrChanged.
+// write stores a claim if the stored object still has claim.Version. Otherwise it returns
+// objstore.ErrChanged.
 func write(ctx context.Context, store objstore.Store, prefix string, claim Claim) error {
 	claim.revision++
 	err := store.Swap(ctx, prefix+ClaimName, claim.encode(), claim.Version)
@@ -191,8 +198,9 @@ func write(ctx context.Context, store objstore.Store, prefix string, claim Claim
 	return nil
 }
 
-// Replace makes the cluster that has a token the owner, if the prefix still has the claim old. It returns the claim that the prefix has
-// afterwards, also with ErrNotOwner. Brokers of the former owner may begin writes and deletions for another old.Lease, which the new claim keeps.
+// Replace makes cluster the owner, if old is still the current claim. token must be in that
+// cluster's catalog. Replace returns the resulting claim, even with ErrNotOwner. The former owner's
+// brokers may begin writes and deletions for another old.Lease, so the new claim keeps that lease.
 func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim, cluster Cluster, token catalog.Token) (Claim, error) {
 	wanted := Claim{Cluster: cluster, Since: time.Now(), Lease: old.Lease, Version: old.Version, Token: token, revision: old.revision}
 	wanted.moved = wanted.Since
@@ -201,7 +209,8 @@ func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim
 	}
 	writeErr := write(ctx, store, prefix, wanted)
 
-	// Only reading tells who has won, because the answer may have been lost. The new owner may have moved the token already.
+	// The response may have been lost, so read the claim to learn the outcome. Compare Since,
+	// because the new owner may already have replaced the token.
 	claim, err := Read(ctx, store, prefix)
 	if err == nil && claim.Cluster == cluster && claim.Since.Equal(wanted.Since) {
 		return claim, nil

@@ -24,13 +24,13 @@ const (
 	sampledObjects  = 1000
 )
 
-// Why a broker does not claim a free prefix.
+// These errors explain why a broker does not claim a free prefix.
 var (
 	ErrOtherStore = errors.New("the store does not have the segments of this cluster")
 	ErrNotYet     = errors.New("the cluster has not claimed its place in the store yet")
 )
 
-// Catalog has the remote segments of the cluster.
+// Catalog provides the remote segments that the cluster has recorded.
 type Catalog interface {
 	Loaded(ctx context.Context) error
 	Sync(ctx context.Context, p tiered.Partition) error
@@ -38,8 +38,9 @@ type Catalog interface {
 	View(p tiered.Partition) (catalog.View, error)
 }
 
-// Evidence decides whether a prefix without a claim is this cluster's. It may also look free because this broker has a wrong
-// address, because a directory is not mounted, or because its owner is a cluster of Apache Kafka, which writes no claim.
+// Evidence decides whether a prefix without a claim or without running writers belongs to this
+// cluster. A prefix may also look unclaimed because this broker has a wrong address, because a
+// directory is not mounted, or because the owner runs Apache Kafka, which writes no claim.
 type Evidence struct {
 	Bucket  *layout.Bucket
 	Catalog Catalog
@@ -47,27 +48,28 @@ type Evidence struct {
 	Self    Process
 	// AwaitMetadata returns when Image is current. It fails on a broker that is cut off from the controllers.
 	AwaitMetadata func(context.Context) error
-	// Registered is as in [Options].
+	// Registered is the same function as [Options.Registered].
 	Registered func(Process) bool
 	// BackupInterval is how often this broker writes its backup.
 	BackupInterval time.Duration
-	// IsOlderBackup reports whether an older release has written the backup with a key.
+	// IsOlderBackup reports whether the backup file at key was written by an older release.
 	IsOlderBackup func(ctx context.Context, store objstore.Store, key string) (bool, error)
 
-	older olderWatch // the guard makes one call at a time
+	older olderWatch // needs no lock, because the Guard serializes its calls
 }
 
-// Past is what the last claim that a process has seen made of it.
+// Past is the role that a process had under the last claim that it saw.
 type Past int
 
-// The pasts of a process.
+// These are the values of Past.
 const (
 	SawNoClaim Past = iota
 	WasWriter
 	WasReader
 )
 
-// MayClaim returns why this broker must not claim the free prefix, and else whether the cluster has segments there.
+// MayClaim returns an error if this broker must not claim the free prefix. Otherwise it reports
+// whether the cluster already has segments below the prefix.
 func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error) {
 	store := e.Bucket.Store()
 	marker := cluster.Key(e.Bucket.Prefix(), ReadOnlyName)
@@ -89,8 +91,9 @@ func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (ha
 	if err != nil {
 		return false, err
 	}
-	// No segment tells yet which store is the cluster's. If each broker claimed its own, one with a wrong address would copy
-	// segments to where the others cannot read them.
+	// Without segments, nothing shows which store is the right store, so only one designated broker
+	// may claim. Otherwise a broker with a wrong address would claim a second store, and upload
+	// segments that the other brokers cannot read.
 	first := firstToClaim(e.Image())
 	if first != e.Self.Broker {
 		return false, fmt.Errorf("%w: broker %d does that, and this broker does not find %s in %s; all brokers need the same store",
@@ -99,13 +102,15 @@ func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (ha
 	return false, nil
 }
 
-// MayResume returns why this process must not replace the silent writers of a claim whose token its cluster has.
+// MayResume returns an error if this process must not replace the writers of a claim, which have
+// stopped or do not answer. The caller has verified that the catalog contains the claim's token.
 func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failedReadings int) error {
 	if claim.Token.IsZero() {
 		return e.checkOlderRelease(ctx, claim, failedReadings)
 	}
 	if !claim.HadWriters() {
-		// The operator has decided. But a first writer with stale metadata would refuse the other brokers.
+		// A tool wrote this claim, so the operator has chosen this cluster. The first writer must
+		// still have current metadata, or it would reject the other brokers.
 		return e.reachControllers(ctx)
 	}
 	if err := e.checkNoCopy(ctx, claim, past); err != nil {
@@ -124,8 +129,9 @@ func (e *Evidence) reachControllers(ctx context.Context) error {
 	return nil
 }
 
-// checkNoCopy is checkFiles for a claim that may have been written anew, and not list all writers yet. A process that was one, and has the
-// new token, is no copy. But another process may have taken its place as a broker, which only the controllers know.
+// checkNoCopy is like checkFiles, but allows for a recreated claim that does not list all writers
+// yet. A former writer whose catalog contains the new token is not a clone. However, another
+// process may have taken over its broker id, which only the controllers can tell.
 func (e *Evidence) checkNoCopy(ctx context.Context, claim Claim, past Past) error {
 	refusal := e.checkFiles(ctx, claim)
 	if refusal == nil || past != WasWriter {
@@ -140,12 +146,13 @@ func (e *Evidence) checkNoCopy(ctx context.Context, claim Claim, past Past) erro
 	return refusal
 }
 
-// checkStoreIsCurrent returns ErrOtherStore for an old copy of the bucket. The catalog has its token too, and the writers are silent
-// there because they use the real one. But it lacks what was copied after that token.
+// checkStoreIsCurrent returns ErrOtherStore if the store is an outdated copy of the real bucket.
+// Such a bucket has a valid token, and its writers never answer because they use the real bucket.
+// It is recognized by lacking the newest segment uploaded since that token.
 func (e *Evidence) checkStoreIsCurrent(ctx context.Context, claim Claim) error {
 	loading, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_ = e.Catalog.Loaded(loading) // a partition without a leader must not stop the copies of the others
+	_ = e.Catalog.Loaded(loading) // best effort: one offline catalog partition must not block all uploads
 	segments := lastFinished(e.loadedViews())
 	if len(segments) == 0 {
 		return nil
@@ -162,7 +169,7 @@ func (e *Evidence) checkStoreIsCurrent(ctx context.Context, claim Claim) error {
 	return err
 }
 
-// views returns all partitions of the catalog.
+// views waits until the catalog is loaded, and returns the views of all partitions.
 func (e *Evidence) views(ctx context.Context) ([]catalog.View, error) {
 	err := e.Catalog.Loaded(ctx)
 	if err != nil {
@@ -195,8 +202,9 @@ func lastFinished(views []catalog.View) []tiered.Segment {
 	return segments
 }
 
-// checkSegments returns nil if the store has the segments of the catalog, and they are this cluster's own. A drill, a former owner and
-// a copy know them too, and all objects that say so may have been deleted together with the claim.
+// checkSegments returns nil if the store contains the catalog's segments, and this cluster is their
+// owner. Knowing the segments is not enough: a read-only restore, a former owner and a clone also
+// know them, and the marker objects may have been deleted together with the claim.
 func (e *Evidence) checkSegments(ctx context.Context, cluster Cluster, past Past, segments []tiered.Segment) error {
 	var manifests []string
 	for _, s := range segments[:min(len(segments), sampledSegments)] {
@@ -234,9 +242,9 @@ func (e *Evidence) findOne(ctx context.Context, keys []string) error {
 	return fmt.Errorf("%w: %s has neither %s nor %s", ErrOtherStore, store, e.Bucket.Prefix()+ClaimName, keys[0])
 }
 
-// checkLastWriter returns an error if another cluster was the last to write its backup, which only an owner does. Somebody has then
-// removed that cluster's claim. This one knows the segments from a drill or from its own time as the owner, and would apply its own
-// retention and deletions to them.
+// checkLastWriter returns an error if the newest backup belongs to another cluster. Only an owner
+// writes backups, so that cluster's claim must have been deleted. This cluster knows the segments
+// from a read-only restore or from earlier ownership, and must not apply its own retention to them.
 func (e *Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 	store := e.Bucket.Store()
 	prefix := e.Bucket.Prefix()
@@ -288,7 +296,8 @@ func (e *Evidence) checkUnused(ctx context.Context) error {
 	return nil
 }
 
-// firstToClaim returns the broker that claims the prefix of a cluster without segments. Brokers of Apache Kafka never do.
+// firstToClaim returns the broker that claims the prefix while the cluster has no segments. It
+// skips Apache Kafka brokers, which never write a claim.
 func firstToClaim(image *metadata.Image) int32 {
 	isOurs := func(b *metadata.Broker) bool {
 		if b == nil || b.Fenced {
@@ -297,7 +306,8 @@ func firstToClaim(image *metadata.Image) int32 {
 		_, reports := b.Features[logreport.Feature]
 		return reports
 	}
-	// Leaders change more rarely than the set of running brokers does while a cluster starts.
+	// Prefer a leader of the catalog's topic. While a cluster starts, leaders change less often
+	// than the set of running brokers.
 	if topic := image.Topic(ident.RemoteLogTopic); topic != nil {
 		for _, p := range topic.Partitions {
 			if isOurs(image.Broker(p.Leader)) {

@@ -12,25 +12,29 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// The copy of a stopped cluster has the token, and no writer answers it. Only its files are not those of the original: cp, tar and rsync
-// make new ones. So a new process replaces silent writers only if it runs on the files of one of them. Any other waits for a writer to
-// admit it, or for the operator, who alone knows whether the cluster has moved.
+// The clone of a stopped cluster has the current token, and no writer answers its application. It
+// differs from the original only in the identity of its files, because cp, tar and rsync create new
+// inodes. So a new process replaces silent writers only if it runs on the files of a former writer.
+// Any other process waits to be admitted by a writer or by the operator, who alone knows whether
+// the cluster has moved.
 
-// AnyDirectoriesName follows the prefix in the key of an object that switches this comparison off. Its content does not matter.
+// AnyDirectoriesName is the key, relative to the prefix, of an object whose existence disables the
+// comparison of files and places.
 const AnyDirectoriesName = Folder + "any-directories"
 
-// Cases of ErrBehind for a cluster that may only have moved.
+// These cases of ErrBehind also occur if the original cluster has merely moved.
 var (
 	ErrCopiedFiles error = &specialError{ErrBehind, "the log directories of this broker are copies or new, and no broker of the owner admits it"}
 	ErrElsewhere   error = &specialError{ErrBehind, "this broker has a new address, and another machine or mount, so it may run on a snapshot of its volumes"}
 )
 
-// Files has the origins of some files in the log directories of a process, as text.
+// Files identifies some files in a process's log directories by inode and creation time, encoded as
+// text.
 type Files string
 
 const originFormat = "%d.%d"
 
-// FilesOf returns the Files with some origins.
+// FilesOf encodes file origins as Files.
 func FilesOf(origins ...vfs.Origin) Files {
 	var texts []string
 	for _, o := range origins {
@@ -49,14 +53,16 @@ func (f Files) origins() (all []vfs.Origin) {
 	return all
 }
 
-// overlaps reports whether a file is in both. One is enough, because disks are replaced one by one.
+// overlaps reports whether f and other have a file in common. One match is enough, because disks
+// are replaced one at a time.
 func (f Files) overlaps(other Files) bool {
 	return slices.ContainsFunc(f.origins(), func(o vfs.Origin) bool { return slices.ContainsFunc(other.origins(), o.Same) })
 }
 
 // checkFiles returns nil if this broker was a writer on the same files, and with the same address or in the same place.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
-	// A broker that was rolled back admits nobody, and already uses the store for this cluster. checkOlderRelease makes sure that it runs.
+	// A downgraded broker of this cluster already uses the store, but cannot admit applicants.
+	// checkOlderRelease verifies that this broker is really running.
 	if e.hasRolledBackWriter(claim) {
 		return nil
 	}
@@ -74,12 +80,12 @@ func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
 	return e.refuseCopy(ctx, refusal, "gregor tiered claim --own-topics --execute")
 }
 
-// checkAgeOfFiles is checkFiles for the claim of an older release, which lists none. Files that were all made after the cluster's last
-// backup are not those of a broker that wrote it.
+// checkAgeOfFiles is like checkFiles, but handles an older release, which records no files in the
+// claim. If all files were created after the cluster's last backup, they must be copies.
 func (e *Evidence) checkAgeOfFiles(ctx context.Context, lastBackup time.Time) error {
 	limit := lastBackup
 	if limit.Nanosecond() == 0 {
-		limit = limit.Add(time.Second) // the store has rounded it down
+		limit = limit.Add(time.Second) // the store has truncated the time to whole seconds
 	}
 	mayBeOlder := func(o vfs.Origin) bool { return o.BornNs <= limit.UnixNano() }
 	if lastBackup.IsZero() || slices.ContainsFunc(e.Self.Files.origins(), mayBeOlder) {

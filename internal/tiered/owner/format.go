@@ -11,7 +11,8 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// claimVersion is the only one that older releases accept. They ignore the fields from Revision on, and write none of them.
+// claimVersion is the format version of the claim. Older releases accept no other version. They
+// neither read nor write Revision and the fields after it.
 const claimVersion = 1
 
 type storedClaim struct {
@@ -56,7 +57,7 @@ func (c Claim) encode() []byte {
 		Writers:         encodeProcesses(c.writers),
 		Applicants:      encodeProcesses(c.applicants),
 	}
-	text, _ := json.MarshalIndent(stored, "", "  ") // texts and numbers cannot fail
+	text, _ := json.MarshalIndent(stored, "", "  ") // marshaling these types cannot fail
 	return append(text, '\n')
 }
 

@@ -15,36 +15,40 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// DefaultLease is the lease if the options have none.
+// DefaultLease is the default of Options.Lease.
 const DefaultLease = 5 * time.Second
 
 const (
 	requestTimeout = 30 * time.Second
-	// failureLease is how long a failure to read the claim is repeated to callers, so that they do not all ask a store that is down.
+	// failureLease is how long Allow caches an error, so that its callers do not flood a store that
+	// is down.
 	failureLease = time.Second
-	// shortestPause limits the requests if the lease is tiny.
+	// shortestPause limits the request rate if the lease is very short.
 	shortestPause = 50 * time.Millisecond
 )
 
-// ErrClusterUnknown means that the broker cannot tell yet whose claim it would be.
+// ErrClusterUnknown means that the cluster has no identity yet, because that includes the id of
+// __remote_log_metadata.
 var ErrClusterUnknown = errors.New("the topic __remote_log_metadata does not exist yet")
 
 // Options are the settings of a Guard.
 type Options struct {
 	Store  objstore.Store
 	Prefix string
-	// Cluster returns who this cluster is. Its MetadataTopic is zero while that topic does not exist.
+	// Cluster returns this cluster's identity. MetadataTopic is zero while __remote_log_metadata
+	// does not exist.
 	Cluster func() Cluster
 	Self    Process
-	// Registered reports whether the metadata has a process as the present one of its broker.
+	// Registered reports whether a process is the currently registered incarnation of its broker.
 	Registered func(Process) bool
 	Tokens     Tokens
-	// MayClaim returns why a free prefix must not be claimed, and else whether it has segments: see [Evidence]. With nil it always is.
+	// MayClaim decides whether a free prefix may be claimed; see [Evidence.MayClaim]. If it is nil,
+	// claiming is always allowed.
 	MayClaim func(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error)
-	// MayResume returns why this process must not replace writers that have stopped: see [Evidence]. It may be nil.
-	// failedReadings rises whenever the store is found to be down.
+	// MayResume decides whether this process may replace stopped writers; see [Evidence.MayResume].
+	// It may be nil. failedReadings counts the failed reads of the claim.
 	MayResume func(ctx context.Context, claim Claim, past Past, failedReadings int) error
-	// Needed reports whether a topic has tiered storage. With nil one always has.
+	// Needed reports whether any topic uses tiered storage. If it is nil, true is assumed.
 	Needed func() bool
 	Lease  time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
 
@@ -84,7 +88,8 @@ func New(o Options) *Guard {
 	return &Guard{Options: o, moveWanted: make(chan struct{}, 1)}
 }
 
-// Run checks the store, answers applicants and moves the token, until ctx ends. Without it, others take this process for dead.
+// Run checks the store, answers applicants and replaces the token, until ctx ends. If Run is not
+// running, applicants may conclude that this process is dead.
 func (g *Guard) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -93,13 +98,13 @@ func (g *Guard) Run(ctx context.Context) {
 	})
 	running.Go(func() { g.moveTokens(ctx) })
 	for ctx.Err() == nil {
-		err := g.Allow(ctx) // it reports by itself
+		err := g.Allow(ctx) // Allow reports refusals itself
 		clock.Sleep(ctx, max(g.pauseAfter(err), shortestPause))
 	}
 	running.Wait()
 }
 
-// pauseAfter returns when the claim must be read again, if nobody else asks.
+// pauseAfter returns how long Run sleeps after Allow has returned err.
 func (g *Guard) pauseAfter(err error) time.Duration {
 	last := g.last.Load()
 	switch {
@@ -108,16 +113,18 @@ func (g *Guard) pauseAfter(err error) time.Duration {
 	case err == nil || errors.Is(err, ErrWaiting):
 		return time.Until(last.expires) + time.Millisecond
 	case IsRefusal(err) && last.claim.Free():
-		return 6 * g.Lease // the evidence takes listings
+		return 6 * g.Lease // each attempt to claim lists the store, which is expensive
 	}
 	return g.Lease
 }
 
-// Allow returns nil if this process may write and delete now. It claims a free prefix. Call it right before each write or deletion;
-// it costs one request for each lease, however many call it.
+// Allow returns nil if this process may write and delete now. It claims the prefix if it is free.
+// Call Allow immediately before each write or deletion. The result is cached, so all callers
+// together cause one request per lease.
 //
-// A reading counts from the moment at which it began, and at most for the lease in the claim. So a call that begins a lease after
-// the claim was replaced is refused, whatever the settings and the clock of this broker are. A restore waits for that long.
+// A lease counts from the start of the read, and is never longer than the lease stored in the
+// claim. So any call that begins one lease after the claim was replaced fails, regardless of this
+// broker's settings and wall clock. A restore waits that long after a takeover.
 func (g *Guard) Allow(ctx context.Context) error {
 	asked := time.Now()
 	cluster := g.Cluster()
@@ -148,13 +155,13 @@ func (g *Guard) Allow(ctx context.Context) error {
 	return next.err
 }
 
-// OwnerSince is Allow, and also returns the time of this cluster's claim.
+// OwnerSince is like Allow, but also returns when this cluster claimed the prefix.
 func (g *Guard) OwnerSince(ctx context.Context) (time.Time, error) {
 	claim, err := g.Current(ctx)
 	return claim.Since, err
 }
 
-// Current is Allow, and also returns the claim.
+// Current is like Allow, but also returns the claim.
 func (g *Guard) Current(ctx context.Context) (Claim, error) {
 	if err := g.Allow(ctx); err != nil {
 		return Claim{}, err

@@ -16,27 +16,30 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// Older releases write no token and answer no applicant. People try an upgrade on a copy, so a copy of such a cluster is recognized by
-// what the original does write: segments and backups.
+// Older releases write no token and do not answer applicants. Operators often test an upgrade on a
+// clone, so the clone of such a cluster must be detected from the objects that the original does
+// write: segments and backups.
 
 const (
-	// listedSegments is the size up to which a whole partition is listed.
+	// listedSegments is the largest number of segments for which a whole partition is listed.
 	listedSegments = 1000
 	// longestBackupWait limits the wait for the next backup of an older release.
 	longestBackupWait = 2 * time.Minute
-	// fencingTime is how long the metadata of a copy shows the brokers of the original as running, with the default session.
+	// fencingTime is how long a clone's metadata still shows the original's brokers as running,
+	// with the default session timeout.
 	fencingTime = 10 * time.Second
 )
 
-// olderWatch is what a process has seen of an older release while the claim had one version.
+// olderWatch collects the signs that an older release is using the store. It is reset when the
+// claim's version changes.
 type olderWatch struct {
 	version  string
-	wasUsed  bool  // an older release may have used the store since the token last moved
-	compared bool  // the store has no newer segments
-	behind   error // it lasts until a tool replaces the claim
+	wasUsed  bool  // an older release may have used the store since the last new token
+	compared bool  // the store was found to have no newer segments than the catalog
+	behind   error // cached ErrBehind, which lasts until a tool replaces the claim
 
-	backups map[int32]time.Time // by broker, at the last listing
-	changes map[int32]int       // how often each has changed while no broker of this cluster could have written it
+	backups map[int32]time.Time // modification time of each broker's backup at the last listing
+	changes map[int32]int       // by broker, the backup writes that did not come from this cluster
 	silence silence
 }
 
@@ -47,7 +50,8 @@ func (e *Evidence) watchOf(version string) *olderWatch {
 	return &e.older
 }
 
-// compareOnce lists segments only once for a version of the claim.
+// compareOnce calls CheckNewestSegments, and caches a definite result for the given version of the
+// claim.
 func (e *Evidence) compareOnce(ctx context.Context, version string) error {
 	w := e.watchOf(version)
 	if w.compared || w.behind != nil {
@@ -70,8 +74,8 @@ func (e *Evidence) compareOnce(ctx context.Context, version string) error {
 	return err
 }
 
-// checkOlderRelease returns nil unless an older release has gone on in the store without this cluster, or still writes backups that are
-// not this cluster's.
+// checkOlderRelease returns an error if another cluster that runs an older release has uploaded
+// newer segments, or may still be writing backups.
 func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedReadings int) error {
 	w := e.watchOf(claim.Version)
 	if w.behind != nil {
@@ -97,7 +101,8 @@ func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedRea
 	return e.checkAgeOfFiles(ctx, last.Modified)
 }
 
-// mayHaveUsedStore reports whether an older release may have gone on in the store while the token stood still, as it does after a rollback.
+// mayHaveUsedStore reports whether an older release may have written to the store without replacing
+// the token, as happens after a downgrade.
 func (e *Evidence) mayHaveUsedStore(ctx context.Context, claim Claim, lastBackup objstore.Object) (bool, error) {
 	if claim.Token.IsZero() || e.hasRolledBackWriter(claim) {
 		return true, nil
@@ -112,15 +117,18 @@ func (e *Evidence) hasRolledBackWriter(claim Claim) bool {
 	return slices.ContainsFunc(claim.writers, func(w Process) bool { return e.runsOlderRelease(w.Broker) })
 }
 
-// runsOlderRelease reports whether another broker of this cluster writes its backup without being a writer.
+// runsOlderRelease reports whether broker is another running broker of this cluster with an older
+// release. Such a broker writes backups without being listed as a writer.
 func (e *Evidence) runsOlderRelease(broker int32) bool {
 	b := e.Image().Broker(broker)
 	return broker != e.Self.Broker && b != nil && !b.Fenced && !b.HonoursProtection()
 }
 
-// watchBackups lists the backups of all brokers, because some of the original's may be down. It returns the newest.
+// watchBackups records which backups have changed since the previous call, and returns the newest
+// backup. It lists the backups of all brokers, because some brokers of the original cluster may be
+// down.
 func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Cluster) (last objstore.Object, err error) {
-	began := cmp.Or(w.silence.lastRead, time.Now()) // a slow reading of the claim extends the wait too
+	began := cmp.Or(w.silence.lastRead, time.Now()) // includes the read of the claim, which may be slow
 	prefix := cluster.Key(e.Bucket.Prefix(), "broker-")
 	backups := map[int32]time.Time{}
 	for object, err := range objstore.List(ctx, e.Bucket.Store(), prefix) {
@@ -149,8 +157,9 @@ func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Clus
 	return last, nil
 }
 
-// checkSilence returns nil when a running original would have written a backup. That may have failed in an outage of the store, however
-// short, so the wait begins again after one.
+// checkSilence returns nil once the backups have been unchanged for so long that a running original
+// cluster would have written one. Even a short store outage can make a backup fail, so each outage
+// restarts the wait.
 func (e *Evidence) checkSilence(w *olderWatch, failedReadings int) error {
 	if len(w.backups) == 0 {
 		return nil
@@ -172,7 +181,8 @@ func (e *Evidence) checkSilence(w *olderWatch, failedReadings int) error {
 	return nil
 }
 
-// modified returns when an object was written, by the clock of the store. It is zero if there is none.
+// modified returns an object's modification time according to the store, or zero if the object does
+// not exist.
 func modified(ctx context.Context, store objstore.Store, key string) (time.Time, error) {
 	object, err := objstore.Find(ctx, store, key)
 	if err != nil && !errors.Is(err, objstore.ErrNotFound) {
@@ -181,13 +191,15 @@ func modified(ctx context.Context, store objstore.Store, key string) (time.Time,
 	return object.Modified, nil
 }
 
-// CheckNewestSegments returns ErrBehind if the store has gone on after the last segment that a cluster knows. It looks at the partitions
-// that were copied last. current returns a view with all that was committed before the call.
+// CheckNewestSegments returns ErrBehind if the store contains a segment that follows the last
+// segment in a view. It samples the most recently copied partitions. current must return a view
+// that includes all records committed before its call.
 func CheckNewestSegments(ctx context.Context, bucket *layout.Bucket, views []catalog.View,
 	current func(context.Context, tiered.Partition) (catalog.View, error),
 ) error {
 	last := func(v catalog.View) tiered.Segment { return v.At(v.Len() - 1) }
-	// A restore names no broker, and may have left segments out on purpose.
+	// Skip partitions whose last segment was recorded by a restore (broker id -1), because a
+	// restore may omit segments on purpose.
 	views = slices.DeleteFunc(slices.Clone(views), func(v catalog.View) bool { return v.Len() == 0 || last(v).Broker < 0 })
 	slices.SortFunc(views, func(a, b catalog.View) int { return cmp.Compare(last(b).EventMs, last(a).EventMs) })
 	for _, view := range views[:min(len(views), sampledSegments)] {
@@ -203,7 +215,8 @@ func CheckNewestSegments(ctx context.Context, bucket *layout.Bucket, views []cat
 		if newest.First <= last(view).Last {
 			continue
 		}
-		// Other brokers of the cluster may have copied it meanwhile, and even deleted it.
+		// Refresh the view: another broker of this cluster may have uploaded the segment in the
+		// meantime, and even deleted it again.
 		view, err = current(ctx, p)
 		if err != nil {
 			return err

@@ -11,21 +11,24 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A snapshot of a volume has the same files as the original. With the same address too, nothing tells it from a restart. But a broker
-// that advertises another address must be in one of its former places. Each log directory has two:
-//   - the directory itself on its device, until the machine restarts. A new name of the folder, or a new container, keeps that.
-//   - its path on a machine with the same names. New ports and a new IP address keep that, and so does a pod that goes to another node.
+// A volume snapshot has the same inodes as the original. If the broker also has the same address, a
+// clone cannot be distinguished from a restart. But a broker that advertises a new address must be
+// in one of its former places. Each log directory defines two places:
+//   - The directory's device and inode during one boot of the machine. This place survives renaming
+//     the directory or replacing the container.
+//   - The directory's path, together with the machine's names. This place survives new ports, a new
+//     IP address, and the move of a pod to another node.
 
-// Places has a checksum for each place of a process, separated by spaces.
+// Places identifies where the log directories of a process are, as checksums separated by spaces.
 type Places string
 
-// Machine is what a machine or a container says about itself. Any part may be empty.
+// Machine identifies a machine or a container. Any field may be empty.
 type Machine struct {
 	Name, ID string
-	Boot     string // is drawn at each start of the system, and shared by its containers
+	Boot     string // random id of the current boot, which all containers on a host share
 }
 
-// ThisMachine reads only local files.
+// ThisMachine returns the identity of the local machine. It does not use the network.
 func ThisMachine() Machine {
 	name, _ := os.Hostname()
 	id, _ := os.ReadFile("/etc/machine-id")
@@ -36,9 +39,11 @@ func ThisMachine() Machine {
 	return Machine{Name: name, ID: string(id), Boot: string(boot)}
 }
 
-// PlacesOf returns the places of a broker that advertises a host. dirs has the origins of its log directories by their absolute paths.
+// PlacesOf returns the places of a broker that advertises host. dirs maps the absolute path of each
+// log directory to its origin.
 func (m Machine) PlacesOf(host string, dirs map[string]vfs.Origin) Places {
-	// An advertised name counts, because pods in two namespaces differ in nothing else.
+	// An advertised DNS name is part of the place, because pods in two namespaces may differ in
+	// nothing else. An IP address is ignored, because it may change.
 	if net.ParseIP(host) != nil || host == "localhost" {
 		host = ""
 	}

@@ -6,13 +6,15 @@ import (
 	"gregor/internal/base/health"
 )
 
-// refusal says why the prefix is somebody else's. The zero value is no refusal.
+// refusal pairs a reason for not owning the prefix with its health problem. The zero value means no
+// refusal.
 type refusal struct {
 	cause   error
 	problem health.Kind
 }
 
-// refusals has the special cases before their general ones.
+// refusals lists specific errors before the general errors that they wrap, because the first match
+// wins.
 var refusals = []refusal{
 	{ErrCopiedFiles, health.RemoteClusterBehind},
 	{ErrElsewhere, health.RemoteClusterBehind},
@@ -39,8 +41,9 @@ func IsRefusal(err error) bool {
 	return isForeign(err) || errors.Is(err, ErrNotYet) || errors.Is(err, ErrClusterUnknown)
 }
 
-// report tells the board and the log whether the prefix is somebody else's. A store that fails says nothing about that.
-// The log gets a line for each new cause, because the way out depends on the cause.
+// report updates the health board and the log with the result of Allow. It ignores store failures,
+// which reveal nothing about ownership. Each new cause is logged, because the remedy depends on the
+// cause.
 func (g *Guard) report(err error) {
 	if err != nil && !isForeign(err) {
 		return

@@ -5,18 +5,21 @@ import (
 	"time"
 )
 
-// Sight is what a broker has last seen of the claim. It tells whether two brokers have one store, whatever they call it. All is zero if
-// the store does not answer.
+// Sight summarizes the claim that a broker last read. It shows whether two brokers use the same
+// store, even under different addresses. All fields are zero if the store does not respond.
 type Sight struct {
-	// Witness is, for a writer, the first writer in the claim that is still registered. A broker that has restarted with a copy of the
-	// store writes there only after it has marked the others as stopped. So writers with the same witness have the same store.
+	// Witness is the incarnation id of the first running writer in the claim that is still
+	// registered. It is set only if this broker is a writer. A broker that restarts with a copy of
+	// the store can write to that copy only after marking the other writers as stopped. So writers
+	// with the same witness use the same store.
 	Witness string
-	Since   time.Time // of that claim
-	// Missed is when it has found no claim of its cluster.
+	Since   time.Time // when the prefix was claimed
+	// Missed is about when the broker last found no claim of its cluster, or zero if it found the
+	// claim.
 	Missed time.Time
 }
 
-// Sight does no I/O.
+// Sight summarizes the last read of the claim. It does no I/O.
 func (g *Guard) Sight() Sight {
 	last := g.last.Load()
 	if last == nil {

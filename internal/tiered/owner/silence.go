@@ -2,21 +2,22 @@ package owner
 
 import "time"
 
-// answerTime is how long a writer that runs may need to answer an applicant. It reads the claim once in each lease.
+// answerTime returns how long a running writer may need to answer an applicant. A writer reads the
+// claim once per lease.
 func answerTime(lease time.Duration) time.Duration { return 3*lease + 2*time.Second }
 
-// silence measures for how long the writers could have changed the claim, and have not.
+// silence measures how long the writers have been able to change the claim without doing so.
 //
-// They cannot answer while the store is down, and their requests may still hang when it is back. So only the time between two
-// readings that have succeeded counts, and a store that has been slow extends the wait.
+// Writers cannot answer while the store is down, and their requests may still hang after it
+// recovers. So only the time between two successful reads counts, and slow reads extend the wait.
 type silence struct {
-	subject  string // what has not changed
+	subject  string // label of the unchanged state; a new label restarts the count
 	counted  time.Duration
 	lastRead time.Time     // when the last reading ended; zero if it failed
-	extra    time.Duration // what a slow store adds to the wait
+	extra    time.Duration // additional wait because the store was slow
 }
 
-// noteReading is called when a reading of the claim has ended.
+// noteReading updates the measurement after a read of the claim.
 func (s *silence) noteReading(began time.Time, err error) {
 	took := time.Since(began)
 	if err != nil {
@@ -33,7 +34,8 @@ func (s *silence) noteReading(began time.Time, err error) {
 
 func (s *silence) restart() { *s = silence{extra: s.extra} }
 
-// hasLasted reports whether the readings have shown the same subject for a time.
+// hasLasted reports whether the silence has lasted for the wanted time. A different subject than in
+// the previous call restarts the measurement.
 func (s *silence) hasLasted(subject string, wanted time.Duration) bool {
 	if s.subject != subject {
 		s.subject = subject

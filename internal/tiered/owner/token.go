@@ -14,25 +14,28 @@ import (
 // leaveTimeout is the longest that the store and the catalog may delay the stop of a broker.
 const leaveTimeout = time.Second
 
-// Tokens is the catalog as the guard sees it.
+// Tokens writes and finds ownership tokens in the catalog.
 type Tokens interface {
-	// NewToken returns when a new token is committed.
+	// NewToken appends a new token, and returns once it is committed.
 	NewToken(context.Context) (catalog.Token, error)
 	HasToken(context.Context, catalog.Token) (bool, error)
 	// Changes returns a number that rises when the segments of the cluster change.
 	Changes() int64
 }
 
-// draft is a token that the catalog has, and the store maybe not. It is used again, so that a store which refuses writes does not make
-// the catalog grow. It replaces only one version of the claim, so each token in the store was drawn after the version before it was written.
+// draft is a token that is in the catalog, but possibly not yet in the claim. Retries reuse it, so
+// that a store that rejects writes does not make the catalog grow. A draft is valid for only one
+// version of the claim, so every new token in the claim was created after the previous version was
+// written.
 type draft struct {
 	token   catalog.Token
 	version string
-	changes int64 // of the catalog, before the token
+	changes int64 // value of Tokens.Changes before the token was created
 }
 
-// withNewToken returns a claim with a new token and without applicants. The catalog has the token first, so a crash never leaves a
-// cluster behind its own claim.
+// withNewToken returns the claim with a new token, and with all applicants answered. The token is
+// committed to the catalog before the caller writes the claim. In the opposite order, a crash would
+// leave the cluster without its own token, like a clone.
 func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim, error) {
 	if d.token.IsZero() || d.version != claim.Version || !g.canShow(ctx, d.token) {
 		changes := g.Tokens.Changes()
@@ -55,18 +58,21 @@ func (g *Guard) canShow(ctx context.Context, token catalog.Token) bool {
 	return has && err == nil
 }
 
-// moveTokens moves the token while this process is a writer:
-//   - when it has refused an applicant, which is then behind, and does not take over at the next restart of this cluster;
-//   - when the segments have changed, so that no copy takes over that does not know them;
-//   - when the catalog has lost the token. A writer is no copy, whatever its catalog has lost.
+// moveTokens replaces the claim's token while this process is a writer. It does so in three cases:
+//   - An applicant was rejected. The new token keeps that clone from taking over at the next
+//     restart of this cluster.
+//   - The segments have changed. A clone that lacks these changes must not take over.
+//   - The catalog has lost the token. A running writer cannot be a clone, so it may repair the
+//     claim.
 //
-// An idle cluster moves nothing. Applicants are answered on another goroutine, so a catalog that hangs does not cost the ownership.
+// An idle cluster keeps its token. Another goroutine answers applicants, so an unresponsive catalog
+// does not cost the ownership.
 func (g *Guard) moveTokens(ctx context.Context) {
 	ticker := time.NewTicker(max(g.Lease, shortestPause))
 	defer ticker.Stop()
 	var d draft
 	var seen catalog.Token
-	var covered int64 // the changes that came before the token
+	var covered int64 // number of catalog changes that precede the current token
 	wanted := false
 	for {
 		select {
@@ -81,9 +87,9 @@ func (g *Guard) moveTokens(ctx context.Context) {
 			continue
 		}
 		if claim.Token == d.token {
-			covered = max(covered, d.changes) // also if the answer of the store was lost
+			covered = max(covered, d.changes) // our write succeeded, even if its response was lost
 		} else if claim.Token != seen && !seen.IsZero() {
-			covered = g.Tokens.Changes() // the broker that has moved it also looks after the changes since
+			covered = g.Tokens.Changes() // another broker wrote this token, and handles the changes until now
 		}
 		seen = claim.Token
 		if !wanted && g.Tokens.Changes() == covered && g.canShow(ctx, seen) {
@@ -116,8 +122,10 @@ func (g *Guard) move(ctx context.Context, d *draft, change func(Claim) (Claim, b
 	return write(ctx, g.Store, g.Prefix, claim)
 }
 
-// Leave notes in the claim that this process has stopped, so that the next one need not wait for it. The token moves, so a copy that
-// was taken while it ran cannot use that. Call it after Run has returned, when nobody calls Allow any more. A failure only costs the wait.
+// Leave marks this process as stopped in the claim, so that its successor need not wait for an
+// answer. It also replaces the token, so that an earlier clone cannot take advantage of the mark.
+// Call Leave after Run has returned and after the last call of Allow. If Leave fails, the successor
+// merely has to wait.
 func (g *Guard) Leave() {
 	if last := g.last.Load(); last == nil || last.err != nil {
 		return

@@ -11,20 +11,23 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// laterAborts is what the search for a segment's transactions has found in the remote segments after it. Each read goes on where
-// the last has stopped, so none needs all those segments in the cache at once, or visits them again.
+// laterAborts caches the search for abort markers that end a segment's transactions in later remote
+// segments. Each read resumes the search where the previous read stopped, so the later segments are
+// visited once, and need not all fit into the cache.
 type laterAborts struct {
-	txns   []logfile.AbortedTxn // that begin before the end of the segment; never changed in place
-	from   int64                // the end of the segment
-	upTo   int64                // the markers from there up to this offset were searched
-	epoch  int32                // of the record before upTo: if the log has the same, it has the same markers
-	stable int64                // no transaction that begins below this offset has a later marker
+	txns   []logfile.AbortedTxn // aborted transactions that begin below from; never modified in place
+	from   int64                // end offset of the segment
+	upTo   int64                // the markers in [from, upTo) have been searched
+	epoch  int32                // leader epoch at upTo-1, to detect that the log's history has changed
+	stable int64                // all transactions that begin below this offset end below upTo
 }
 
-// abortedIn returns the aborted transactions that have records from the offset of a read up to end. A transaction is listed in the
-// segment of its marker. If some are undecided at end, that may be any later segment, remote or local.
+// abortedIn returns the aborted transactions that have records in [rd.Offset, end). A transaction
+// is indexed in the segment that contains its marker. If undecided is true, a transaction is still
+// open at end, so its marker may be in any later segment, remote or local.
 //
-// If a segment that may have such a marker cannot be read, the read fails. Otherwise it could show aborted records.
+// If such a segment cannot be read, the read fails, because it could otherwise expose aborted
+// records.
 func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]logfile.AbortedTxn, log.Pending, error) {
 	txns, done := log.AppendAborted(nil, markersBetween(c.aborted, rd.Offset, rd.validEnd), rd.Offset, end)
 	if done || !undecided {
@@ -51,7 +54,8 @@ func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]
 		if err != nil {
 			return nil, nil, err
 		}
-		// Local retention may have deleted segments since the search, whose markers neither part has seen.
+		// Local retention may have deleted segments between the remote and the local search, so
+		// that both searches missed their markers. In that case search again.
 		if rd.log.LocalStartOffset() <= later.upTo {
 			break
 		}
@@ -71,7 +75,8 @@ func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]
 
 // searchLater extends a search until it has decided all transactions that begin below end, or has reached the local segments.
 func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pending, error) {
-	// A segment is in the catalog before it is deleted locally. So a view that is taken after the local start reaches up to it.
+	// Read the local start before taking the view. A segment is in the catalog before it is deleted
+	// locally, so the view then covers all offsets below localStart.
 	localStart := rd.log.LocalStartOffset()
 	if later.stable >= end || later.upTo >= localStart {
 		return nil, nil
@@ -130,8 +135,9 @@ func (l *laterAborts) add(index []logfile.AbortedTxn) {
 	}
 }
 
-// markersBetween returns the entries of a transaction index whose markers are from one offset up to another. A segment may overlap
-// with the one before it, and its last records may be of a history that was given up.
+// markersBetween returns the entries of a transaction index whose markers are in [from, end). The
+// bounds matter because a segment may overlap the previous segment, and may end with records of an
+// abandoned history.
 func markersBetween(index []logfile.AbortedTxn, from, end int64) []logfile.AbortedTxn {
 	index = index[:sort.Search(len(index), func(i int) bool { return index[i].LastOffset >= end })]
 	return index[sort.Search(len(index), func(i int) bool { return index[i].LastOffset >= from }):]

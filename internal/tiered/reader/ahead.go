@@ -7,21 +7,23 @@ import (
 )
 
 const (
-	// aheadFactor says how far the reader is ahead of a consumer, in multiples of what that has read in sequence. So a look at a few
-	// records costs little, and a consumer that reads on soon has the whole window.
+	// aheadFactor is the size of the read-ahead window, as a multiple of the bytes that the
+	// consumer has read sequentially. So reading a few records is cheap, and a steady consumer soon
+	// reaches the full window.
 	aheadFactor = 8
 	// maxSegmentsAhead bounds the window if segments are tiny.
 	maxSegmentsAhead = 64
 )
 
-// runBytes returns how much one request downloads for a consumer that has read streamed bytes in sequence. The caller holds mu.
+// runBytes returns the download size for a consumer. streamed is the number of bytes that the
+// consumer has read sequentially. The caller holds mu.
 func (r *Reader) runBytes(streamed int64) int64 {
 	share := min(r.o.CacheBytes/r.streams.active(), aheadFactor*streamed)
 	return min(max(share, minRunBytes), maxRunBytes)
 }
 
-// readAhead begins the jobs for the bytes after a position in the segment of a read, and for the following segments. It begins none
-// while reads wait for theirs to begin. The caller holds mu.
+// readAhead starts jobs that prefetch the data after position, in the read's segment and in the
+// following segments. It starts no job while jobs that reads need are queued. The caller holds mu.
 func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	window := min(aheadFactor*streamed, r.o.ReadAheadBytes, r.windowShare())
 	run := r.runBytes(streamed)
@@ -50,8 +52,9 @@ func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	}
 }
 
-// windowShare returns how much of the cache the read-ahead of one consumer may take. It may reach beyond that by one run. Several
-// consumers share half of the cache, so that there is room for all of those runs. The caller holds mu.
+// windowShare returns how many bytes of the cache one consumer's read-ahead may use. The last
+// download may exceed this limit. Several consumers share only half of the cache, which leaves room
+// for that excess. The caller holds mu.
 func (r *Reader) windowShare() int64 {
 	consumers := r.streams.active()
 	if consumers == 1 {
@@ -60,7 +63,8 @@ func (r *Reader) windowShare() int64 {
 	return r.o.CacheBytes / 2 / consumers
 }
 
-// segmentAfter returns the segment from which the consumer will read after s, unless it will read local records then.
+// segmentAfter returns the remote segment that follows s. It reports false if the following records
+// are local or beyond the read's limit.
 func (rd *read) segmentAfter(s tiered.Segment) (tiered.Segment, bool) {
 	offset := rd.lineage.ValidEnd(s)
 	if offset >= min(rd.log.LocalStartOffset(), rd.Limit) {
@@ -92,7 +96,7 @@ func (r *Reader) openAhead(s *segment, upTo, run int64, now time.Time) bool {
 	return true
 }
 
-// downloadAhead begins a run at each missing page from one position up to another.
+// downloadAhead starts read-ahead downloads for the uncached pages in the byte range [from, upTo).
 func (r *Reader) downloadAhead(s *segment, from, upTo, run int64, now time.Time) {
 	if from >= upTo {
 		return

@@ -20,7 +20,8 @@ type buffer struct {
 	bytes []byte
 }
 
-// sizeClass returns the capacity of a buffer for n bytes, and the number of its pool; -1 if it has none.
+// sizeClass returns the capacity of a buffer for n bytes, and the index of its pool. The index is
+// -1 if such buffers are not pooled.
 func sizeClass(n int) (capacity, class int) {
 	if n < minPooledBytes || n > maxPooledBytes {
 		return n, -1
@@ -30,7 +31,7 @@ func sizeClass(n int) (capacity, class int) {
 	return steps << shift, 4*shift + steps - 5
 }
 
-// get returns a buffer of n bytes, which may hold anything.
+// get returns a buffer of n bytes, which is not zeroed.
 func (p *bufferPool) get(n int) *buffer {
 	capacity, class := sizeClass(n)
 	if class >= 0 {

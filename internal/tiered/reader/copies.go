@@ -10,10 +10,11 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// A leader may die after it has copied lost records again, and before the catalog says so. Such a copy is whole if it opens, because its
-// manifest is written last. So it can stand in for the lost one.
+// A leader may crash after it has uploaded a lost segment again, but before the catalog marks the
+// new copy as finished. If such a copy can be opened, it is complete, because its manifest was
+// written last. So reads can fall back to that copy.
 
-// copiesOf yields the segments in all states that have the records of a lineage from one offset up to another.
+// copiesOf yields the segments, in any state, that contain the lineage's records in [from, end).
 func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		for s := range view.Holding(from) {
@@ -24,8 +25,9 @@ func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.
 	}
 }
 
-// useAnyCopy calls use with a finished segment, and if that is lost at an offset, with the others. It never waits for a retry of those, because
-// copies that are all lost would then take turns for ever.
+// useAnyCopy calls use with the finished segment. If that segment is missing or damaged at offset,
+// it tries the other copies. It never waits for the retry of another copy that has already failed:
+// if all copies were lost, the read would wait for each in turn and never fail.
 func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.Seq[tiered.Segment],
 	use func(tiered.Segment) (log.Pending, error)) (log.Pending, error) {
 	pending, err := use(finished)
@@ -43,7 +45,9 @@ func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.S
 	return pending, err
 }
 
-// seemsLost reports whether the use of a segment has found it lost, or is pending after an earlier use has. Damage elsewhere does not count.
+// seemsLost reports whether the result of using a segment shows that the segment is missing or
+// damaged, or is waiting to retry after such a failure. Damage in parts that the read does not need
+// is ignored.
 func (r *Reader) seemsLost(described tiered.Segment, offset int64, pending log.Pending, err error) bool {
 	if pending == nil {
 		return layout.IsLost(err)

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// The bytes that one request downloads, unless a batch or a chunk is larger. Stores charge by the request.
+// These constants bound the size of one download, unless a batch or a chunk is larger. Downloads
+// are large because stores charge per request.
 const (
 	minRunBytes = 1 << 20
 	maxRunBytes = 4 << 20
@@ -18,10 +19,11 @@ const (
 type download struct {
 	job      *job
 	contents *contents
-	// The pages from next up to after remain to be read. Those that the cache had already are passed over.
+	// The pages in [next, after) remain to be read. The bytes of already cached pages are
+	// discarded.
 	next, after int64
 	loads       map[int64]*page
-	held        []*page // those that it loads, and those that a read needs together with them
+	held        []*page // pages that must not be evicted until the download ends
 }
 
 // startNeededDownload begins a download that a read needs, if there is memory for it. The caller holds mu.
@@ -33,8 +35,8 @@ func (r *Reader) startNeededDownload(j *job, now time.Time) bool {
 	return r.startDownload(j, now, lease)
 }
 
-// startDownload begins a download, if there is memory for it without the unread pages that are younger than lease. It also reports
-// true if the job has become needless.
+// startDownload starts a download if it can free enough memory without evicting unread pages that
+// are younger than lease. It reports whether the job was started or is no longer needed.
 func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool {
 	s := j.segment
 	first, after := r.runOf(j)
@@ -87,8 +89,8 @@ func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool 
 	return true
 }
 
-// runOf returns the pages that a job reads: from the first to the last that it needs and the cache lacks, and then those that the
-// cache lacks up to the size of its run.
+// runOf returns the page range [first, after) that a job downloads. The range covers all needed
+// pages that are not cached, and extends over the following uncached pages up to j.run bytes.
 func (r *Reader) runOf(j *job) (first, after int64) {
 	s := j.segment
 	if s.contents == nil {
@@ -104,7 +106,8 @@ func (r *Reader) runOf(j *job) (first, after int64) {
 	if first == after {
 		return 0, 0
 	}
-	// A chunk is downloaded whole in any case. The run ends with one, so that the next run need not download it again.
+	// Chunks can only be downloaded whole. End at a chunk boundary, so that the next download does
+	// not fetch the same chunk again.
 	chunk := s.contents.ChunkSize()
 	end := max(first*pageSize+j.run, j.upTo)
 	end = (end + chunk - 1) / chunk * chunk
@@ -139,7 +142,8 @@ func (r *Reader) load(ctx context.Context, d *download, progress func()) error {
 	return nil
 }
 
-// arrived takes the bytes of a page; p is nil if the cache has them already.
+// arrived stores downloaded bytes in page p. If p is nil, the page was already cached, and the
+// bytes are discarded.
 func (r *Reader) arrived(p *page, data *buffer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -157,8 +161,9 @@ func (r *Reader) endDownload(d *download, err error) {
 	defer r.mu.Unlock()
 	now := time.Now()
 	s := d.job.segment
-	// A consumer that gets local records with each fetch never waits for a download. If it fetches rarely, a lease would end each time
-	// before it is back.
+	// A consumer that receives local records with each fetch never waits for a download. If it
+	// fetches rarely, its pages could be evicted every time before it returns, so keep these pages
+	// longer.
 	isForSlowConsumer := s.lostUnread && !d.job.isAhead && d.job.waiters.Load() == 0
 	for _, p := range d.held {
 		p.holders--
@@ -184,7 +189,7 @@ func (r *Reader) endDownload(d *download, err error) {
 	r.dispatch(now)
 }
 
-// noteFailedDownload blames the first page that the download should have loaded and has not.
+// noteFailedDownload records err as the failure of the first page that the download did not load.
 func (r *Reader) noteFailedDownload(d *download, err error, now time.Time) {
 	s := d.job.segment
 	for d.loads[d.next] == nil {

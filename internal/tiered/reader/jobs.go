@@ -10,11 +10,14 @@ import (
 )
 
 const (
-	// maxQueued bounds each queue. A read that finds it full is repeated after retryInterval.
+	// maxQueued limits the length of each job queue. A read that finds the queue full is retried
+	// after retryInterval.
 	maxQueued = 4096
-	// retryInterval is how soon the reader looks again for room, which the end of a lease may have made.
+	// retryInterval is how often waiting jobs check again for free memory, which expired page
+	// leases may have released.
 	retryInterval = 100 * time.Millisecond
-	// wantedFor is how long a job counts as wanted after a read has asked for it, although nobody waits.
+	// wantedFor is how long a job without waiters still counts as wanted after a read has requested
+	// it.
 	wantedFor = unreadLease / 2
 )
 
@@ -24,15 +27,17 @@ type job struct {
 	done    context.Context // ends when the job has ended or was dropped
 	end     context.CancelFunc
 	waiters atomic.Int32
-	asked   time.Time // when a read last needed it
+	asked   time.Time // when a read last requested the job
 	made    time.Time
 
-	// A download needs the bytes from one position up to another, and takes run bytes if there is room.
+	// A download must load the byte range [from, upTo). If there is room, it is extended to run
+	// bytes.
 	from, upTo, run int64
 	isAhead         bool // no read has asked for the download
-	// then is called with mu held when a segment has been opened; nil if nothing follows.
+	// then is an optional callback that runs with mu held after the segment has been opened.
 	then func(now time.Time)
-	// keeps are other segments whose reads wait for this one to be opened. They stay in the cache meanwhile.
+	// keeps lists other segments whose reads wait for this job. These segments are not evicted
+	// until the job ends.
 	keeps []*segment
 }
 
@@ -60,7 +65,7 @@ func (j *job) isWanted(now time.Time) bool {
 	return j.waiters.Load() > 0 || now.Sub(j.asked) < wantedFor
 }
 
-// finish wakes those who wait for a job that has ended, or that will not run.
+// finish ends a completed or dropped job, and wakes its waiters.
 func (j *job) finish() {
 	s := j.segment
 	s.jobs--
@@ -81,7 +86,7 @@ func (j *job) leaveQueue() {
 	}
 }
 
-// delay is the log.Pending of a read that is worth repeating after a time.
+// delay is a log.Pending that becomes ready after a fixed time.
 type delay time.Duration
 
 // Notify implements log.Pending.
@@ -92,13 +97,13 @@ func (d delay) Notify(ready func()) (stop func() bool) {
 // jobs are the jobs of a Reader. Only jobs that a read needs are queued; read-ahead begins at once or not at all.
 type jobs struct {
 	opens, downloads     queue
-	opening, downloading int         // jobs that run
+	opening, downloading int         // numbers of running jobs
 	openingBytes         int64       // the memory that running opens are expected to take
-	timer                *time.Timer // for the next dispatch; nil if none is due
+	timer                *time.Timer // schedules the next dispatch; nil if no job waits for memory
 }
 
-// needOpen returns what a read waits for that needs a segment opened. keep is the segment of the read if that is another one,
-// or nil. The caller holds mu.
+// needOpen requests that s be opened, and returns the Pending to wait for. If keep is not nil, that
+// segment stays in the cache until s is open. The caller holds mu.
 func (r *Reader) needOpen(s, keep *segment, now time.Time, then func(now time.Time)) (log.Pending, error) {
 	if r.closed {
 		return nil, ErrClosed
@@ -127,8 +132,8 @@ func (r *Reader) needOpen(s, keep *segment, now time.Time, then func(now time.Ti
 	return j, nil
 }
 
-// needBytes returns what a read waits for that needs the bytes of a segment from one position up to another. run is how much is
-// downloaded with them. The caller holds mu.
+// needBytes requests the byte range [from, upTo) of a segment, and returns the Pending to wait for.
+// run is the preferred download size. The caller holds mu.
 func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (log.Pending, error) {
 	if r.closed {
 		return nil, ErrClosed
@@ -143,9 +148,10 @@ func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (lo
 			return nil, err
 		}
 	}
-	// The wait may be long, and the pages that are here are of no use without the others. If they kept their room, partitions that
-	// each have a part of a batch could fill the cache. Only those that would cost a whole chunk again are spared for longer. The
-	// job takes back what is left when it begins.
+	// Make the cached pages of the range evictable. They are useless until the missing pages
+	// arrive, and partial batches of many partitions could otherwise fill the cache. Pages that
+	// would cost a whole chunk to download again are kept longer. When the job starts, it pins the
+	// pages that have survived.
 	for i := first; i < after; i++ {
 		p := s.pages[i]
 		if p == nil {
@@ -177,8 +183,9 @@ func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (lo
 	return j, nil
 }
 
-// dispatch starts the queued jobs for which there is room, in their order. A job that is no longer wanted runs too, because its
-// consumer is likely to come back. But it is dropped if it would have to wait for memory, or to evict what others have not read.
+// dispatch starts queued jobs in order, as far as the limits allow. A job without waiters also
+// runs, because its consumer is likely to return. But such a job is dropped if it would have to
+// wait for memory, or evict unread pages.
 func (r *Reader) dispatch(now time.Time) {
 	if r.closed {
 		return
@@ -197,7 +204,8 @@ func (r *Reader) dispatch(now time.Time) {
 	}
 }
 
-// startQueued starts jobs while more may run, and reports whether one waits for memory.
+// startQueued starts jobs from q while mayRun allows it, and reports whether a job is waiting for
+// memory.
 func (r *Reader) startQueued(q *queue, now time.Time, mayRun func() bool, start func(*job, time.Time) bool) bool {
 	for q.length > 0 && mayRun() {
 		j := q.first()

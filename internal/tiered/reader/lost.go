@@ -11,14 +11,16 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// concurrentLooks is how many copies one call looks at together.
+// concurrentLooks is how many segments one call probes in parallel.
 const concurrentLooks = 4
 
-// lookPatience is how long the look at one copy is repeated. No request of a client waits for it.
+// lookPatience is how long the probe of one segment is retried. No client request waits for a
+// probe.
 const lookPatience = 10 * time.Second
 
-// LostEnd looks at the copies of the records of a lineage. It returns the offset after the last record whose copy the catalog lists and
-// the store has lost; 0 if there is none. It takes as long as the store needs, but fails if that stops answering.
+// LostEnd probes all finished segments of a lineage. It returns the end offset of the last segment
+// that is in the catalog but missing or damaged in the store, or 0 if there is none. It has no
+// overall timeout, but fails if the store stops responding.
 func (r *Reader) LostEnd(ctx context.Context, p tiered.Partition, lineage catalog.Lineage) (int64, error) {
 	view, err := r.o.Catalog.View(p)
 	if err != nil {
@@ -33,7 +35,8 @@ func (r *Reader) LostEnd(ctx context.Context, p tiered.Partition, lineage catalo
 	return 0, err
 }
 
-// CheckCopies returns nil if the store has all finished segments with records between two offsets, of whatever lineage.
+// CheckCopies returns nil if the store contains all finished segments, of any lineage, that have
+// records in [from, end).
 func (r *Reader) CheckCopies(ctx context.Context, p tiered.Partition, from, end int64) error {
 	view, err := r.currentView(ctx, p)
 	if err != nil {
@@ -44,7 +47,7 @@ func (r *Reader) CheckCopies(ctx context.Context, p tiered.Partition, from, end 
 	return err
 }
 
-// lookAt returns the first of some copies that the store does not show, and why.
+// lookAt probes segments, and returns the first segment that fails, with its error.
 func (r *Reader) lookAt(ctx context.Context, copies []tiered.Segment) (tiered.Segment, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -63,14 +66,17 @@ func (r *Reader) lookAt(ctx context.Context, copies []tiered.Segment) (tiered.Se
 	return tiered.Segment{}, nil
 }
 
-// look outlasts a store that fails some requests. One failure makes the caller begin again with all its copies, which might never end.
+// probe checks that the store serves a segment. It retries for longer than a read does, because one
+// failure makes the caller start over with all its segments, which might never finish on an
+// unreliable store.
 func (r *Reader) look(ctx context.Context, s tiered.Segment) error {
 	return retryFor(ctx, lookPatience, patienceFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
 		return r.o.Bucket.Look(ctx, s)
 	})
 }
 
-// checkStillListed returns cause if a copy was not lost but deleted. The caller then begins again, with the new log start.
+// checkStillListed returns nil if the catalog still lists s as finished, so that s is really lost.
+// If s was deleted on purpose, it returns cause, and the caller starts over with the new log start.
 func (r *Reader) checkStillListed(ctx context.Context, s tiered.Segment, cause error) error {
 	view, err := r.currentView(ctx, s.Partition)
 	if err != nil {

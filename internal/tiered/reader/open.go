@@ -14,10 +14,11 @@ import (
 )
 
 const (
-	// maxIndexEntries is how many entries of each index are kept. The indexes of a segment of 1 GiB can have 5 MB; with this they have
-	// 10 KB, and a seek passes over at most 2 MiB of records.
+	// maxIndexEntries is how many entries of each index are kept in memory. It shrinks the indexes
+	// of a 1 GiB segment from 5 MB to 10 KB, and a seek then scans at most 2 MiB of records.
 	maxIndexEntries = 512
-	// recordBytesPerIndexByte estimates the indexes of a segment: by default they have 20 bytes for every 4096.
+	// recordBytesPerIndexByte estimates the size of a segment's indexes. By default they grow by 20
+	// bytes per 4096 bytes of records.
 	recordBytesPerIndexByte = 200
 	// indexLimitFactor is how far the segments that are in use may exceed the limit of their cache.
 	indexLimitFactor = 3
@@ -33,11 +34,13 @@ func (r *Reader) startNeededOpen(j *job, now time.Time) bool {
 	return r.startOpen(j, now, activePeriod)
 }
 
-// startOpen begins to open a segment, if there is memory for it without the segments that were used within idle.
+// startOpen starts opening a segment, and reports whether there was enough memory. It evicts only
+// segments that have been unused for at least idle.
 func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 	s := j.segment
-	// The cache may be full of segments that are in use, and stay so for long. Then a read may exceed the limit, and waits only at
-	// a multiple of it. Entries that wait to be opened must not keep each other out, nor a segment the one that its read waits for.
+	// The cache may stay full of active segments for a long time, so a waiting read may exceed the
+	// limit by indexLimitFactor. Two exemptions below prevent deadlocks: queued entries do not
+	// count, and the limit does not apply if the read of another cached segment waits for this job.
 	limit := r.segments.limit
 	if idle == 0 {
 		limit *= indexLimitFactor
@@ -57,7 +60,8 @@ func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 	return true
 }
 
-// open loads the contents of a segment. Its offset and time indexes only save time, so it does without them if they stay damaged.
+// open loads the manifest and the indexes of a segment. If the offset or time index is damaged, it
+// continues without these two indexes, which only speed up searches.
 func (r *Reader) open(s *segment) (*contents, error) {
 	var loaded *contents
 	load := func(wanted ...layout.Index) error {
@@ -108,7 +112,8 @@ func (r *Reader) loadContents(ctx context.Context, s tiered.Segment, wanted []la
 	if err != nil {
 		return nil, err
 	}
-	// A wrong byte in the other indexes shows when batches are read. In this one it would show consumers aborted records.
+	// Corruption in the other indexes is detected when batches are read. Corruption in the
+	// transaction index would silently expose aborted records, so confirm that index.
 	if len(indexes.Transactions) > 0 {
 		if err := r.confirm(ctx, s, opened, indexes, layout.Transactions); err != nil {
 			return nil, err
@@ -130,8 +135,9 @@ func (r *Reader) loadContents(ctx context.Context, s tiered.Segment, wanted []la
 	}, nil
 }
 
-// confirm reads an index a second time, if nothing else vouches for it: the plugin stores no checksums. This finds bytes that were
-// changed on their way, though not those that are stored wrongly.
+// confirm downloads an index again and compares the bytes, unless checksums or encryption already
+// protect the index. Aiven's plugin stores no checksums. The comparison detects corruption in
+// transit, but not in storage.
 func (r *Reader) confirm(ctx context.Context, s tiered.Segment, opened *layout.Opened, first log.SegmentIndexes, index layout.Index) error {
 	if opened.HasChecksums() || opened.KeyID != "" {
 		return nil
@@ -146,8 +152,8 @@ func (r *Reader) confirm(ctx context.Context, s tiered.Segment, opened *layout.O
 	return nil
 }
 
-// contentsOf returns the contents of a segment, or else what the caller waits for or fails with. keep is as for needOpen. The
-// caller holds mu.
+// contentsOf returns the contents of a segment if it is open. Otherwise it returns the result of
+// needOpen, to which it passes keep. The caller holds mu.
 func (r *Reader) contentsOf(described tiered.Segment, keep *segment, now time.Time) (*contents, log.Pending, error) {
 	s := r.segments.get(described, now)
 	if s.contents != nil {

@@ -11,13 +11,14 @@ import (
 const (
 	// pageSize is the unit of the cache. Page i of a segment has the bytes from i*pageSize on.
 	pageSize = layout.BlockSize
-	// pageOverhead is about what the cache needs to keep track of a page.
+	// pageOverhead estimates the bytes of bookkeeping for each page.
 	pageOverhead = 256
 
-	// unreadLease is how long a downloaded page is kept for its consumer, whoever else waits for room. If more partitions are read
-	// than fit into the cache, they take turns. Without the lease they would evict each other's pages, and none would be served.
+	// unreadLease is how long a downloaded page is protected from eviction, so that its consumer
+	// can read it. If more partitions are read than fit into the cache, they take turns. Without
+	// the lease they would evict each other's pages, and none would be served.
 	unreadLease = time.Second
-	// aheadLease is how long a page that nobody has read is safe from read-ahead, for which nobody waits.
+	// aheadLease is how long an unread page is protected from eviction by read-ahead.
 	aheadLease = 30 * time.Second
 )
 
@@ -26,17 +27,18 @@ type page struct {
 	segment *segment
 	index   int64
 	cost    int64
-	loader  *job    // the job that will load it; nil once it is loaded
+	loader  *job    // the job that is loading the page; nil once the page is loaded
 	data    *buffer // not changed after loading
 
-	// refs counts the cache, and the reads that use data. The last of them gives the buffer back.
+	// refs counts one reference for the cache, and one for each read that uses data. At zero, the
+	// buffer returns to the pool.
 	refs    atomic.Int32
-	holders int  // running jobs that keep it from being evicted
-	dropped bool // the cache has forgotten it
+	holders int  // number of running jobs that pin the page
+	dropped bool // the page was removed from the cache
 
-	in      *pageList // nil until it is loaded
+	in      *pageList // the eviction list that contains the page; nil while loading
 	element *list.Element
-	leased  time.Time // when its lease began
+	leased  time.Time // when the page's protection from eviction began
 }
 
 type pageList struct {
@@ -47,15 +49,15 @@ type pageList struct {
 // pageCache keeps the pages of all segments within a limit.
 type pageCache struct {
 	limit   int64
-	used    int64 // by pages, also those that are being loaded, and by the buffers of downloads
+	used    int64 // bytes of loaded and loading pages, and of download buffers
 	buffers *bufferPool
 
-	parked pageList // pages whose consumers wait for the following ones, or are slow to come back; oldest first
+	parked pageList // pages kept longer, for waiting or slow consumers; oldest first
 	unread pageList // pages that a consumer is expected to read, oldest lease first
-	spent  pageList // other pages, least recently used first
+	spent  pageList // pages that may be evicted at any time, least recently used first
 }
 
-// pagesOf returns the pages that have the bytes from one position up to another.
+// pagesOf returns the page range [first, after) that covers the byte range [from, end).
 func pagesOf(from, end int64) (first, after int64) {
 	return from / pageSize, (end + pageSize - 1) / pageSize
 }
@@ -67,7 +69,7 @@ func pageCost(s *segment, index int64) int64 {
 	return int64(capacity) + pageOverhead
 }
 
-// add enters a page that a job will load.
+// add reserves a page, which loader will fill.
 func (c *pageCache) add(s *segment, index int64, loader *job) *page {
 	p := &page{segment: s, index: index, cost: pageCost(s, index), loader: loader}
 	p.refs.Store(1)
@@ -83,19 +85,19 @@ func (c *pageCache) fill(p *page, data *buffer, now time.Time) {
 	c.lease(p, now)
 }
 
-// lease keeps a loaded page for a consumer that will read it.
+// lease marks a loaded page as unread, which protects it from eviction for a short time.
 func (c *pageCache) lease(p *page, now time.Time) {
 	p.leased = now
 	p.moveTo(&c.unread)
 }
 
-// spend lets anybody take the room of a loaded page. Until then it serves other consumers.
+// spend marks a loaded page as evictable. Until its eviction the page can serve other consumers.
 func (c *pageCache) spend(p *page) {
 	p.moveTo(&c.spent)
 }
 
-// park keeps a loaded page for longer than a lease, if there is room; otherwise it stays where it is. Parked pages get at most half
-// of the cache, so that others can be loaded.
+// park protects a loaded page for longer than lease does. It does nothing if parked pages would
+// exceed half of the cache, so that other pages can still be loaded.
 func (c *pageCache) park(p *page, now time.Time) {
 	if c.parked.bytes+p.cost <= c.limit/2 {
 		p.leased = now
@@ -103,7 +105,8 @@ func (c *pageCache) park(p *page, now time.Time) {
 	}
 }
 
-// moveTo puts a page at the end of a list, or into none.
+// moveTo moves a page to the end of a list. If to is nil, it only removes the page from its current
+// list.
 func (p *page) moveTo(to *pageList) {
 	if p.in != nil {
 		p.in.Remove(p.element)
@@ -116,7 +119,7 @@ func (p *page) moveTo(to *pageList) {
 	}
 }
 
-// drop removes a page from the cache. Reads that use it go on.
+// drop removes a page from the cache. The data stays valid for reads that still use the page.
 func (c *pageCache) drop(p *page) {
 	p.moveTo(nil)
 	delete(p.segment.pages, p.index)
@@ -125,28 +128,31 @@ func (c *pageCache) drop(p *page) {
 	c.release(p)
 }
 
-// release ends a use of a page. It needs no lock.
+// release drops one reference to a page. It needs no lock.
 func (c *pageCache) release(p *page) {
 	if p.refs.Add(-1) == 0 && p.data != nil {
 		c.buffers.put(p.data)
 	}
 }
 
-// makeRoom evicts pages until bytes more fit, and reports whether they do. It evicts an unread page only if that was leased at least
-// lease ago. held is the cost of the pages that the caller holds itself. If the cache has nothing but these, anything fits: a
-// batch must be served even if it is larger than the cache.
+// makeRoom evicts pages to make room for the given bytes, and reports whether it succeeded. It
+// evicts an unread page only if the page's lease began at least lease ago. held is the cost of the
+// pages that the caller has pinned. If the cache contains only these pages, any size fits, because
+// a batch must be served even if it is larger than the cache.
 func (c *pageCache) makeRoom(bytes, held int64, now time.Time, lease time.Duration) bool {
 	fits := func() bool { return c.used+bytes <= c.limit || c.used == held }
 	c.evict(&c.spent, func(*page) bool { return !fits() })
 	c.evict(&c.unread, func(p *page) bool { return !fits() && !p.leased.After(now.Add(-lease)) })
-	// Parked pages wait for jobs that are queued behind this one. So they must go if no wait can make enough room.
+	// Parked pages may be waiting for jobs that are queued behind the caller's job. To avoid a
+	// deadlock, evict them if the caller could never fit otherwise.
 	c.evict(&c.parked, func(p *page) bool {
 		return !fits() && (c.parked.bytes+bytes+held > c.limit || now.Sub(p.leased) >= aheadLease)
 	})
 	return fits()
 }
 
-// evict drops the first pages of a list as long as mustGo says so. It passes over those that a job holds.
+// evict drops pages from the front of a list while mustGo returns true. It skips pages that a job
+// has pinned.
 func (c *pageCache) evict(pages *pageList, mustGo func(*page) bool) {
 	for element := pages.Front(); element != nil; {
 		p := element.Value.(*page)

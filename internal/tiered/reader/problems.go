@@ -12,8 +12,9 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// How long a problem is reported after the last read that has met it. Records stay missing when their consumer gives up, but the store
-// may have come back without anybody reading.
+// These constants set how long a problem is reported after the last failed read. Unreadable records
+// are reported longer, because they stay unreadable when the consumer gives up, whereas a store
+// outage may end unnoticed.
 const (
 	unreadableMemory = 15 * time.Minute
 	failedMemory     = time.Minute
@@ -34,7 +35,8 @@ func (p *problem) kind() health.Kind {
 	return health.RemoteReadFailed
 }
 
-// isOver reports whether the records were given up, or nobody has missed them for a while.
+// isOver reports whether the problem has expired: the log start has passed the offset, or no read
+// has failed recently.
 func (p *problem) isOver(now time.Time) bool {
 	memory := failedMemory
 	if isUnreadable(p.err) {
@@ -43,7 +45,8 @@ func (p *problem) isOver(now time.Time) bool {
 	return p.offset < p.log.StartOffset() || now.Sub(p.last) >= memory
 }
 
-// withWayOut adds to an error about missing or damaged records where reading can go on, which kafka-delete-records needs to know.
+// withWayOut adds the next readable offset to an error about missing or damaged records. The
+// operator needs that offset for kafka-delete-records.
 func withWayOut(err error, readable int64) error {
 	if !isUnreadable(err) || errors.Is(err, layout.ErrNoKey) {
 		return err
@@ -53,7 +56,8 @@ func withWayOut(err error, readable int64) error {
 
 // noteFailedRead counts and reports the failure of a read or a search at an offset.
 func (r *Reader) noteFailedRead(l tiered.Log, offset int64, err error) {
-	// Retention raises the log start before it deletes a segment. A read that has lost the race is out of range, and no problem.
+	// Retention raises the log start before it deletes a segment. A read that races with such a
+	// deletion is merely out of range.
 	if errors.Is(err, ErrClosed) || offset < l.StartOffset() {
 		return
 	}
@@ -72,7 +76,8 @@ func (r *Reader) noteFailedRead(l tiered.Log, offset int64, err error) {
 	r.sweepLater()
 	r.mu.Unlock()
 
-	// A consumer asks again, so what passes within a second, such as a catalog that is a moment behind, is not worth a line.
+	// Consumers retry, so do not log failures that last less than a second, such as a briefly
+	// lagging catalog.
 	if now.Sub(current.since) < time.Second {
 		return
 	}

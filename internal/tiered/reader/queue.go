@@ -2,10 +2,11 @@ package reader
 
 import "container/list"
 
-// queue holds jobs that wait. Topics take turns, so a consumer of a thousand partitions delays that of another topic by one job. The
-// jobs of a topic keep their order. The zero value is an empty queue.
+// queue holds waiting jobs, and serves topics round-robin. So a consumer of a thousand partitions
+// delays the consumer of another topic by only one job. The jobs of a topic keep their order. The
+// zero value is an empty queue.
 type queue struct {
-	turns   list.List // of *topicJobs; the first has the next turn
+	turns   list.List // elements are *topicJobs; the front is served next
 	byTopic map[string]*topicJobs
 	length  int
 }

@@ -12,15 +12,16 @@ import (
 )
 
 const (
-	// maxReadBytes bounds the time for which a read copies. Only a first batch may be larger.
+	// maxReadBytes limits the size of a read, and thus the time spent copying. Only a first batch
+	// may be larger.
 	maxReadBytes = 8 << 20
-	// smallReadBytes is what a read gets while responses have used up their budget.
+	// smallReadBytes limits a read while unsent responses have exhausted their memory budget.
 	smallReadBytes = 256 << 10
 	// maxThrottle is the longest that a read waits before it looks at the quota again, which may have been raised.
 	maxThrottle = time.Second
 )
 
-// read is one call of Read.
+// read holds the state of one call of Read.
 type read struct {
 	log.RemoteRead
 	log       tiered.Log
@@ -29,12 +30,12 @@ type read struct {
 	lineage   catalog.Lineage
 
 	segment  *segment
-	validEnd int64 // the segment has the log's records below this offset
+	validEnd int64 // the segment's records belong to the log only below this offset
 	stream   *stream
 	cursor   cursor
 }
 
-// selection is the batches that a read returns.
+// selection describes the batches that a read returns.
 type selection struct {
 	first         place
 	bytes         int64
@@ -42,10 +43,12 @@ type selection struct {
 	undecided     map[int64]bool // the producers whose last transaction does not end in these batches
 }
 
-// Read returns whole batches of one segment, from the one that has the offset. It never waits: if they are not in the cache, or the
-// quota is used up, the result has a Pending. An empty result without one means that the first batch is beyond MaxBytes or Limit.
+// Read returns whole batches of one remote segment, beginning with the batch that contains
+// q.Offset. It never blocks: if the batches are not cached or the quota is exhausted, the result
+// contains a Pending. An empty result without a Pending means that the first batch exceeds MaxBytes
+// or Limit.
 //
-// Every error may pass, and none says that the offset is out of range.
+// All errors are retriable, and must not be reported as OFFSET_OUT_OF_RANGE.
 func (r *Reader) Read(l tiered.Log, q log.RemoteRead) (log.RemoteRecords, error) {
 	q.MaxBytes = r.allowance(q)
 	if q.Offset >= q.Limit || !q.AtLeastOne && q.MaxBytes < record.HeaderSize {
@@ -64,9 +67,10 @@ func (r *Reader) Read(l tiered.Log, q log.RemoteRead) (log.RemoteRecords, error)
 
 // allowance returns how many bytes a read may return.
 //
-// A response keeps its memory until its client has read it, which a client may never do. When responses have used up their budget,
-// only the first partition of each gets records, and few of them. So clients that do not read take little more, and the others are
-// slowed down but still served.
+// A response holds its memory until the client has read it, which may never happen. Once unsent
+// responses have exhausted their budget, only the first partition of each response gets records, up
+// to smallReadBytes. So stalled clients take little additional memory, and other clients are slower
+// but still served.
 func (r *Reader) allowance(q log.RemoteRead) int {
 	room := r.o.CacheBytes/2 - r.responseBytes.Load()
 	if q.AtLeastOne {
@@ -128,7 +132,7 @@ func (r *Reader) readFrom(rd *read, described tiered.Segment) (log.RemoteRecords
 	selected, err := rd.selectBatches(w)
 	switch {
 	case selected.bytes > 0:
-		// Whatever has stopped the walk stops the next read.
+		// Serve the batches and ignore err. The next read will encounter the same error.
 		return r.serve(rd, w, start, selected)
 	case err != nil:
 		pending, err = r.stopped(rd, w, start, err)
@@ -143,7 +147,8 @@ func (r *Reader) readFrom(rd *read, described tiered.Segment) (log.RemoteRecords
 	}
 }
 
-// beginRead finds the stream of a read. It returns the contents of its segment, or else what the read waits for or fails with.
+// beginRead sets the segment and the stream of a read. It returns the segment's contents if the
+// segment is open, and otherwise a Pending or an error.
 func (r *Reader) beginRead(rd *read, described tiered.Segment) (*contents, log.Pending, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -161,7 +166,8 @@ func (r *Reader) beginRead(rd *read, described tiered.Segment) (*contents, log.P
 	if s.contents != nil {
 		return s.contents, nil, nil
 	}
-	// The download follows at once, whether or not the fetch is still there. If it cannot, the next read learns why.
+	// Start the download as soon as the segment is open, even if the fetch has ended by then. If
+	// that fails, the next read gets the error.
 	pending, err := r.needOpen(s, nil, now, func(now time.Time) {
 		position := r.seek(s, s.contents, rd.Offset, rd.cursor).position
 		if position < s.Size {
@@ -174,7 +180,8 @@ func (r *Reader) beginRead(rd *read, described tiered.Segment) (*contents, log.P
 	return nil, pending, err
 }
 
-// selectBatches walks to the end of the batches that the read returns. The error says why the walk has stopped early.
+// selectBatches advances w over the batches that the read returns. If the walk stops early, it
+// returns the batches so far and an error.
 func (rd *read) selectBatches(w *walk) (selection, error) {
 	var selected selection
 	for !w.atEnd() {
@@ -195,7 +202,7 @@ func (rd *read) selectBatches(w *walk) (selection, error) {
 		if !fits && (selected.bytes > 0 || header.BaseOffset() < rd.validEnd) {
 			return selected, nil
 		}
-		// The offsets of a batch are believed only after the check, also if they are the reason to stop.
+		// Verify the batch before trusting its offsets, even if they only make the read stop.
 		if err := w.check(header); err != nil {
 			return selected, err
 		}
@@ -226,7 +233,7 @@ func (s *selection) add(w *walk, header record.Batch, committed bool) {
 	}
 }
 
-// serve copies the selected batches, which end at the place of the walk.
+// serve copies the selected batches into a response. They must end at the current position of w.
 func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.RemoteRecords, error) {
 	var result log.RemoteRecords
 	if selected.transactional {
@@ -249,7 +256,8 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	now := time.Now()
 	key := keyOf(rd.segment.Segment)
 	before := rd.cursor.streamed
-	// A share group takes a part of each read, and begins the next one after that. What a seek passes over does not count.
+	// A share group consumes only part of each read, and starts the next read after that part.
+	// Count the consumed part as read sequentially, but not the bytes that a seek skips.
 	if rd.cursor.segment == key && rd.cursor.offset < rd.Offset {
 		before += max(selected.first.position-rd.cursor.place.position, 0)
 	}
@@ -263,7 +271,8 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	return result, nil
 }
 
-// stopped returns what a read waits for or fails with, whose walk has stopped before its first batch.
+// stopped handles a walk that stopped before its first batch, at an uncached page or a damaged
+// batch. It returns the read's Pending or error.
 func (r *Reader) stopped(rd *read, w *walk, start int64, cause error) (log.Pending, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -289,16 +298,17 @@ func (rd *read) rememberPlace(w *walk) {
 	rd.stream.to = at
 }
 
-// needRest returns what a walk waits for after errNotCached. The caller holds mu.
+// needRest requests the bytes whose absence stopped a walk with errNotCached. The caller holds mu.
 func (r *Reader) needRest(w *walk, run int64, now time.Time) (log.Pending, error) {
 	if w.segment.contents == nil {
-		return delay(0), nil // it was evicted during the walk
+		return delay(0), nil // the segment was evicted during the walk, so retry immediately
 	}
 	return r.needBytes(w.segment, w.position, w.needEnd, run, now)
 }
 
-// foundBadBatch forgets all of a segment, since the index may be what is wrong, and returns what the read of an offset waits for or
-// fails with. The caller holds mu.
+// foundBadBatch drops all cached data of the walk's segment, including the indexes, which may be
+// the damaged part. It returns a Pending for a retry, or cause once the attempts for this offset
+// are used up. The caller holds mu.
 func (r *Reader) foundBadBatch(w *walk, offset int64, cause error, now time.Time) (log.Pending, error) {
 	s := w.segment
 	r.segments.unload(s)
@@ -315,8 +325,9 @@ func (r *Reader) foundBadBatch(w *walk, offset int64, cause error, now time.Time
 	return nil, cause
 }
 
-// placeholder returns an empty batch for the offsets from the read's to the end of its segment, which has no record there: the topic
-// was compacted once. The batch takes the consumer to the next segment, be it remote or local.
+// placeholder returns an empty batch that spans from the read's offset to the end of the segment.
+// It is used if earlier compaction has removed all records in that range, and moves the consumer on
+// to the next segment.
 func (rd *read) placeholder() log.Slice {
 	builder := record.NewBuilder(record.BuilderOptions{BaseOffset: rd.Offset, LeaderEpoch: rd.lineage.EpochAt(rd.Offset)})
 	builder.ReachTo(min(rd.validEnd, rd.Limit, rd.Offset+math.MaxInt32) - 1)

@@ -25,24 +25,25 @@ const (
 )
 
 const (
-	// minCacheBytes is the least that lets several downloads run at once.
+	// minCacheBytes is the smallest cache size that allows several concurrent downloads.
 	minCacheBytes = 16 * pageSize
-	// sweepInterval is how often the reader looks for what nobody uses any more.
+	// sweepInterval is how often the reader frees unused cache entries.
 	sweepInterval = 30 * time.Second
 )
 
-// Errors of a Reader, besides those of the catalog, the layout and the store. None means that an offset is out of range.
+// A Reader returns these errors in addition to the errors of the catalog, the layout and the store.
+// They never mean that an offset is out of range.
 var (
 	ErrClosed = errors.New("the reader of remote records is closed")
 	// ErrNoSegment means that the catalog has no finished segment with records that the log expects in the store.
 	ErrNoSegment = errors.New("no remote segment has the records")
 )
 
-// Catalog knows the remote segments.
+// Catalog provides the list of remote segments.
 type Catalog interface {
 	// View returns the segments of a partition. It never waits.
 	View(p tiered.Partition) (catalog.View, error)
-	// Sync returns when the view has all that was recorded before the call.
+	// Sync waits until View reflects all records that were committed before the call.
 	Sync(ctx context.Context, p tiered.Partition) error
 }
 
@@ -51,23 +52,26 @@ type Options struct {
 	Bucket  *layout.Bucket
 	Catalog Catalog
 
-	// CacheBytes bounds the downloaded records; 0 is DefaultCacheBytes. Responses that are not sent yet take up to half as much again.
+	// CacheBytes limits the cache of downloaded records; 0 means DefaultCacheBytes. Unsent
+	// responses may use another half of this size.
 	CacheBytes int64
 	// IndexCacheBytes bounds the manifests and indexes of opened segments; 0 is DefaultIndexCacheBytes. Segments that are
 	// being read may take three times as much.
 	IndexCacheBytes int64
-	// ReadAheadBytes is the most that is downloaded ahead of one consumer of one partition; 0 is its share of the cache, and a negative
-	// value is none.
+	// ReadAheadBytes limits the read-ahead for one consumer of one partition. With 0 only the
+	// consumer's share of the cache limits it. A negative value disables read-ahead.
 	ReadAheadBytes int64
-	// Threads returns the number of Kafka's reader threads; nil is DefaultThreads. For each, two downloads may run at once, and four
-	// segments may be opened. It is called under a lock, and must not block.
+	// Threads returns the configured number of remote reader threads; nil means DefaultThreads.
+	// Each thread allows two concurrent downloads and four concurrent opens. Threads is called
+	// under a lock, and must not block.
 	Threads func() int
 
 	// MaxBytesPerSecond returns the quota of all remote reads of the broker. nil, or a value that is not positive, is no limit.
 	MaxBytesPerSecond func() int64
 	QuotaWindow       quota.Window // the zero value is 11 samples of a second
 
-	// HasTopic reports whether a topic exists. The counters of other topics are dropped. nil keeps all.
+	// HasTopic reports whether a topic exists, so that the counters of deleted topics can be
+	// dropped. It may be nil.
 	HasTopic func(name string) bool
 	Board    *health.Board
 	Log      *slog.Logger
@@ -81,10 +85,10 @@ type Reader struct {
 	running   sync.WaitGroup // the goroutines of jobs
 	stopWatch func()
 	lines     *logging.Limiter
-	stateRoom chan struct{} // has an element for each StateAt that reads from the store
+	stateRoom chan struct{} // semaphore that limits concurrent calls of StateAt
 
 	buffers       bufferPool
-	responseBytes atomic.Int64 // of slices that are not closed yet
+	responseBytes atomic.Int64 // total size of the returned slices that are not yet closed
 
 	mu       sync.Mutex
 	closed   bool
@@ -121,7 +125,7 @@ func New(o Options) *Reader {
 	return r
 }
 
-// Close ends all jobs, and wakes those who wait for them. Slices that were returned stay valid.
+// Close cancels all jobs, and wakes their waiters. Slices that Read has returned stay valid.
 func (r *Reader) Close() {
 	r.mu.Lock()
 	r.closed = true
@@ -151,14 +155,15 @@ func (r *Reader) concurrency() int {
 	return 2 * max(1, r.o.Threads())
 }
 
-// sweepLater makes sure that a sweep follows. The caller holds mu.
+// sweepLater schedules a sweep, unless one is already scheduled. The caller holds mu.
 func (r *Reader) sweepLater() {
 	if r.sweeper == nil && !r.closed {
 		r.sweeper = time.AfterFunc(sweepInterval, r.sweep)
 	}
 }
 
-// sweep frees what nobody has used for a while, so that a broker whose consumers have caught up needs no memory for remote reads.
+// sweep frees idle cache entries, so that remote reads use no memory once all consumers have caught
+// up.
 func (r *Reader) sweep() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

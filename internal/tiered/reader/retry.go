@@ -17,12 +17,14 @@ const (
 	// attemptPause is the pause before the second attempt. It doubles for the third.
 	attemptPause = 50 * time.Millisecond
 
-	// A first attempt is given up if it has made no progress for stallTime for each request, plus the time of its bytes at
-	// slowestBytesPerSecond. Each further attempt gets twice as long, so that a very slow store is still read.
+	// The first attempt times out if it makes no progress for stallTime per request, plus the
+	// transfer time at slowestBytesPerSecond. The timeout doubles for the next attempts, so that a
+	// very slow store can still be read.
 	stallTime             = 15 * time.Second
 	slowestBytesPerSecond = 128 << 10
 
-	// After a failure, reads get its error without a request for minBackoff. That doubles with each failure, up to maxBackoff.
+	// After a failure, reads return the cached error for minBackoff without contacting the store.
+	// This time doubles with each failure, up to maxBackoff.
 	minBackoff = 250 * time.Millisecond
 	maxBackoff = 4 * time.Second
 
@@ -32,17 +34,20 @@ const (
 
 var errStalled = errors.New("the store does not answer")
 
-// patienceFor returns how long a first attempt may take for a step.
+// patienceFor returns the timeout of the first attempt at a step that sends the given requests and
+// downloads the given bytes.
 func patienceFor(requests int, bytes int64) time.Duration {
 	return time.Duration(requests)*stallTime + time.Duration(bytes/slowestBytesPerSecond)*time.Second
 }
 
-// retry calls attempt until it succeeds, at most attempts times. An attempt calls progress after each step.
+// retry calls attempt until it succeeds, at most attempts times. An attempt calls progress after
+// each step to restart its timeout.
 func retry(ctx context.Context, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
 	return retryFor(ctx, 0, patience, attempt)
 }
 
-// retryFor is retry with further attempts until a period has passed, unless the store says that the copy is lost.
+// retryFor is like retry, but keeps trying until period has elapsed, unless the segment is missing
+// or damaged.
 func retryFor(ctx context.Context, period, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
 	began := time.Now()
 	timeouts := backoff.Backoff{First: patience, Max: patience << (attempts - 1)}
@@ -72,15 +77,15 @@ func attemptWithin(ctx context.Context, patience time.Duration, attempt func(ctx
 	return err
 }
 
-// failure remembers that something could not be loaded, so that consumers who ask again at once cause no requests. The zero value
-// is no failure.
+// failure caches the error of a failed load, so that consumers that retry immediately cause no
+// store requests. The zero value means no failure.
 type failure struct {
 	err   error
 	count int
 	until time.Time
 }
 
-// current returns the error, unless it is time for another try.
+// current returns the cached error, or nil if it is time for another attempt.
 func (f failure) current(now time.Time) error {
 	if now.Before(f.until) {
 		return f.err
@@ -88,19 +93,21 @@ func (f failure) current(now time.Time) error {
 	return nil
 }
 
-// again returns the failure after one more try has failed.
+// again records another failed attempt, and returns the updated failure.
 func (f failure) again(err error, now time.Time) failure {
 	return failure{err: err, count: f.count + 1, until: now.Add(backoff.Doubled(minBackoff, maxBackoff, f.count))}
 }
 
-// badRead remembers that the read of an offset has found a bad batch. The bytes are fetched again, up to attempts times. Only then
-// does the read fail. Other offsets do not: their batches may be good.
+// badRead counts how often the read of one offset has found a damaged batch. The data is downloaded
+// up to attempts times before the read fails. Reads of other offsets are unaffected, because their
+// batches may be intact.
 type badRead struct {
 	times int
 	failure
 }
 
-// isUnreadable reports whether an error is about the records themselves, and not about the way to them.
+// isUnreadable reports whether err means that records are missing, damaged or cannot be decrypted,
+// as opposed to a failed request.
 func isUnreadable(err error) bool {
 	return errors.Is(err, ErrNoSegment) || errors.Is(err, objstore.ErrNotFound) ||
 		errors.Is(err, layout.ErrCorrupt) || errors.Is(err, layout.ErrNoKey)

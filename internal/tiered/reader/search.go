@@ -12,10 +12,10 @@ import (
 // timeSearch looks for the first record at or after a time.
 type timeSearch struct {
 	timestamp int64
-	from, end int64  // the offsets that count in the current segment
-	cursor    cursor // how far that segment has been searched
+	from, end int64  // offset range to search in the current segment
+	cursor    cursor // progress within the current segment
 
-	offset, found int64 // the result; offset is -1 until there is one
+	offset, found int64 // offset and timestamp of the match; -1 until a record matches
 	epoch         int32
 }
 
@@ -40,7 +40,8 @@ func (r *Reader) OffsetForTimestamp(ctx context.Context, l tiered.Log, timestamp
 }
 
 func (r *Reader) searchLog(ctx context.Context, l tiered.Log, search *timeSearch) error {
-	// The local start is loaded before the view, which then reaches up to it.
+	// Read the local start before taking the view, so that the view covers all offsets below
+	// localStart.
 	localStart := l.LocalStartOffset()
 	search.from = l.StartOffset()
 	if search.from >= localStart {
@@ -77,7 +78,7 @@ func (r *Reader) searchLog(ctx context.Context, l tiered.Log, search *timeSearch
 	return gapAt(l, view, lineage, search.from)
 }
 
-// currentView waits until the catalog has all that is recorded about a partition.
+// currentView returns a view of p that includes all catalog records committed before the call.
 func (r *Reader) currentView(ctx context.Context, p tiered.Partition) (catalog.View, error) {
 	if err := r.o.Catalog.Sync(ctx, p); err != nil {
 		return catalog.View{}, err
@@ -101,7 +102,8 @@ func (r *Reader) searchSegment(ctx context.Context, s tiered.Segment, search *ti
 	}
 }
 
-// searchCached goes on with the search of a segment as far as it is in the cache.
+// searchCached continues the search in a segment until it needs uncached data, for which it returns
+// a Pending.
 func (r *Reader) searchCached(described tiered.Segment, search *timeSearch) (log.Pending, error) {
 	s, c, pending, err := r.beginSearch(described, search.from)
 	if c == nil {
@@ -129,7 +131,8 @@ func (r *Reader) searchCached(described tiered.Segment, search *timeSearch) (log
 	}
 }
 
-// beginSearch returns a segment and its contents, or else what a search from an offset waits for or fails with.
+// beginSearch returns the cache entry and the contents of a segment. If the segment is not open or
+// has recently failed, it returns a Pending or an error.
 func (r *Reader) beginSearch(described tiered.Segment, from int64) (*segment, *contents, log.Pending, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

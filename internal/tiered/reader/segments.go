@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// segmentOverhead is about what a segment takes in the cache before it is opened.
+	// segmentOverhead estimates the memory of a cache entry before its segment is opened.
 	segmentOverhead = 1 << 10
 	// segmentIdleTime is how long a segment that nobody reads stays in the cache.
 	segmentIdleTime = 2 * time.Minute
@@ -20,7 +20,8 @@ const (
 	abortedTxnBytes = 32
 )
 
-// segmentKey names a copy of a segment. The objects of a copy with a manifest never change, so nothing cached under it gets outdated.
+// segmentKey identifies a remote segment in the cache. The objects of a complete segment never
+// change, so cached data never becomes stale.
 type segmentKey struct {
 	topicID, id metadata.UUID
 	partition   int32
@@ -30,37 +31,37 @@ func keyOf(s tiered.Segment) segmentKey {
 	return segmentKey{topicID: s.Partition.TopicID, id: s.ID, partition: s.Partition.Index}
 }
 
-// contents is what opening a segment loads. It is immutable.
+// contents holds the manifest and the indexes of an opened segment. It is immutable.
 type contents struct {
 	*layout.Opened
 	offsets log.OffsetIndex
 	times   log.TimeIndex
 	aborted []logfile.AbortedTxn
-	bytes   int64 // of memory
+	bytes   int64 // estimated memory use
 }
 
-// segment is what the reader has of a remote segment.
+// segment is the cache entry of a remote segment.
 type segment struct {
 	tiered.Segment // immutable
 
-	contents *contents // nil until it is opened
+	contents *contents // nil until the segment is opened
 	pages    map[int64]*page
 	later    laterAborts
-	// lostUnread says that a page was evicted before anybody had read it: its consumer may be slower than a lease.
+	// lostUnread is true if a page was evicted before it was read, which suggests a slow consumer.
 	lostUnread bool
 
-	opener *job           // queued or running
+	opener *job           // the queued or running job that opens the segment
 	queued map[int64]*job // downloads that have not begun, by the first page that they need
-	jobs   int            // queued or running, that load something of it or for it
+	jobs   int            // number of queued or running jobs that pin this entry
 
 	openFailure  failure
 	pageFailures map[int64]failure
-	badReads     map[int64]badRead // by offset
+	badReads     map[int64]badRead // keyed by the offset of the read
 
-	element *list.Element // nil once it is evicted
+	element *list.Element // position in segmentCache.byUse; nil after eviction
 	cost    int64
 	used    time.Time
-	leased  time.Time // when its last job ended
+	leased  time.Time // when the last job for this segment ended
 }
 
 // segmentCache keeps the opened segments within a limit. Evicting a segment drops its pages.
@@ -87,7 +88,7 @@ func (c *segmentCache) get(described tiered.Segment, now time.Time) *segment {
 	return s
 }
 
-// recount is called when the memory of a segment has changed.
+// recount updates the memory accounting after the size of an entry has changed.
 func (c *segmentCache) recount(s *segment) {
 	if s.element == nil {
 		return
@@ -100,8 +101,8 @@ func (c *segmentCache) recount(s *segment) {
 	c.used += s.cost
 }
 
-// trim evicts segments until the cache is within its limit. It evicts only those that have not been used for idle.
-// Like a page, a segment also has a lease after a job has loaded something for it.
+// trim evicts segments until the cache is within its limit. It spares segments that were used
+// within idle, that have jobs, or whose last job ended less than unreadLease ago.
 func (c *segmentCache) trim(now time.Time, idle time.Duration) {
 	for element := c.byUse.Front(); element != nil && c.used > c.limit; {
 		s := element.Value.(*segment)
@@ -131,7 +132,7 @@ func (c *segmentCache) evict(s *segment) {
 	c.used -= s.cost
 }
 
-// unload forgets all that has arrived from the store, so that it is fetched again.
+// unload drops the loaded pages and indexes of a segment, so that they are downloaded again.
 func (c *segmentCache) unload(s *segment) {
 	for _, p := range s.pages {
 		if p.loader == nil {

@@ -17,8 +17,9 @@ import (
 // concurrentStates is how many calls of StateAt read from the store at once. They do not wait behind the jobs of consumers.
 const concurrentStates = 16
 
-// StateAt returns what a replica needs to continue after the finished segment that has an offset in a leader epoch. The caller sets
-// Start. The records of l count only for LacksBelow.
+// StateAt returns the leader epochs and the producer state that a replica needs to continue after a
+// remote segment. It selects the finished segment that contains offset in the given epoch. The
+// caller must set Start in the result. The local records of l affect only LacksBelow.
 func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -36,7 +37,8 @@ func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 }
 
 func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
-	// A view that is behind may have a segment that is being deleted, or lack the one that the leader has just copied.
+	// A stale view could list a segment that is being deleted, or lack the segment that the leader
+	// has just copied.
 	view, err := r.currentView(ctx, tiered.PartitionOf(l))
 	if err != nil {
 		return log.RemoteState{}, err
@@ -53,7 +55,8 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	}
 	var state log.RemoteState
 	_, err = r.useAnyCopy(finished, offset, copiesWithState(view, finished, offset), func(s tiered.Segment) (log.Pending, error) {
-		if s.Last > finished.Last { // the replica will skip more records than it has looked at
+		// A longer copy makes the replica skip records that it has not probed, so probe them now.
+		if s.Last > finished.Last {
 			if err := r.look(ctx, s); err != nil {
 				return nil, err
 			}
@@ -67,8 +70,9 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	return state, err
 }
 
-// copiesWithState yields the segments that have the same record as a finished one at an offset, and after which a replica may continue.
-// The catalog must list their later records as copied, because the replica will not have those.
+// copiesWithState yields the segments that can replace finished as the source of a replica's state.
+// Such a segment has the same record at offset. All its later records must be in finished segments,
+// because the replica will not store them locally.
 func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) iter.Seq[tiered.Segment] {
 	rest := func(s tiered.Segment) catalog.Lineage {
 		return catalog.Lineage{Epochs: s.Epochs, Start: offset, End: s.Last + 1}

@@ -2,7 +2,7 @@ package reader
 
 import "gregor/internal/base/timing"
 
-// TopicStats counts the remote reads of a topic since the start.
+// TopicStats counts the remote reads of a topic since the broker started.
 type TopicStats struct {
 	FetchRequests int64 // reads that have returned records or failed
 	FetchErrors   int64
@@ -17,15 +17,15 @@ type Stats struct {
 
 	Threads     int // downloads that may run at once
 	Downloading int
-	Queued      int // jobs of both kinds that wait
+	Queued      int // queued open and download jobs
 
 	CacheBytes    int64
 	IndexBytes    int64
 	ResponseBytes int64
 
-	DownloadedBytes int64         // of records, after decompression
-	DownloadTimes   timing.Counts // from queueing a download to its end
-	ThrottleTimes   timing.Counts // for each read that the quota has put off, how long reads had to wait then
+	DownloadedBytes int64         // bytes of records, after decompression
+	DownloadTimes   timing.Counts // time from the queueing of a download to its end
+	ThrottleTimes   timing.Counts // delay that the quota required, for each throttled read
 }
 
 type counters struct {

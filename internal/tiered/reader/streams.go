@@ -8,21 +8,23 @@ import (
 )
 
 const (
-	// maxStreams is how many consumers of one partition are remembered. Others are served too, but seek with each read.
+	// maxStreams is how many consumer positions are tracked per partition. Additional consumers
+	// need an index lookup for each read.
 	maxStreams = 32
 	// streamIdleTime is how long a stream is remembered.
 	streamIdleTime = 2 * time.Minute
-	// activePeriod is the time in which a stream must read to get a share of the cache.
+	// activePeriod is how recently a consumer must have read to get a share of the cache.
 	activePeriod = 2 * time.Second
 )
 
 // place is where a batch begins in a segment.
 type place struct {
 	position int64
-	next     int64 // the offset after the batches before it; -1 if the place is from the index
+	next     int64 // offset after the previous batch; -1 if the position comes from the index
 }
 
-// cursor says where the search for an offset, or for a higher one, may begin.
+// cursor caches a position in a segment, from which a search for offset or any higher offset can
+// start.
 type cursor struct {
 	offset   int64
 	segment  segmentKey // the zero value if no place is known
@@ -30,12 +32,13 @@ type cursor struct {
 	streamed int64 // bytes that the consumer has read in sequence, up to the offset
 }
 
-// stream is a consumer of a partition. Reads do not say who asks, so it is recognized by its offset.
+// stream tracks one consumer of a partition. Reads do not identify their client, so a consumer is
+// recognized by its offset.
 type stream struct {
 	// The last read began at from and ended at to. A read may be repeated, or begin within the last one.
 	from, to cursor
 	used     time.Time
-	period   int64 // in which it was last counted
+	period   int64 // the last period in which the stream was counted as active
 }
 
 // streams are the consumers of all partitions.

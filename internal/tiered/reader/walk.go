@@ -15,33 +15,39 @@ const largeBatchBytes = 2 * maxRunBytes
 // errNotCached stops a walk at bytes that are not in the cache.
 var errNotCached = errors.New("the bytes are not in the cache")
 
-// walk steps through the batches of a segment, as far as they are in the cache. It needs no lock, and must be closed.
+// walk iterates over the cached batches of a segment. The caller need not hold Reader.mu, and must
+// close the walk.
 //
-// No batch leaves a walk unchecked. If the segment has checksums, its pages were compared with them when they arrived, and are the
-// bytes of the leader's log. The plugin's segments have none, and the checksum of a batch leaves out three fields:
+// Every batch is verified before it is served. If the segment has block checksums, its pages were
+// verified on arrival. Segments from Aiven's plugin have no block checksums, and a batch's own
+// checksum omits three fields, which are checked as follows:
 //
-//   - A wrong length makes the checksum fail. It is computed also for batches that are passed over, or a wrong count of records
-//     could hide the wanted offset.
-//   - The leader epoch is compared with the segment's, which the catalog has compared with the log's.
-//   - A base offset that is too low lies within the batch before. One that is too high looks like a gap, which compaction may have
-//     left; but then the batch reaches into the next one, or beyond the segment. So after a gap the next header is read too.
+//   - A wrong length makes the checksum fail. Skipped batches are verified too, because a wrong
+//     record count could hide the wanted offset.
+//   - The leader epoch is compared with the segment's epochs, which the catalog has compared with
+//     the log's epochs.
+//   - A base offset that is too low overlaps the previous batch. A base offset that is too high
+//     looks like a gap left by compaction, but makes the batch overlap the next batch or exceed the
+//     segment. So after a gap the next header is checked too.
 //
-// The first batch after a seek has no known batch before it. So a seek goes to a batch that ends below the wanted offset, which is
-// never served. If the index points elsewhere, that batch ends too late, or is none.
+// The first batch after a seek has no known predecessor. So a seek lands on a batch that ends below
+// the wanted offset, and that batch is never served. If the index is wrong, the data at that
+// position is not a batch or ends too late.
 type walk struct {
 	r        *Reader
 	segment  *segment
 	contents *contents
-	place            // of the current batch
-	below    int64   // the batch at a place from the index ends below this offset
-	size     int64   // of the current batch, once its header was read
-	needEnd  int64   // after errNotCached: the bytes from the place up to here are needed
-	pages    []*page // in use, from the page of the first place on
+	place            // start of the current batch
+	below    int64   // the first batch after an index lookup must end below this offset
+	size     int64   // size of the current batch, set by header
+	needEnd  int64   // after errNotCached, the end of the missing byte range
+	pages    []*page // consecutive pages to which the walk holds references
 	head     [record.HeaderSize]byte
-	joined   *buffer // a batch that lies in several pages
+	joined   *buffer // contiguous copy of a batch that spans several pages
 }
 
-// seek returns a walk that begins at or before the batch with an offset. It begins at the cursor if that is nearer than the index.
+// seek returns a walk that starts at or before the batch that contains offset. It starts at hint if
+// that position is closer than the index entry.
 func (r *Reader) seek(s *segment, c *contents, offset int64, hint cursor) *walk {
 	w := &walk{r: r, segment: s, contents: c, below: offset}
 	w.place = c.placeBefore(s.Segment, offset)
@@ -84,7 +90,7 @@ func (w *walk) header() (record.Batch, error) {
 	return head, nil
 }
 
-// check makes sure that the batch with a header is in the cache, and is right.
+// check verifies the current batch. It returns errNotCached if the batch is not fully cached.
 func (w *walk) check(header record.Batch) error {
 	end := w.position + w.size
 	if w.contents.HasChecksums() {
@@ -129,12 +135,12 @@ func (w *walk) checkHeader(header record.Batch) error {
 	return layout.CheckHeader(w.segment.Segment, header, max(w.next, w.segment.First))
 }
 
-// advance goes on after the batch with a header.
+// advance moves the walk past the current batch.
 func (w *walk) advance(header record.Batch) {
 	w.place = place{position: w.position + w.size, next: header.NextOffset()}
 }
 
-// pass goes on after a batch that is not wanted.
+// pass skips the current batch, after verifying it if the segment has no block checksums.
 func (w *walk) pass(header record.Batch) error {
 	if !w.contents.HasChecksums() {
 		if err := w.check(header); err != nil {
@@ -158,7 +164,8 @@ func (w *walk) batch() record.Batch {
 	return w.joined.bytes
 }
 
-// use takes the pages from the current place up to a position, and reports whether the cache has them all.
+// use acquires references to the pages from the current position up to end, and reports whether all
+// of them are cached.
 func (w *walk) use(end int64) bool {
 	first, after := pagesOf(w.position, end)
 	if len(w.pages) > 0 {
@@ -202,7 +209,8 @@ func (w *walk) bad(cause error) error {
 	return withWayOut(w.contents.BadBatch(w.position, cause), w.contents.offsetAfter(w.segment.Segment, w.position+1))
 }
 
-// spendPassed gives up the leases of the pages that lie wholly between a position and the current place. The caller holds mu.
+// spendPassed marks the pages that the walk has left behind since position from as evictable. The
+// caller holds mu.
 func (w *walk) spendPassed(from int64) {
 	after := w.position / pageSize
 	if w.atEnd() {

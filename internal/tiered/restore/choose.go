@@ -14,14 +14,14 @@ import (
 // clockSlack is how far the clocks of a broker and of the store may differ.
 const clockSlack = 15 * time.Minute
 
-// candidate is a topic that the store knows.
+// candidate is a topic that appears in the backup or has segments in the store.
 type candidate struct {
 	name     string
-	keyName  string // the name in its keys and in the catalog, if it has come back from the trash under another one
+	keyName  string // name in object keys and the catalog; differs if renamed via the trash
 	id       metadata.UUID
-	saved    *backup.Saved                 // nil if no backup has it
-	stored   map[int32][]*inventory.Stored // its segments, by partition
-	modified time.Time                     // of its newest object
+	saved    *backup.Saved                 // nil if the topic is in no backup
+	stored   map[int32][]*inventory.Stored // listed segments, by partition
+	modified time.Time                     // modification time of the topic's newest object
 }
 
 // candidatesOf returns the topics of the backup and of the listing, by name.
@@ -61,8 +61,9 @@ func (c *candidate) wasDeleted(b *backup.Backup) bool {
 	return c.modified.Add(clockSlack).Before(b.CompleteAt)
 }
 
-// isLocal reports whether the topic had no tiered storage. If it has segments all the same, that was turned on after the last backup,
-// unless the settings say that it was turned off.
+// isLocal reports whether the topic had no tiered storage. If the backup says so but segments
+// exist, tiering is assumed to have been enabled after the last backup, unless the saved settings
+// show that it was disabled.
 func (c *candidate) isLocal() bool {
 	if c.saved == nil || c.saved.Tiered {
 		return false
@@ -78,7 +79,8 @@ func (c *candidate) lastSeen() time.Time {
 	return c.modified
 }
 
-// choose returns the topics to restore and those to skip, and the names in the options that the store does not know.
+// choose divides the candidates into topics to restore and topics to skip. unknown lists the
+// entries of o.Topics that match no candidate.
 func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate, skipped []Skipped, unknown []string) {
 	byName := map[string][]*candidate{}
 	known := map[string]bool{}
@@ -91,7 +93,8 @@ func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate,
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		newest := slices.MaxFunc(byName[name], func(x, y *candidate) int {
-			// A topic without records hides none that has some. A client may have created it in the new cluster, by using its name.
+			// Prefer a tiered topic to a newer local topic with the same name, which a client may
+			// have auto-created in the new cluster.
 			return cmp.Or(
 				compareBools(!x.wasDeleted(b), !y.wasDeleted(b)),
 				compareBools(!x.isLocal(), !y.isLocal()),

@@ -15,14 +15,16 @@ import (
 
 // ClaimOptions say how a cluster takes its prefix over without a restore.
 type ClaimOptions struct {
-	Execute bool // without it nothing is changed
+	Execute bool // if false, Claim only checks and changes nothing
 	Force   bool // the prefix is taken over even if its owner runs
-	// OwnTopics is the user's word that the topics which the cluster has in the store go on as they are in the cluster.
+	// OwnTopics confirms that this cluster's state of its tiered topics, including retention and
+	// deleted records, may be applied to the store.
 	OwnTopics bool
-	// GiveUpSegments is the user's word that the store may lose the newer segments of those, and the topics that the cluster has deleted.
+	// GiveUpSegments confirms that the store may lose segments that are newer than this cluster's
+	// catalog, and topics that this cluster has deleted.
 	GiveUpSegments bool
 
-	Say func(line string) // is told of each step
+	Say func(line string) // receives a progress message for each step
 }
 
 // Claim makes a cluster the owner of its prefix, and restores nothing. It returns who owned the prefix before.
@@ -61,7 +63,8 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 // writerPatience is longer than a broker takes to notice a new claim, and to become its first writer.
 const writerPatience = 9 * owner.DefaultLease
 
-// awaitWriter waits until the claim lists a broker with its files. Before that, nothing would tell the cluster from a copy of it.
+// awaitWriter waits until the claim lists a broker as a writer. Until then the claim identifies no
+// files, so the cluster cannot be distinguished from a clone.
 func (r *restorer) awaitWriter(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, writerPatience)
 	defer cancel()
@@ -79,15 +82,17 @@ func (r *restorer) awaitWriter(ctx context.Context) {
 	r.Say("No broker has taken the claim up yet; see gregor doctor. Until one has, a copy of this cluster could become the owner, so start none.")
 }
 
-// confirm is for a cluster whose catalog has the token. It may still be a copy, or its brokers may hold back for a reason that only
-// the operator can overrule. So unless writers run and move the token, it must take the prefix over like a cluster that is behind.
+// confirm verifies the ownership of a cluster whose catalog contains the claim's token. The cluster
+// may still be a clone, or its brokers may refuse to write for a reason that only the operator can
+// override. So unless running writers answer a challenge, the cluster is treated as behind, and
+// must take the prefix over.
 func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOptions) (Ownership, error) {
 	claim := before.Claim
 	switch {
 	case claim.Token.IsZero() && options.Force:
 		return p.disown(ctx, claim)
 	case !claim.HadWriters():
-		return before, nil // a tool has just written it, or brokers of an older release, which do not answer
+		return before, nil // the claim is from a tool or an older release, so nobody would answer
 	case !options.Execute && (!claim.HasWriters() || claim.HasApplicants()):
 		return p.disown(ctx, claim)
 	case !options.Execute:
@@ -104,12 +109,15 @@ func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOpti
 	}
 	o, err := p.ownership(ctx)
 	if err == nil && o.Ours && options.Force {
-		err = p.writeClaim(ctx, o.Claim) // the writer may be cut off from the controllers, and refuse the other brokers
+		// Reset the writers. The current writer may be cut off from the controllers, and reject the
+		// other brokers.
+		err = p.writeClaim(ctx, o.Claim)
 	}
 	return o, err
 }
 
-// disown makes the cluster count as behind until a tool has replaced a claim.
+// disown makes p treat the cluster as behind until the claim old is replaced, and returns the
+// resulting ownership.
 func (p *place) disown(ctx context.Context, old owner.Claim) (Ownership, error) {
 	check := p.check
 	p.check = func(ctx context.Context, claim owner.Claim) error {
@@ -144,7 +152,8 @@ func (r *restorer) obstaclesToClaim(ctx context.Context, o ClaimOptions, isBehin
 	return left.obstacles(), nil
 }
 
-// costsWhenBehind says what a takeover costs a cluster that is behind its own store, and gives the command that accepts it.
+// costsWhenBehind returns messages that explain which data is lost if an outdated cluster takes its
+// prefix over, and which command accepts that loss.
 func (l leftovers) costsWhenBehind() []string {
 	lines := []string{"After a takeover, all that has expired or was deleted in this cluster is deleted from the store."}
 	if len(l.outdated) > 0 {

@@ -17,7 +17,8 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// goBack makes r.backup that of Options.At, and returns the topics that existed then.
+// goBack sets r.backup to the backup at Options.At, and returns the topics that existed at that
+// time.
 func (r *restorer) goBack(ctx context.Context, plan *Plan, listed *inventory.Inventory) ([]*candidate, error) {
 	earlier, err := backup.ReadAt(ctx, r.bucket.Store(), r.bucket.Prefix(), r.clusters, r.At)
 	if errors.Is(err, backup.ErrUnreadable) {
@@ -26,7 +27,8 @@ func (r *restorer) goBack(ctx context.Context, plan *Plan, listed *inventory.Inv
 	if err != nil {
 		return nil, err
 	}
-	// Clients may still have the producer ids that were given since, and later records may name later schemas.
+	// Keep the latest producer id and schemas. Clients may still use producer ids assigned after
+	// the chosen time, and restored records may refer to later schemas.
 	earlier.NextProducerID = max(earlier.NextProducerID, r.latest.NextProducerID)
 	for _, saved := range r.latest.Schemas {
 		if r.isLater(saved) {
@@ -51,8 +53,9 @@ func (r *restorer) isLater(saved *backup.SavedSchemas) bool {
 	return !r.At.IsZero() && saved.Copy != nil && saved.Copy.At.UnixMilli() > r.At.UnixMilli()
 }
 
-// withoutLaterTopics judges the topics that no generation of that time has by their segments. Older releases and Apache Kafka write no
-// generations.
+// withoutLaterTopics removes the topics that were created after Options.At. Older releases and
+// Apache Kafka write no backup generations, so a topic that the backup of that time lacks is kept
+// if it has an earlier segment.
 func (r *restorer) withoutLaterTopics(ctx context.Context, plan *Plan, all []*candidate) ([]*candidate, error) {
 	unsaved := slices.DeleteFunc(slices.Clone(all), func(c *candidate) bool { return c.saved != nil })
 	err := r.readManifests(ctx, unsaved)
@@ -90,7 +93,8 @@ func (r *restorer) hasEarlierSegment(c *candidate) bool {
 	return false
 }
 
-// keepingAll returns a later description of a topic without what may be the very mistake that is to be undone.
+// keepingAll derives a topic's description from a later backup. It removes the retention limits and
+// any later deletion, because these may be the mistake that the restore is meant to undo.
 func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 	saved := &backup.Saved{Topic: later.Topic, Defaults: later.Defaults, GroupSettings: later.GroupSettings}
 	saved.Settings = map[string]string{}
@@ -103,13 +107,14 @@ func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 	return saved
 }
 
-// segmentsAt returns the segments that had been copied at a time, and the later ones that go on from there without a break. To stop
-// at the time would cost every sound partition its newer records, only because another one has to go back. saved is the log at that
-// time, or nil.
+// segmentsAt returns the segments that had been copied at a time, and the later segments that
+// continue the same history without a gap. Without the later segments, healthy partitions would
+// lose records just because another partition has to go back. saved is the backup of the log at
+// that time, or nil.
 func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier, continuing []tiered.Segment) {
 	var later []tiered.Segment
 	for _, s := range slices.SortedStableFunc(slices.Values(all), resume.CompareNewest) {
-		// The clock of a later leader may be behind.
+		// Compare the epoch as well as the time, because a later leader's clock may lag.
 		if s.EventMs > at.UnixMilli() || saved != nil && resume.LastEpoch(s) > saved.LeaderEpoch {
 			later = append(later, s)
 		} else {
@@ -142,7 +147,8 @@ func isSameCopy(a, b tiered.Segment) bool {
 	return a.First == b.First && a.Last == b.Last && a.Size == b.Size && a.MaxTimestamp == b.MaxTimestamp && slices.Equal(a.Epochs, b.Epochs)
 }
 
-// fillsHole reports whether a segment has an offset that others lack, as the replacement of a lost copy does.
+// fillsHole reports whether s contains an offset that no segment in others contains, as the
+// replacement of a lost copy does.
 func fillsHole(s tiered.Segment, others []tiered.Segment) bool {
 	next := s.First
 	for _, other := range others {
@@ -153,29 +159,34 @@ func fillsHole(s tiered.Segment, others []tiered.Segment) bool {
 	return next <= s.Last
 }
 
-// continues reports whether a segment goes on in the history of the one before it and of a saved log. Either may be nil.
+// continues reports whether s continues the history of the previous segment, last, and of the saved
+// log. Both last and saved may be nil.
 func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
-	// A leader that has gone on after the store has replaced only records that no restore can bring back.
+	// Compare with saved.Copied instead of saved.End. A leader that resumed at the end of the
+	// copied records has overwritten only records that no restore could recover.
 	if saved != nil && replaces(s, saved.Copied, saved.LeaderEpoch) {
 		return false
 	}
 	if last == nil {
-		return true // retention may have passed the time, and no record of then is left to prefer
+		return true // retention may have deleted all segments from the chosen time
 	}
-	// Replicas cut their segments at different offsets, but one broker only copies an offset again if it has forgotten the first copy.
+	// Segments of different brokers may overlap, because replicas roll at different offsets. The
+	// same broker copies an offset twice only if it has lost track of the first copy.
 	joins := s.First == last.Last+1 || s.First <= last.Last && s.Broker != last.Broker
 	return joins && s.Last >= last.Last && resume.LastEpoch(s) >= resume.LastEpoch(*last) && !replaces(s, last.Last+1, resume.LastEpoch(*last))
 }
 
-// replaces reports whether a segment has records of a later epoch below the end that a log had reached in an epoch.
+// replaces reports whether s has records of a leader epoch above epoch at offsets below end, which
+// means that a later leader overwrote these offsets.
 func replaces(s tiered.Segment, end int64, epoch int32) bool {
 	return slices.ContainsFunc(s.Epochs, func(e logfile.EpochStart) bool { return e.Epoch > epoch && e.Start < end })
 }
 
 // segmentsOfTime returns the segments of the history that a partition had at Options.At.
 //
-// A log starts where the leader epochs of its last segment do. So a segment that was copied after a mistaken deletion of records
-// would hide them again, although their objects are back. The history then ends before that segment.
+// A restored log starts at the first leader epoch stored with its last segment. A segment that was
+// copied after a mistaken DeleteRecords would therefore hide the deleted records again, even if
+// their objects were recovered. In that case the result ends before that segment.
 func (r *restorer) segmentsOfTime(ctx context.Context, source partitionSource) (segments []tiered.Segment, err error) {
 	earlier, continuing := segmentsAt(source.segments, r.At, source.saved)
 	hidesEarlier := func(last tiered.Segment) bool {

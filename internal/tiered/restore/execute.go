@@ -26,8 +26,8 @@ const changesAtOnce = 8
 // ErrObstacles says that a plan was not carried out. Plan.Obstacles has the reasons.
 var ErrObstacles = errors.New("nothing was restored")
 
-// Execute restores topics, and returns when clients can use them. It may be stopped at any point, and goes on when it is called
-// again. It may return a plan with an error.
+// Execute restores topics, and returns when clients can use them. It may be interrupted at any
+// point, and a later call continues the work. It may return both a plan and an error.
 func Execute(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*Plan, error) {
 	r, err := newRestorer(ctx, client, bucket, o)
 	if err != nil {
@@ -57,7 +57,8 @@ func Execute(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 	return plan, err
 }
 
-// takePrefix returns the plan for what the store has afterwards: the former owner may have copied and deleted until now.
+// takePrefix takes the prefix over, unless the restore is read-only. After a takeover it computes
+// the plan again, because the former owner may have copied and deleted segments until then.
 func (r *restorer) takePrefix(ctx context.Context, plan *Plan) (*Plan, error) {
 	if r.ReadOnly {
 		return plan, r.place().stayReader(ctx)
@@ -70,7 +71,8 @@ func (r *restorer) takePrefix(ctx context.Context, plan *Plan) (*Plan, error) {
 }
 
 func (r *restorer) carryOut(ctx context.Context, plan *Plan) error {
-	// No topic exists before the schemas do, so no client reads a record without its schema.
+	// Restore the schemas before any topic exists, so that no client reads a record whose schema is
+	// missing.
 	if plan.Schemas != nil {
 		err := r.restoreSchemas(ctx, plan.Schemas)
 		if err != nil {
@@ -80,7 +82,8 @@ func (r *restorer) carryOut(ctx context.Context, plan *Plan) error {
 	if len(plan.Topics) == 0 {
 		return nil
 	}
-	// Nor does a group read a record before it has its isolation level.
+	// Group settings also precede the topics, so that no group reads with the wrong isolation
+	// level.
 	err := r.restoreGroupSettings(ctx, plan.GroupSettings)
 	if err != nil {
 		return err
@@ -100,7 +103,9 @@ func (r *restorer) restoreTopics(ctx context.Context, plan *Plan) error {
 			partitions = append(partitions, p)
 		}
 	}
-	// A leader continues after what the catalog has when its topic appears. So all segments are committed first.
+	// Commit all segments before creating the topics. A new leader continues after the last segment
+	// that is in the catalog at that moment, so it would reuse the offsets of segments recorded
+	// later.
 	r.Say(fmt.Sprintf("Restoring %s with %s.", words.Count(len(plan.Topics), "topic"), words.Count(len(segments), "segment")))
 	err := r.catalog.Record(ctx, segments, tiered.CopyFinished)
 	if err != nil {
@@ -122,6 +127,8 @@ func (r *restorer) restoreTopics(ctx context.Context, plan *Plan) error {
 	if err != nil {
 		return err
 	}
+	// Release the topics last. While a topic has remote.log.restore, it accepts no records and
+	// deletes none, and another run can finish an interrupted restore.
 	done := slices.DeleteFunc(slices.Clone(plan.Topics), func(t *Topic) bool { return t.Local || waiting[t.Name] })
 	err = r.release(ctx, done)
 	if err == nil && !r.ReadOnly {
@@ -153,7 +160,8 @@ func (r *restorer) createTopics(ctx context.Context, topics []*Topic) error {
 	})
 }
 
-// commitOffsets returns an error for each group that refuses its offsets, and the topics of those groups.
+// commitOffsets restores the offsets of all groups. It returns an error for each group whose
+// offsets were refused, and the topics of those groups.
 func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures []error, waiting map[string]bool, err error) {
 	byID := map[string]*Group{}
 	for _, t := range topics {
@@ -170,7 +178,7 @@ func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures
 		g := byID[ids[i]]
 		results[i] = r.client.SetOffsets(ctx, g.ID, g.Share, g.offsets)
 		if request.IsTransient(results[i]) {
-			return fmt.Errorf("cannot set the offsets of group %q: %w", g.ID, results[i]) // each other group would wait as long
+			return fmt.Errorf("cannot set the offsets of group %q: %w", g.ID, results[i]) // all other groups would time out too
 		}
 		return nil
 	})
@@ -187,7 +195,8 @@ func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures
 	return failures, waiting, err
 }
 
-// awaitLeaders returns when all partitions end where they should. A leader answers only when all in-sync replicas have continued.
+// awaitLeaders waits for the leaders of the partitions, and checks that each log reaches its
+// planned end. A leader responds only after all in-sync replicas have adopted the remote segments.
 func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) error {
 	var names []tiered.Partition
 	for _, p := range partitions {
@@ -206,8 +215,10 @@ func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) er
 	return nil
 }
 
-// endTransactions ends the transactions whose markers were lost. No coordinator knows them, so they would hold up consumers with
-// read_committed for ever. Where the store lacks the outcome, only an abort never shows records that must stay hidden.
+// endTransactions ends the transactions whose markers were lost. No coordinator knows these
+// transactions, so they would block read_committed consumers forever. If the store does not record
+// a commit, the transaction is aborted, because an abort can never expose records that must stay
+// hidden.
 func (r *restorer) endTransactions(ctx context.Context, partitions []*Partition) error {
 	return inventory.InParallel(ctx, len(partitions), changesAtOnce, func(ctx context.Context, i int) error {
 		p := partitions[i]
@@ -218,10 +229,11 @@ func (r *restorer) endTransactions(ctx context.Context, partitions []*Partition)
 	})
 }
 
-// olderRefusal is how a controller of release 0.3.0 answers [metadata.RestoreFinished].
+// olderRefusal is the error message with which a controller of release 0.3.0 rejects
+// [metadata.RestoreFinished].
 const olderRefusal = metadata.RestoreKey + " can only be set when a topic is created"
 
-// release opens topics to producers and to retention.
+// release ends the restore of topics, so that they accept records and apply retention.
 func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) error {
 		settings := map[string]string{metadata.RestoreKey: metadata.RestoreFinished}
@@ -244,8 +256,9 @@ func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 // backupPatience is longer than the default interval of the backup.
 const backupPatience = 45 * time.Second
 
-// awaitBackup waits until the cluster has saved the logs of which segments were left out. Until then only its disks know which
-// history was chosen, and after their loss it would continue the newest one in the store.
+// awaitBackup waits until the new cluster's backup includes every partition whose restore omitted
+// segments. Until then only the local disks record which history was chosen. If the disks were
+// lost, the cluster would continue the newest history in the store instead.
 func (r *restorer) awaitBackup(ctx context.Context, plan *Plan, topics []*Topic) {
 	var unsaved []*Partition
 	for _, t := range topics {

@@ -8,8 +8,9 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// checkGaps demands the user's word for a restore from a store that lacks segments, as an unfinished copy of a bucket does. They cannot
-// be added afterwards: the next backup has the higher log start, and new records take the offsets of a missing end.
+// checkGaps requires the user's confirmation if the store lacks segments, as an incomplete copy of
+// a bucket does. Segments cannot be added after the restore: the next backup saves the higher log
+// start, and new records reuse the offsets of a missing end.
 func (r *restorer) checkGaps(plan *Plan, due []*candidate) {
 	var incomplete []string
 	for i, t := range plan.Topics {
@@ -36,8 +37,9 @@ func (r *restorer) checkGaps(plan *Plan, due []*candidate) {
 	}
 }
 
-// missingEnds returns the offsets before and after the partition that the store had at the last backup. Those before it count only if
-// no retention can have deleted them since, or if nothing is left.
+// missingEnds returns the ranges before Start and after End that were in the store at the last
+// backup. The range before Start counts only if retention cannot have deleted it, or if no segment
+// is left.
 func (p *Partition) missingEnds(saved *backup.Saved) []Range {
 	if saved == nil {
 		return nil

@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// planGroupSettings adds the settings of groups that the cluster lacks. A group that has not read anything yet needs them too, so
-// all groups count unless the user has named topics.
+// planGroupSettings adds the saved group settings that the cluster lacks to the plan. Unless the
+// user has selected topics, it includes groups without offsets, which need their settings before
+// their first read.
 func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*candidate) error {
 	saved := map[string]map[string]string{}
 	for _, c := range due {
@@ -40,7 +41,8 @@ func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*can
 	return nil
 }
 
-// lackingSettings leaves what somebody has set in this cluster as it is.
+// lackingSettings returns the saved settings of a group that are not set in this cluster, and
+// validates them. Existing values are never overwritten.
 func (r *restorer) lackingSettings(ctx context.Context, plan *Plan, group string, saved map[string]string) (map[string]string, error) {
 	present, err := r.client.GroupSettings(ctx, group)
 	if err != nil {

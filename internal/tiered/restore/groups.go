@@ -5,8 +5,9 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// groupsOf returns the offsets that groups get in a topic. One beyond the end becomes the end: new records will have those offsets,
-// and the group must not skip them. One before the start becomes the start, so that auto.offset.reset does not decide.
+// groupsOf returns the group offsets to restore for a topic, clamped to the restored range. An
+// offset beyond the end would make the group skip new records. An offset before the start would
+// trigger auto.offset.reset.
 func groupsOf(t *Topic, saved []backup.Group) []*Group {
 	groups := []*Group{}
 	for _, old := range saved {

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// noopKey is that of a record which all registries ignore.
+	// noopKey is the key of a record that all schema registries ignore.
 	noopKey = `{"keytype":"NOOP","magic":0}`
 	// maxBatchBytes is the registry's limit for the records of a batch.
 	maxBatchBytes = 64 << 20
@@ -20,9 +20,9 @@ const (
 
 var errOtherHistories = errors.New("the topics come from clusters that had different schemas; restore those of one cluster with --topic")
 
-// history is what a topic of a schema registry has below an offset.
+// history contains the records of a schema registry's topic up to the offset end.
 type history struct {
-	records []record.Record // by offset; without those that mean nothing to a registry
+	records []record.Record // sorted by offset; omits the records that a registry ignores
 	end     int64
 }
 
@@ -39,7 +39,8 @@ func historyOf(batches []byte) (*history, error) {
 	return h, nil
 }
 
-// add skips what the registry skips: markers, records without a key, and the rest of a batch that cannot be decoded.
+// add appends the records of a batch. Like the registry, it skips markers, records without a key,
+// and the undecodable rest of a batch.
 func (h *history) add(batch record.Batch) {
 	h.end = batch.NextOffset()
 	if batch.IsControl() {
@@ -59,8 +60,9 @@ func (h *history) find(offset int64) (index int, found bool) {
 	return slices.BinarySearchFunc(h.records, offset, func(r record.Record, offset int64) int { return cmp.Compare(r.Offset, offset) })
 }
 
-// from yields a record for each offset from first on. Each record must keep its offset: one of Redpanda counts only at the offset that
-// its key names. So NOOP records fill the gaps that compaction has left.
+// from yields one record for every offset from first on, and fills the gaps left by compaction with
+// NOOP records. Each record must keep its offset, because a record written by Redpanda is valid
+// only at the offset stored in its key.
 func (h *history) from(first int64) iter.Seq[record.Record] {
 	return func(yield func(record.Record) bool) {
 		next, _ := h.find(first)
@@ -85,8 +87,10 @@ func (h *history) countFrom(offset int64) int {
 	return len(h.records) - next
 }
 
-// stemsFrom reports whether h is a restore of origin, which may be unfinished, or may have gone on and been compacted. As far as
-// both reach, h must have no record of its own, and must have each value of origin or a later record with its key. In doubt it says no.
+// stemsFrom reports whether h was restored from origin. That restore may be unfinished, or h may
+// have been extended and compacted since. Within the common offsets, every record of h must be in
+// origin, and every value in origin must be in h or be superseded by a later record with the same
+// key. In doubt the result is false.
 func (h *history) stemsFrom(origin *history) bool {
 	lastOffsets := map[string]int64{}
 	for _, r := range h.records {
@@ -117,11 +121,13 @@ type schemasSource struct {
 	saved   *backup.SavedSchemas
 	history *history
 	needed  bool // a topic that is restored comes from this cluster
-	isLater bool // than the time that the user has chosen, so it may add schemas, but take none away
+	isLater bool // saved after Options.At; may add schemas, but must not delete any
 }
 
-// chooseSource takes the sources in the order of their clusters, from the first that is needed. A later one takes its place only if it
-// continues it. So neither an unfinished restore nor a cluster that has started again from id 1 hides the schemas of the records.
+// chooseSource selects the copy of the schemas to restore. sources is ordered from old to new, and
+// begins with the first needed copy. A later copy is chosen only if it extends the earlier copy. So
+// neither an unfinished restore nor a cluster that started again from id 1 can hide the schemas of
+// the restored records.
 func chooseSource(sources []schemasSource) (schemasSource, error) {
 	chosen := sources[0]
 	for _, later := range sources[1:] {

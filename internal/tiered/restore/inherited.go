@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// validate returns the settings that the topic will have. Where it had a default of the old cluster that the new one lacks, it gets
-// the old value as its own.
+// validate asks the cluster whether it accepts t, and returns the topic's effective settings. Where
+// the old cluster had a different default, it sets the old value explicitly in t.Settings.
 //
-// The answer has the defaults of the controller. A broker may have others, and may be away. So the settings that delete records always
-// become the topic's own.
+// The response contains the controller's defaults, but a broker, possibly offline, may have
+// different defaults. So the settings that delete records are always set explicitly.
 func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved) (map[string]string, error) {
 	inherited := inheritedBy(t, saved)
 	for _, key := range []string{cleanupPolicyKey, retentionKey, retentionBytesKey} {
@@ -31,7 +31,8 @@ func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *ba
 	}
 	var kept []string
 	for _, key := range slices.Sorted(maps.Keys(inherited)) {
-		// After a refusal the new defaults are not known, and one of them may be its cause.
+		// If validation failed, the new defaults are unknown and may be the cause, so set all old
+		// defaults.
 		if now, isKnown := effective[key]; isKnown && now != inherited[key] || err != nil && inherited[key] != "" {
 			t.Settings[key] = inherited[key]
 			kept = append(kept, key+"="+inherited[key])
@@ -61,7 +62,8 @@ func inheritedBy(t *Topic, saved *backup.Saved) map[string]string {
 	if t.Replicas < saved.Replicas {
 		delete(inherited, minISRKey)
 	}
-	// A local retention must not be above the one that the user has chosen.
+	// Drop the inherited local retention if the user has changed the total retention, which it must
+	// not exceed.
 	for _, key := range []string{retentionKey, retentionBytesKey} {
 		if chosen := t.Settings[key]; chosen != saved.Settings[key] && chosen != "-1" {
 			delete(inherited, "local."+key)

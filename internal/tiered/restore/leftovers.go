@@ -8,24 +8,28 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A cluster that does not own its prefix deletes nothing there, so an operator may do anything to the topics of a drill: let them expire,
-// delete their records, switch their tiering off. All of that takes effect in the store as soon as the cluster is the owner. Their new
-// records would also get the offsets of the segments that the owner has copied since, and make those orphans. So a cluster with such topics
-// does not take the prefix over. A takeover is of the whole prefix, so the topics that were not chosen count too.
+// A cluster that does not own its prefix deletes nothing in the store. So after a read-only restore
+// (a drill), an operator can safely let topics expire, delete their records, or disable their
+// tiering. All these changes would take effect in the store as soon as the cluster became the
+// owner. New records would also reuse the offsets of segments that the owner has copied since, and
+// orphan these segments. So a cluster with such leftover topics must not take the prefix over. A
+// takeover affects the whole prefix, so this includes topics that are not being restored.
 
 // shownTopics is how many topics a message names.
 const shownTopics = 10
 
 // leftovers are the names of the topics in the store that a cluster has used without owning the prefix.
 type leftovers struct {
-	used     []string // the cluster has them, and they are outdated or have been open to clients
-	outdated []string // those of them of which the store has newer segments
-	deleted  []string // the cluster has recorded their deletion
+	used     []string // existing topics that are outdated or have been open to clients
+	outdated []string // the subset of used for which the store has newer segments
+	deleted  []string // topics whose deletion this cluster has recorded
 }
 
-// findLeftovers is for a cluster that does not own the prefix.
+// findLeftovers finds the topics whose stored segments a takeover would endanger. The cluster must
+// not be the owner yet.
 func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftovers, error) {
-	// The list of all topics silently leaves out those that the user may not see. Asking for one by its name is an error then.
+	// DescribeAll silently omits topics that the user may not see. Request the catalog's topics by
+	// name first, which fails for such topics.
 	var recorded []string
 	for _, p := range r.catalog.Partitions() {
 		if r.catalog.View(p).Len() > 0 {
@@ -39,7 +43,8 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	if err != nil {
 		return leftovers{}, err
 	}
-	// A topic that may come back from the trash, or has done so under another name, is as much in use as any other.
+	// Topics in the trash, and topics that have returned from it under a new name, also count as in
+	// use.
 	if err := r.client.FindKept(ctx, cluster, r.catalog.Partitions()); err != nil {
 		return leftovers{}, err
 	}
@@ -71,9 +76,10 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	return left, nil
 }
 
-// wouldDelete reports whether the brokers would delete the objects of a topic after a takeover. They record the deletion of a drill's topic
-// if the store does not answer who the owner is. It does not matter whether the backup calls the topic deleted, because it also says that
-// of a topic that has vanished with lost metadata.
+// wouldDelete reports whether the brokers would delete a topic's objects after a takeover. Even a
+// read-only cluster records a topic's deletion if it cannot read the claim at that moment. A
+// deletion in the backup does not make this harmless, because the backup also marks topics as
+// deleted that vanished with lost metadata.
 func (r *restorer) wouldDelete(c *candidate) bool {
 	return len(c.stored) > 0 && r.wasDeletedHere(c)
 }

@@ -11,16 +11,17 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// settledAfter is how long a cluster must have gone on after a loss for the history since to count as the one that is meant.
+// settledAfter is how long the old cluster must have run after a loss before a restore assumes,
+// without asking, that the user wants the later history.
 const settledAfter = 30 * 24 * time.Hour
 
-// damage is what the old cluster has lost after one time.
+// damage summarizes the data that the old cluster lost in one incident.
 type damage struct {
-	records, offsets              []string // topics
+	records, offsets              []string // names of the topics that lost records, and group offsets
 	schemas, shareState, settings bool
 }
 
-// damages are by that time, in milliseconds.
+// damages is keyed by the last time before each loss, in Unix milliseconds.
 type damages map[int64]*damage
 
 func (all damages) after(t time.Time) *damage {
@@ -50,8 +51,8 @@ func (d *damage) String() string {
 	return strings.Join(parts, " and ")
 }
 
-// checkLosses demands that the user chooses a time, if the store has both what the old cluster has lost and what it has become since.
-// Only the user knows which of the two the applications go on with.
+// checkLosses requires the user to choose a time if the store contains the states both before and
+// after a data loss of the old cluster. Only the user knows which state the applications need.
 func (r *restorer) checkLosses(plan *Plan, due []*candidate) {
 	all := damages{}
 	for i, c := range due {
@@ -87,7 +88,7 @@ func (r *restorer) addDamage(all damages, t *Topic, c *candidate) {
 	if t.Local {
 		return
 	}
-	// The segments show a loss also if no broker has recorded it.
+	// Segments of an abandoned history reveal a loss even if no broker has recorded that loss.
 	var forked time.Time
 	for _, p := range t.Partitions {
 		if p.otherHistory.After(forked) {

@@ -15,13 +15,14 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// described is what the manifest of a segment says. It never changes, so it is read once.
+// described caches the result of reading a segment's manifest, which never changes.
 type described struct {
 	segment  tiered.Segment
 	unusable error
 }
 
-// isUnusable reports whether an error is about the segment, and not about the way to the store.
+// isUnusable reports whether err means that the segment is missing or damaged, as opposed to a
+// failed request.
 func isUnusable(err error) bool {
 	return errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound)
 }
@@ -49,7 +50,8 @@ func describe(ctx context.Context, bucket *layout.Bucket, stored *inventory.Stor
 	return described{segment: m.Segment}, nil
 }
 
-// ending is the state after the last segment of a partition.
+// ending contains the leader epochs and the producer state at the end of a partition's last
+// segment.
 type ending struct {
 	last      tiered.Segment
 	epochs    []logfile.EpochStart

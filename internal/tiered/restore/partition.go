@@ -14,19 +14,20 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// partitionSource is what is known about an old partition.
+// partitionSource contains the inputs for planning the restore of one partition.
 type partitionSource struct {
 	name     tiered.Partition
-	segments []tiered.Segment // that can be used
+	segments []tiered.Segment // the complete segments with a valid manifest
 	unusable []error
-	saved    *backup.Log  // nil if no backup has it
-	recorded catalog.View // what an earlier run has written to the catalog
+	saved    *backup.Log  // nil if the partition is in no backup
+	recorded catalog.View // segments that an earlier run has added to the catalog
 	losses   []*backup.Loss
-	// latest is the log in the latest backup, whichever time is restored.
+	// latest is the partition's entry in the latest backup, regardless of Options.At.
 	latest backup.Log
-	// restoredEpoch is above the epochs among whose histories a former restore has chosen.
+	// restoredEpoch separates the leader epochs before and after a previous restore of the topic,
+	// or is 0. That restore has already chosen among the histories with lower epochs.
 	restoredEpoch int32
-	// isChosen says that an earlier run has chosen the segments.
+	// isChosen is true if an earlier run has created the topic, which fixes its segments.
 	isChosen bool
 }
 
@@ -35,12 +36,14 @@ func (s partitionSource) isRecorded(segment tiered.Segment) bool {
 	return found
 }
 
-// wasShorterAfter reports whether a later leader lacked records of a segment that had been copied by then.
+// wasShorterAfter reports whether the backup shows a later leader whose log ended before the end of
+// last, although last had already been copied.
 func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) && s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
-// replacingIn counts the offsets of a lineage from where a later leader has written over the end of the saved log.
+// replacingIn returns how many offsets at the end of a lineage follow the point at which a later
+// leader overwrote records of the saved log.
 func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
 	for _, e := range lineage.Epochs {
 		if s.saved != nil && e.Epoch > s.saved.LeaderEpoch && e.Start < s.saved.End {
@@ -50,10 +53,12 @@ func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
 	return 0
 }
 
-// knownEnd returns the offset up to which the saved offsets of groups mean the restored records.
+// knownEnd returns the offset below which saved group offsets refer to the same records in the
+// restored log.
 func (p *Partition) knownEnd() int64 { return max(p.End-p.replacing, p.Start) }
 
-// isGivenUp reports whether a segment is of a history that the old cluster had left, although its epoch makes it look the newest.
+// isGivenUp reports whether a segment belongs to a history that the old cluster had abandoned, even
+// if its leader epoch makes it look newest.
 func (s partitionSource) isGivenUp(segment tiered.Segment) bool {
 	isDisowned := slices.ContainsFunc(s.losses, func(l *backup.Loss) bool { return l.Disowns(segment) })
 	if isDisowned || s.saved == nil || len(segment.Epochs) == 0 {
@@ -64,7 +69,8 @@ func (s partitionSource) isGivenUp(segment tiered.Segment) bool {
 	return wasLeftOut || s.saved.HasSkipped(segment.Epochs[0].Epoch)
 }
 
-// planHistory is planPartition for the segments of the history that is meant.
+// planHistory is like planPartition, but first removes the segments that do not belong to the
+// selected history.
 func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *Partition, notes []string, err error) {
 	if source.isChosen {
 		return planPartition(ctx, r.bucket, source, r.WithGaps)
@@ -85,7 +91,8 @@ func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *
 		notes = append(notes, fmt.Sprintf("The restore of %s leaves out %s of another history, or from after a gap or a deletion. "+
 			"They stay in the store, and a restore with another --at into another cluster reads them.", p.name, words.Count(leftOut, "segment")))
 	}
-	// No epoch of any history may repeat.
+	// The new leader epochs must exceed the epochs of all histories, including omitted segments.
+	// Otherwise an omitted segment could later be mistaken for part of the new log.
 	p.lastEpoch = max(p.lastEpoch, source.latest.LeaderEpoch)
 	for _, s := range all {
 		p.lastEpoch = max(p.lastEpoch, resume.LastEpoch(s))
@@ -93,7 +100,8 @@ func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *
 	return p, notes, nil
 }
 
-// isOverruled reports whether the leader would continue after another segment than the plan does, because the catalog has it already.
+// isOverruled reports whether the catalog already contains a newer segment than the plan's last
+// segment. The leader would continue after that segment, contrary to the plan.
 func (p *Partition) isOverruled(source partitionSource) bool {
 	return !source.isChosen && slices.ContainsFunc(source.segments, func(s tiered.Segment) bool {
 		isNewer := len(p.segments) == 0 || resume.CompareNewest(s, p.segments[len(p.segments)-1]) > 0
@@ -101,7 +109,8 @@ func (p *Partition) isOverruled(source partitionSource) bool {
 	})
 }
 
-// planPartition returns the partition that the store has, and notes about it.
+// planPartition plans the restore of one partition from its usable segments. It also returns notes
+// for the user.
 func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionSource, withGaps bool) (*Partition, []string, error) {
 	p := &Partition{Index: source.name.Index, Missing: Unknown, name: source.name, lastEpoch: -1, lastProducer: -1}
 	if source.saved != nil {
@@ -111,7 +120,7 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 	p.End = p.Start
 
 	var notes []string
-	// The lineage that has won is that of the newest record: its leader was elected last.
+	// Restore the lineage of the newest record, because its leader was elected last.
 	slices.SortStableFunc(source.segments, resume.CompareNewest)
 	for len(source.segments) > 0 {
 		last := source.segments[len(source.segments)-1]
@@ -134,7 +143,8 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 			p.name, words.Count(len(source.unusable), "segment"), source.unusable[0]))
 	}
 	if p.Segments == 0 {
-		// If all has expired since the chosen time, new records must still not get those offsets.
+		// Even if all records have expired since the chosen time, new records must not reuse their
+		// offsets.
 		p.Start = max(p.Start, source.latest.Start)
 		p.End = p.Start
 	}
@@ -145,12 +155,14 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 	return p, notes, nil
 }
 
-// fill gives the partition the segments of the lineage that has an ending.
+// fill sets the segments, offsets and transactions of p from the lineage that ends with e.
 func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes []string) {
 	lineage := catalog.Lineage{Epochs: e.epochs, Start: max(p.Start, e.epochs[0].Start), End: e.last.Last + 1}
 	c := chainOf(source.segments, e.last, lineage)
 	if rest, before := c.afterLastGap(); len(before) > 0 {
-		// Brokers delete the segments of the catalog below the log start. So those that an earlier run has taken stay in.
+		// If an earlier run has added segments before the gap to the catalog, they must be
+		// restored. Otherwise they would lie below the log start, and the brokers would delete
+		// them.
 		if withGaps || slices.ContainsFunc(before, source.isRecorded) {
 			notes = append(notes, fmt.Sprintf("%s lacks the offsets %s. A consumer waits at a gap until its offset is moved past it.",
 				p.name, words.Some(c.gaps, 5)))
@@ -207,5 +219,6 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 	return notes
 }
 
-// maxTimestampMs is the beginning of the year 10000. Producers choose timestamps, and JSON has no later time.
+// maxTimestampMs is the start of the year 10000. Producers can set any timestamp, but later times
+// cannot be encoded as JSON.
 const maxTimestampMs = 253402300800000

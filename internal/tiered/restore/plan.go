@@ -14,33 +14,36 @@ import (
 
 // Options say what to restore, and how.
 type Options struct {
-	// Topics are the names or ids of the topics to restore, also of deleted ones. None: all that were not deleted.
+	// Topics lists the names or ids of the topics to restore, which may include deleted topics. If
+	// it is empty, all topics that were not deleted are restored.
 	Topics      []string
 	LocalTopics bool              // topics without tiered storage are created too, empty
-	Replicas    int16             // 0: as many as each topic had
-	Settings    map[string]string // for each topic, over those that it had
-	WithGaps    bool              // segments before a missing one are restored too
-	AfterGaps   bool              // they are given up; without either option a gap is an obstacle
+	Replicas    int16             // replication factor; 0 keeps each topic's old value
+	Settings    map[string]string // overrides for the saved settings of every topic
+	WithGaps    bool              // also restore the segments before a gap
+	AfterGaps   bool              // start after the last gap; a gap requires this or WithGaps
 	NoOffsets   bool              // the offsets of groups are not restored
-	NoSchemas   bool              // nor are the records of the schema registry
+	NoSchemas   bool              // the schema registry's records are not restored
 
 	NoGroupSettings bool
 
-	// At chooses the generation of the backup, and the history that each partition had then. Zero is the latest.
+	// At selects the backup generation and the history of each partition by time. The zero value
+	// selects the latest state.
 	At time.Time
-	// Latest is the user's word that the latest is meant, even if the cluster had lost something by then.
+	// Latest confirms that the user wants the latest state, even if the old cluster had lost data
+	// before.
 	Latest bool
 
-	ReadOnly bool // the prefix keeps its owner
+	ReadOnly bool // do not take the prefix over, so never write or delete segments
 	Force    bool // the prefix is taken over even if its owner runs
 
-	Say func(line string) // is told of each step; may be nil
+	Say func(line string) // receives a progress message for each step; may be nil
 }
 
-// Unknown stands for an offset or a number that the store does not tell.
+// Unknown is the value of an offset or a count that cannot be determined from the store.
 const Unknown = -1
 
-// Plan is what a restore does.
+// Plan describes the changes that a restore makes, and the data that it cannot recover.
 type Plan struct {
 	Store  string `json:"store"`
 	Prefix string `json:"prefix"`
@@ -48,12 +51,12 @@ type Plan struct {
 	BackupAt time.Time `json:"backupAt,omitzero"`
 
 	Topics  []*Topic `json:"topics"`
-	Schemas *Schemas `json:"schemas,omitempty"` // nil if none are written
-	// GroupSettings are those that the cluster lacks, by group.
+	Schemas *Schemas `json:"schemas,omitempty"` // nil if no schema records need to be written
+	// GroupSettings contains the saved settings that the cluster lacks, keyed by group id.
 	GroupSettings map[string]map[string]string `json:"groupSettings,omitempty"`
 	Skipped       []Skipped                    `json:"skipped"`
 	Notes         []string                     `json:"notes"`
-	// Obstacles keep the plan from being carried out. Each says what to do.
+	// Obstacles lists the reasons why the plan cannot be executed, with advice for the user.
 	Obstacles []string `json:"obstacles"`
 	Executed  bool     `json:"executed"`
 }
@@ -73,25 +76,26 @@ func (p *Plan) obstacle(format string, args ...any) {
 type Schemas struct {
 	Topic   string    `json:"topic"`
 	Records int       `json:"records"`
-	SavedAt time.Time `json:"savedAt"` // what was registered later is lost
-	// SkippedTo is the id above which new schemas of the default context get theirs; 0 in a read-only restore.
+	SavedAt time.Time `json:"savedAt"` // schemas registered after this time are lost
+	// SkippedTo is the highest reserved schema id of the default context. New schemas get higher
+	// ids. It is 0 in a read-only restore.
 	SkippedTo int32 `json:"newIdsAbove,omitempty"`
 
 	history *history
-	skips   []subjects.Record // follow the history, and retire the ids that may have been given after it
+	skips   []subjects.Record // appended after history, to reserve ids assigned since the backup
 	losses  []*backup.Loss
-	from    int64           // where the topic ends in the cluster
-	create  *admin.NewTopic // nil if the cluster has it
+	from    int64           // current end offset of the topic in the cluster
+	create  *admin.NewTopic // nil if the topic exists
 }
 
-// Skipped is a topic that the store knows, and that is not restored.
+// Skipped describes a topic in the store that is not restored.
 type Skipped struct {
 	Topic  string `json:"topic"`
 	ID     string `json:"topicId"`
 	Reason string `json:"reason"`
 }
 
-// Why a topic is skipped.
+// These are values of Skipped.Reason.
 const (
 	SkippedExists  = "the cluster has it already"
 	SkippedDeleted = "it was deleted"
@@ -104,9 +108,10 @@ const (
 type Topic struct {
 	Name string `json:"topic"`
 	ID   string `json:"topicId"`
-	// Local says that it had no tiered storage. It is created empty, with a new id.
+	// Local is true if the topic had no tiered storage. Such a topic is created empty, with a new
+	// id.
 	Local bool `json:"local,omitempty"`
-	// Begun says that an earlier run has created it.
+	// Begun is true if an earlier run has already created the topic.
 	Begun      bool              `json:"begun,omitempty"`
 	Replicas   int16             `json:"replicationFactor"`
 	Settings   map[string]string `json:"settings"`
@@ -116,7 +121,7 @@ type Topic struct {
 	restore metadata.Restore
 }
 
-// Partition is a partition that is restored. It has the offsets from Start to below End.
+// Partition describes a restored partition, which covers the offsets [Start, End).
 type Partition struct {
 	Index    int32     `json:"partition"`
 	Start    int64     `json:"startOffset"`
@@ -128,27 +133,30 @@ type Partition struct {
 	// Missing is the number of offsets after End that the partition had at the last backup, or Unknown. What was produced after that
 	// backup is missing too.
 	Missing int64 `json:"missingOffsets"`
-	// MissingBefore is the number of offsets before Start that it had then. Retention may have deleted them since.
+	// MissingBefore is the number of offsets before Start that the partition had at the last
+	// backup. Retention may have deleted them since.
 	MissingBefore int64 `json:"missingOffsetsBefore"`
 	// Gaps are the ranges between Start and End that the store lacks.
 	Gaps []Range `json:"gaps,omitempty"`
-	// OpenTransactions have records below End, and the store does not say that they were committed. They are aborted.
+	// OpenTransactions counts the transactions that are open at End and have no recorded commit.
+	// The restore aborts them.
 	OpenTransactions int `json:"abortedTransactions"`
-	// CommittedTransactions were committed after End, and are so again. They lack the records that they had after End.
+	// CommittedTransactions counts the transactions that are open at End and were committed later.
+	// The restore commits them, although their records after End are lost.
 	CommittedTransactions int `json:"committedTransactions"`
-	// CutTransactions names those of both kinds.
+	// CutTransactions lists all transactions that are open at End.
 	CutTransactions []producer.CutTransaction `json:"cutTransactions,omitempty"`
 
 	name           tiered.Partition
-	segments       []tiered.Segment // by offset
-	naturalStart   int64            // where its leader starts if it is told nothing
-	replacing      int64            // the offsets before End whose records have taken the place of those that the saved groups knew
-	startsAfterGap bool             // segments before a missing one are left out
+	segments       []tiered.Segment // sorted by offset
+	naturalStart   int64            // the log start that the leader would choose by default
+	replacing      int64            // number of trailing offsets that were rewritten after the backup
+	startsAfterGap bool             // the segments before the last gap are omitted
 	leavesOut      bool             // the store has segments of a history that was not chosen
-	lastEpoch      int32            // the highest that the old partition is known to have had
-	lastProducer   int64            // the highest id in its last snapshot
+	lastEpoch      int32            // highest known leader epoch of the old partition
+	lastProducer   int64            // highest producer id in the last segment's producer snapshot
 	committed      []int64          // the producers of CommittedTransactions
-	otherHistory   time.Time        // when the last segment was copied that an election has taken from it; zero if there is none
+	otherHistory   time.Time        // upload time of the last segment lost in an unclean election, or zero
 }
 
 // Range is the offsets from First to Last, both included.
@@ -172,8 +180,8 @@ func (p *Partition) Offsets() int64 {
 type Group struct {
 	ID      string          `json:"group"`
 	Share   bool            `json:"share,omitempty"`
-	Offsets map[int32]int64 `json:"offsets"` // by partition
-	// Moved counts the offsets that were outside the restored records, and are now at their nearest end.
+	Offsets map[int32]int64 `json:"offsets"` // keyed by partition
+	// Moved counts the offsets that were outside the restored range, and were clamped to it.
 	Moved int `json:"moved"`
 
 	offsets []admin.GroupOffset

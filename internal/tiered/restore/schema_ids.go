@@ -10,21 +10,22 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// schemaIDMargin is more ids than a cluster gives between its last backup and its end. Records in the store and clients that still
-// run may have them.
+// schemaIDMargin exceeds the number of schema ids that a cluster can assign after its last backup.
+// Stored records and running clients may still use such ids, so they must not be assigned again.
 const schemaIDMargin = 100_000
 
 func (h *history) state() *subjects.State {
 	machine := subjects.NewMachine()
 	for _, r := range h.records {
-		// A registry skips the same records.
+		// Ignore invalid records, as a running registry does.
 		_ = machine.Apply(subjects.Record{Key: r.Key, Value: r.Value, Offset: r.Offset, TimestampMs: r.Timestamp})
 	}
 	return machine.State()
 }
 
-// usedIDs returns the id up to which some clusters may have given ids, by context. There is a margin for each cluster, because each
-// may have been restored from the same copy, and saved nothing since.
+// usedIDs returns, for each context, the highest schema id that the given clusters may have
+// assigned. It adds one margin per cluster, because each cluster may have been restored from the
+// same copy and have saved nothing since.
 func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int32 {
 	if len(sources) == 0 && len(clusters) > 0 && !slices.ContainsFunc(clusters, mayHaveGivenIDs) {
 		return nil
@@ -42,11 +43,13 @@ func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int
 			}
 		}
 	}
-	return subjects.WithMargin(highest, int64(max(len(clusters), 1))*schemaIDMargin) // Apache Kafka leaves no backup
+	// Add at least one margin, because an Apache Kafka cluster leaves no backup.
+	return subjects.WithMargin(highest, int64(max(len(clusters), 1))*schemaIDMargin)
 }
 
-// mayHaveGivenIDs is false if all brokers say that there was no registry. It takes a restart to switch one on, and a broker makes a
-// backup when it starts.
+// mayHaveGivenIDs reports whether a cluster may have assigned schema ids. It is false only if every
+// broker's backup shows that no registry ran. Enabling a registry requires a restart, and a broker
+// writes a backup when it starts.
 func mayHaveGivenIDs(c *backup.Cluster) bool {
 	return len(c.Files) == 0 || len(c.Unreadable) > 0 || slices.ContainsFunc(c.Files, func(f *backup.File) bool { return !f.NoRegistry })
 }
@@ -61,7 +64,7 @@ func (r *restorer) formerClusters() (former []*backup.Cluster) {
 	return former
 }
 
-// records yields what the topic lacks, with the offsets that it must get.
+// records yields the records to append to the schemas topic, each with its required offset.
 func (s *Schemas) records() iter.Seq[record.Record] {
 	return func(yield func(record.Record) bool) {
 		next := s.from

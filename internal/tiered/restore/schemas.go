@@ -24,11 +24,13 @@ const (
 	idsAreUnknown    = "restored records name ids that then mean no schema, or one that this cluster already has"
 )
 
-// planSchemas adds the schemas that the due topics need to the plan. It returns the topics without that of the schemas.
+// planSchemas adds the schemas needed by the topics in due to the plan. It returns due without the
+// schemas topic, which is restored separately.
 func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate) []*candidate {
 	sources := r.schemasSources(plan, due)
 	readable, err := r.readSchemas(ctx, sources)
-	// Ids are skipped even if there is no copy, because the registry may be newer than the last backup.
+	// Reserve ids even if no schemas were saved, because the registry may have been first used
+	// after the last backup.
 	r.usedSchemaIDs = usedIDs(readable, r.formerClusters())
 	if len(sources) == 0 {
 		return due
@@ -52,7 +54,9 @@ func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate
 	return slices.DeleteFunc(due, func(c *candidate) bool { return c.name == name && c.isLocal() })
 }
 
-// schemasSources returns the copies of other clusters, from the first that a topic needs. If no topic tells, the last one is needed.
+// schemasSources returns the saved schemas of other clusters, starting with the oldest copy that a
+// topic in due needs. If no topic refers to a copy, the last copy up to the chosen time counts as
+// needed.
 func (r *restorer) schemasSources(plan *Plan, due []*candidate) []schemasSource {
 	var sources []schemasSource
 	for _, saved := range r.backup.Schemas {
@@ -101,7 +105,8 @@ func (r *restorer) readSchemas(ctx context.Context, sources []schemasSource) ([]
 	return readable, nil
 }
 
-// lackingSchemas returns nil if the cluster has all records of the right source, and gives no id of any source again.
+// lackingSchemas plans the records to append to the schemas topic. It returns nil if the cluster
+// already has all saved records, and has reserved all old ids.
 func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []schemasSource) (*Schemas, error) {
 	source, err := chooseSource(sources)
 	if err != nil {
@@ -122,8 +127,9 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 	}
 	s.from = present.end
 	s.Records = s.history.countFrom(s.from)
-	// The skips come with each topic too, but older controllers ignore them there. A drill writes none: its owner goes on, and a real
-	// restore needs the next offsets for the newer records.
+	// CreateTopics also reserves the ids, but older controllers ignore that field, so write skip
+	// records too. A read-only restore must not write them: the owner keeps adding schemas, and a
+	// later real restore needs the next offsets for those records.
 	if !r.ReadOnly {
 		s.skips = present.state().SkipIDs(r.usedSchemaIDs)
 		s.SkippedTo = r.usedSchemaIDs[subjects.DefaultContext]
@@ -147,7 +153,8 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 	return s, err
 }
 
-// restoredPart returns what an earlier restore has written, and an error if the topic has other records.
+// restoredPart reads the records that an earlier run has written to the schemas topic. It fails if
+// the topic contains unrelated records.
 func (r *restorer) restoredPart(ctx context.Context, p tiered.Partition, saved *history) (*history, error) {
 	var present history
 	err := r.client.ReadAll(ctx, p, present.add)
@@ -158,7 +165,7 @@ func (r *restorer) restoredPart(ctx context.Context, p tiered.Partition, saved *
 	return &present, err
 }
 
-// checkSchemasName refuses a topic that the brokers would not read.
+// checkSchemasName returns an error if the brokers are configured to use a different schemas topic.
 func (r *restorer) checkSchemasName(ctx context.Context, plan *Plan, name string) error {
 	settings, _, err := r.client.BrokerSettings(ctx)
 	if isRefusal(err) {
@@ -172,7 +179,9 @@ func (r *restorer) checkSchemasName(ctx context.Context, plan *Plan, name string
 	return err
 }
 
-// checkSchemasTopic refuses a topic in which the schemas would not last. A client may have created it by using its name.
+// checkSchemasTopic returns an error unless the existing schemas topic is compacted and has one
+// partition. A client may have auto-created the topic with a retention that would delete the
+// schemas.
 func (r *restorer) checkSchemasTopic(ctx context.Context, name string, existing *admin.Topic) error {
 	settings, err := r.client.TopicSettings(ctx, []string{name}, cleanupPolicyKey)
 	if err == nil && (len(existing.Leaders) != 1 || strings.TrimSpace(settings[name][cleanupPolicyKey]) != "compact") {
@@ -181,7 +190,8 @@ func (r *restorer) checkSchemasTopic(ctx context.Context, name string, existing 
 	return err
 }
 
-// newSchemasTopic ignores Options.Settings, which are meant for topics with a retention.
+// newSchemasTopic describes the schemas topic to create. It ignores Options.Settings, which are
+// meant for ordinary topics.
 func newSchemasTopic(saved *backup.SavedSchemas, replicas int16) *admin.NewTopic {
 	t := &admin.NewTopic{Name: saved.Name, Partitions: 1, Replicas: cmp.Or(replicas, saved.Replicas)}
 	t.Settings = ownSettings(&Topic{Local: true}, &backup.Saved{Topic: saved.Topic})
@@ -192,8 +202,9 @@ func newSchemasTopic(saved *backup.SavedSchemas, replicas int16) *admin.NewTopic
 	return t
 }
 
-// trialOf returns the request with which a plan asks whether the cluster accepts a topic. A cluster that serves no registry accepts
-// schema validation only once the topic of the schemas exists.
+// trialOf returns the topic to send in a validate-only request. It omits the schema validation
+// settings if the schemas topic has yet to be created, because a cluster without a registry rejects
+// them until then.
 func (p *Plan) trialOf(t *Topic) admin.NewTopic {
 	trial := t.newTopic()
 	if p.Schemas != nil && p.Schemas.create != nil {

@@ -9,18 +9,18 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// chain is the segments that have the records of a lineage.
+// chain is a sequence of segments that covers a lineage.
 type chain struct {
-	segments []tiered.Segment // by offset
-	gaps     []Range          // between them, by offset
-	// foreign counts the offsets from the start on in segments of other lineages.
+	segments []tiered.Segment // sorted by offset
+	gaps     []Range          // ranges missing between the segments, sorted by offset
+	// foreign counts the stored offsets at or above the log start that belong to other lineages.
 	foreign      int64
-	foreignMs    int64 // when the last of those was copied
-	foreignEpoch int32 // the highest in them
+	foreignMs    int64 // latest upload time of a segment with such offsets
+	foreignEpoch int32 // highest leader epoch of a segment with such offsets
 }
 
-// chainOf returns as few segments as cover the lineage, which ends with last. A segment may belong to the lineage only in part, and
-// a range may have been copied more than once.
+// chainOf returns a minimal set of segments that covers the lineage, ending with last. A segment
+// may belong to the lineage only in part, and a range may have been copied more than once.
 func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage) chain {
 	type usable struct {
 		tiered.Segment
@@ -41,7 +41,8 @@ func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage)
 	}
 	slices.SortStableFunc(waiting, func(a, b usable) int { return cmp.Compare(b.end, a.end) })
 
-	// Going down from the end, each step takes the segment that reaches lowest among those that join what is covered.
+	// Work backward from the end. Among the segments that touch the covered range, always take the
+	// segment with the lowest first offset.
 	c.segments = append(c.segments, last)
 	lowest := last
 	for covered := last.First; covered > lineage.Start; {
@@ -67,7 +68,7 @@ func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage)
 	return c
 }
 
-// afterLastGap returns the part of the chain that has no gap, and the segments before it.
+// afterLastGap splits the chain at its last gap.
 func (c chain) afterLastGap() (rest chain, before []tiered.Segment) {
 	if len(c.gaps) == 0 {
 		return c, nil

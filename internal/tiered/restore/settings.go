@@ -25,18 +25,20 @@ const (
 	minISRKey          = "min.insync.replicas"
 )
 
-// The old cluster may have had elections and new producers after its last backup. Their records are not in the store, but its clients
-// may still run: one that has seen a higher leader epoch ignores the metadata of the new cluster, and one with a producer id goes on
-// using it.
+// The new cluster skips these numbers of leader epochs and producer ids. The old cluster may have
+// used more of both after its last backup, and its clients may still be running. A client that has
+// seen a higher leader epoch would ignore the new metadata, and a producer keeps using its old id.
 const (
 	epochMargin    = 100
 	producerMargin = metadata.ProducerIDMargin
 )
 
-// startsBytes is the room for the log starts in the value of a setting, which has at most 32,767 bytes.
+// startsBytes limits the encoded log starts in remote.log.restore, because the value of a setting
+// has at most 32,767 bytes.
 const startsBytes = 32_000
 
-// continueOld decides what the controller and the leaders must know about the old topic.
+// continueOld fills t.restore with the topic id, leader epoch, producer id and log starts from
+// which the new cluster continues.
 func (r *restorer) continueOld(plan *Plan, t *Topic, id metadata.UUID) {
 	t.restore = metadata.Restore{TopicID: id, Starts: map[int32]int64{}, RefusesDone: true}
 	lastEpoch := int64(-1)
@@ -46,7 +48,8 @@ func (r *restorer) continueOld(plan *Plan, t *Topic, id metadata.UUID) {
 		lastProducer = max(lastProducer, p.lastProducer)
 	}
 	t.restore.LeaderEpoch = int32(min(lastEpoch+1+epochMargin, math.MaxInt32))
-	// Producers may make their ids up. No new producer gets one that is so high.
+	// Clients can send arbitrary producer ids, so cap the value. The cluster never assigns ids that
+	// high.
 	t.restore.ProducerID = min(lastProducer, metadata.MaxRestoreProducerID-producerMargin) + producerMargin
 
 	if lacking := t.fitStarts(); lacking > 0 {
@@ -54,7 +57,8 @@ func (r *restorer) continueOld(plan *Plan, t *Topic, id metadata.UUID) {
 	}
 }
 
-// fitStarts returns the number of starts for which the setting has no room. Those that hide deleted records come first.
+// fitStarts adds the log starts to t.restore, and returns how many did not fit into the setting.
+// Partitions with segments come first, because their start hides deleted records.
 func (t *Topic) fitStarts() (lacking int) {
 	room := startsBytes
 	hidingFirst := slices.Clone(t.Partitions)
@@ -77,12 +81,13 @@ func (t *Topic) fitStarts() (lacking int) {
 	return lacking
 }
 
-// newTopic returns the request for the topic.
+// newTopic returns the description with which t is created.
 func (t *Topic) newTopic() admin.NewTopic {
 	settings := maps.Clone(t.Settings)
 	if !t.Local {
 		settings[metadata.RestoreKey] = t.restore.String()
-		// It comes last, so that an unfinished restore can still be changed or taken back.
+		// Deletion protection is enabled only at the end, so that an unfinished restore can still
+		// be changed or undone.
 		delete(settings, config.DeletionProtectionKey)
 	}
 	return admin.NewTopic{Name: t.Name, Partitions: int32(len(t.Partitions)), Replicas: t.Replicas, Settings: settings}
@@ -125,14 +130,14 @@ func isRefusal(err error) bool {
 }
 
 func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
-	// Without a backup nobody knows which records may go, so none does.
+	// Without a backup the old retention is unknown, so keep all records.
 	settings := map[string]string{retentionKey: "-1", retentionBytesKey: "-1", cleanupPolicyKey: "delete"}
 	if saved != nil {
 		settings = map[string]string{}
 		maps.Copy(settings, saved.Settings)
 	}
 	delete(settings, metadata.RestoreKey)
-	// These name brokers of the old cluster.
+	// The throttle settings refer to broker ids of the old cluster.
 	delete(settings, "leader.replication.throttled.replicas")
 	delete(settings, "follower.replication.throttled.replicas")
 	if !t.Local {
@@ -141,7 +146,8 @@ func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
 	return settings
 }
 
-// checkBegun is for a topic that exists. It keeps its settings, but for those of the options.
+// checkBegun checks the retention of a topic that an earlier run has created. Such a topic keeps
+// its settings, except for Options.Settings.
 func (r *restorer) checkBegun(ctx context.Context, plan *Plan, t *Topic) error {
 	retention, isSet := r.Settings[retentionKey]
 	if !isSet {
@@ -155,8 +161,9 @@ func (r *restorer) checkBegun(ctx context.Context, plan *Plan, t *Topic) error {
 	return nil
 }
 
-// checkRetention tells which records have expired. Retention has gone on counting since the old cluster stopped, and the store may
-// have the only copy. So the restore of a topic that would lose most of its records needs the user's word.
+// checkRetention reports the records that retention would delete right after the restore. Records
+// have kept aging since the old cluster stopped, and the store may hold their only copy. So the
+// user must confirm the restore of a topic that would lose most of its records.
 func (r *restorer) checkRetention(plan *Plan, t *Topic, retention string) {
 	retentionMs, err := strconv.ParseInt(retention, 10, 64)
 	if err != nil || retentionMs < 0 {
@@ -182,7 +189,8 @@ func (r *restorer) checkRetention(plan *Plan, t *Topic, retention string) {
 	}
 }
 
-// offsetsOlderThan counts as retention does: from the start, up to the first segment that has a newer record.
+// offsetsOlderThan counts the offsets that retention would delete: from the log start up to the
+// first segment with a record at or after timestampMs.
 func (p *Partition) offsetsOlderThan(timestampMs int64) int64 {
 	var n int64
 	from := p.Start

@@ -19,11 +19,12 @@ import (
 
 const (
 	requestsAtOnce = 32
-	// maxPartitions is more than a controller creates for one topic. It keeps a stray key from costing all memory.
+	// maxPartitions limits the partitions of a restored topic, so that a stray key with a huge
+	// partition number cannot exhaust memory.
 	maxPartitions = 100_000
 )
 
-// restorer is one run.
+// restorer holds the state of one run of a restore.
 type restorer struct {
 	Options
 	client  admin.Client
@@ -33,8 +34,9 @@ type restorer struct {
 	manifests map[inventory.Key]described
 	clusters  []*backup.Cluster
 	latest    *backup.Backup
-	backup    *backup.Backup // that of Options.At
-	// usedSchemaIDs are the ids up to which the former clusters may have given them, by context.
+	backup    *backup.Backup // the backup at Options.At, or else the latest backup
+	// usedSchemaIDs maps each context to the highest schema id that earlier clusters may have
+	// assigned.
 	usedSchemaIDs map[string]int32
 }
 
@@ -62,8 +64,8 @@ func Prepare(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 	return plan, r.noteTakeover(ctx, plan)
 }
 
-// readStore reads the backup into r.backup, and lists the segments. In this order the list has all that the backup says is copied,
-// also while the owner runs.
+// readStore reads the backup into r.backup, and then lists the segments. In this order the listing
+// includes all uploads that the backup mentions, even while the owner is running.
 func (r *restorer) readStore(ctx context.Context) (*inventory.Inventory, error) {
 	var err error
 	r.latest, r.clusters, err = backup.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
@@ -170,8 +172,9 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 	return r.settle(ctx, plan, due, cluster)
 }
 
-// savedAt returns the time up to which the backup knows all of some topics, or zero if it has none of them. The newest object may be
-// of the new cluster, and says nothing about them.
+// savedAt returns the time of the oldest backup entry of the given topics, or zero if none of them
+// was saved. The time of the newest backup file would be misleading, because that file may come
+// from the new cluster.
 func savedAt(topics []*candidate) time.Time {
 	var times []time.Time
 	for _, c := range topics {
@@ -189,7 +192,8 @@ func savedAt(topics []*candidate) time.Time {
 	return slices.MinFunc(times, time.Time.Compare)
 }
 
-// wasDeletedHere reports whether the brokers delete the segments of a topic, so that they would also delete restored ones.
+// wasDeletedHere reports whether this cluster's catalog marks the topic as deleted. If so, the
+// brokers would also delete its restored segments.
 func (r *restorer) wasDeletedHere(c *candidate) bool {
 	for index := range c.partitions() {
 		if r.catalog.View(c.inStore(index)).PartitionDeleted() {
@@ -203,12 +207,13 @@ func (c *candidate) partition(index int32) tiered.Partition {
 	return tiered.Partition{Topic: c.name, TopicID: c.id, Index: index}
 }
 
-// inStore returns a partition as the keys and the catalog name it.
+// inStore returns a partition with the topic name that object keys and the catalog use.
 func (c *candidate) inStore(index int32) tiered.Partition {
 	return tiered.Partition{Topic: cmp.Or(c.keyName, c.name), TopicID: c.id, Index: index}
 }
 
-// partitions returns their number. Some may have been added after the last backup.
+// partitions returns the topic's partition count, including partitions that were added after the
+// last backup and have segments.
 func (c *candidate) partitions() int32 {
 	n := int32(1)
 	if c.saved != nil {
@@ -250,7 +255,8 @@ func (r *restorer) readManifests(ctx context.Context, topics []*candidate) error
 	return nil
 }
 
-// sourceOf returns what is known about a partition. Once its topic exists, the catalog says which segments it has.
+// sourceOf collects the inputs for planning a partition. If the topic already exists, the segments
+// come from the catalog instead of the listing.
 func (r *restorer) sourceOf(c *candidate, index int32, begun bool) partitionSource {
 	source := partitionSource{name: c.partition(index), recorded: r.catalog.View(c.inStore(index))}
 	if c.saved != nil {
@@ -324,7 +330,7 @@ func (r *restorer) addTopics(ctx context.Context, plan *Plan, due []*candidate, 
 	return err
 }
 
-// settle gives the topics their settings and groups.
+// settle completes the planned topics with their settings and group offsets.
 func (r *restorer) settle(ctx context.Context, plan *Plan, due []*candidate, cluster *admin.Cluster) error {
 	var unsaved []string
 	for i, c := range due {

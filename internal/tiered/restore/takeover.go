@@ -19,30 +19,32 @@ import (
 )
 
 const (
-	// writeSlack is how much later than its interval a broker that runs may write its backup.
+	// writeSlack is how late a running broker's periodic backup may be.
 	writeSlack = 500 * time.Millisecond
-	// longestSilence is the longest wait for an owner's next backup. Beyond it the user must say that the owner has stopped.
+	// longestSilence limits the wait for the owner's next backup. If the wait would be longer, the
+	// user must confirm with --force that the owner has stopped.
 	longestSilence = 10 * time.Minute
 	// longestIntervalMs keeps the interval in a backup from overflowing a duration.
 	longestIntervalMs = 365 * 24 * 3600 * 1000
 )
 
-// ErrOwnerRuns says that the prefix was not taken over.
+// ErrOwnerRuns reports that a takeover was refused because the owner is still running.
 var ErrOwnerRuns = errors.New("the cluster that owns the prefix still runs")
 
-// Ownership is who owns a prefix, as a cluster sees it that wants it.
+// Ownership describes the owner of a prefix, from the perspective of the cluster that wants to take
+// it over.
 type Ownership struct {
 	Claim      owner.Claim
 	Unreadable bool // the claim is damaged
 	Ours       bool
-	Behind     bool // the owner has the ids of this cluster, and has gone on without it
+	Behind     bool // this cluster has the owner's ids, but is a clone or is outdated
 	// LastSign is the time of the owner's last backup, or of its claim.
 	LastSign time.Time
-	// Silence is for how long the owner must write nothing more to count as stopped.
+	// Silence is how much longer the owner must write nothing before it counts as stopped.
 	Silence time.Duration
 }
 
-// Sentence says who owns the prefix.
+// Sentence describes the ownership for the user.
 func (o Ownership) Sentence() string {
 	switch {
 	case o.Ours:
@@ -62,14 +64,14 @@ func (o Ownership) Sentence() string {
 	return sentence
 }
 
-// place is a prefix, and the cluster that wants it.
+// place combines a prefix with the cluster that wants to own it.
 type place struct {
 	store   objstore.Store
 	prefix  string
 	cluster owner.Cluster
 	say     func(string)
 
-	check    func(context.Context, owner.Claim) error // [admin.Catalog.CheckClaim]
+	check    func(context.Context, owner.Claim) error // returns nil if the cluster owns the claim
 	newToken func(context.Context) (catalog.Token, error)
 }
 
@@ -123,7 +125,8 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	if err != nil {
 		return o, err
 	}
-	// All other clusters count, because only an owner writes, and the claim may be damaged or gone.
+	// Consider the backups of all other clusters, because the claim may be damaged or missing, and
+	// only an owner writes backups.
 	o.LastSign = o.Claim.Since
 	var interval time.Duration
 	for _, c := range clusters {
@@ -135,7 +138,7 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 		}
 	}
 	if interval == 0 && !o.Claim.Free() {
-		interval = o.Claim.Lease // a new owner writes its first backup that soon
+		interval = o.Claim.Lease // a new owner writes its first backup within about one lease
 	}
 	if interval > 0 {
 		silence := interval*3/2 + writeSlack
@@ -144,7 +147,8 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	return o, nil
 }
 
-// awaitStop returns nil if the owner does not run. Its backups may fail, so a copy, which operators easily take for the original, also asks it.
+// awaitStop returns nil if the owner has stopped. A running owner's backups may be failing, so a
+// clone, which operators easily mistake for the original, also challenges the owner's brokers.
 func (p place) awaitStop(ctx context.Context, o Ownership) error {
 	err := p.awaitSilence(ctx, o)
 	if err != nil || !o.Behind {
@@ -187,14 +191,17 @@ func (p place) awaitSilence(ctx context.Context, before Ownership) error {
 	return nil
 }
 
-// takeOver returns when the cluster is the owner, and no broker of the former one begins another write or deletion. It reports whether
-// that was not so before the call.
+// takeOver makes the cluster the owner, and waits until no broker of the former owner can begin
+// another write or deletion. It reports whether the former owner may have changed the store during
+// the call.
 func (p place) takeOver(ctx context.Context, force bool) (changed bool, err error) {
 	o, err := p.ownership(ctx)
 	if err != nil {
 		return false, err
 	}
-	// The new claim has the lease of the old one, so a run that was killed while it waited can tell how long is left.
+	// The former owner's brokers trust their last read of the claim for one lease. Until that lease
+	// has expired, they could delete a segment that the restore relies on. The new claim stores the
+	// old lease, so a run that follows an interrupted run can wait for the remaining time.
 	wait := min(o.Claim.Lease-time.Since(o.Claim.Since), o.Claim.Lease)
 	if !o.Ours {
 		wait = o.Claim.Lease
@@ -217,6 +224,9 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 			return err
 		}
 	}
+	// Write the marker before the claim. Once the cluster is the owner, its brokers write backups
+	// that lack the unrestored topics. Without the marker, a later restore would treat such a topic
+	// list as complete.
 	err := p.mark(ctx, owner.RestoredName, "This cluster has taken the prefix over from another one.\n")
 	if err != nil {
 		return err
@@ -227,7 +237,8 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 // writeClaim replaces the claim, unless somebody else has taken the prefix over since old was read.
 func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	token, err := p.newToken(ctx)
-	// Only a takeover from a copy needs a token. Otherwise a user who may not write to the catalog makes a claim as older releases do.
+	// Only a takeover from a cluster with the same ids requires a token. In other cases, a user who
+	// may not write to the catalog creates a claim without a token, as older releases do.
 	mayLackToken := errors.Is(err, kerr.TopicAuthorizationFailed) && old.Cluster != p.cluster
 	if err != nil && !mayLackToken {
 		return err
@@ -236,10 +247,10 @@ func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	err = inventory.Retry(ctx, func() error {
 		now, err := owner.Replace(ctx, p.store, p.prefix, old, p.cluster, token)
 		if now.Token == token && now.Cluster == p.cluster {
-			return nil // an earlier try has arrived
+			return nil // this attempt or an earlier attempt has succeeded
 		}
 		if errors.Is(err, owner.ErrNotOwner) && now.Cluster == old.Cluster && now.Since.Equal(old.Since) {
-			old = now // its brokers, or a challenge, have changed it
+			old = now // same owner, but a newer version of the claim, so retry
 			return err
 		}
 		if errors.Is(err, owner.ErrNotOwner) && now.Cluster == p.cluster {
@@ -254,7 +265,8 @@ func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	return errors.Join(err, lost)
 }
 
-// stayReader keeps the brokers from claiming a free prefix, which they would take for theirs once the catalog has its segments.
+// stayReader writes the read-only marker if the prefix is unclaimed. Without the marker, the
+// brokers could claim the prefix once their catalog lists its segments.
 func (p place) stayReader(ctx context.Context) error {
 	o, err := p.ownership(ctx)
 	if err != nil || !o.Claim.Free() {

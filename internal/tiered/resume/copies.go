@@ -7,21 +7,26 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// copies is what is known of the remote segments of a partition.
+// copies combines the catalog, the listing and the backup for one partition.
 type copies struct {
 	view   catalog.View
-	listed bool // the store was listed, and has given the rest
+	listed bool // the store was listed; otherwise the fields below are empty
 
-	found      []tiered.Segment    // in the store, and not finished in the view
-	unreadable []*inventory.Stored // in the store and not in the view; only their first offsets are known
-	saved      backup.Log          // by this cluster; zero if it has not saved the log
+	found      []tiered.Segment    // segments that are in the store, but not finished in the view
+	unreadable []*inventory.Stored // segments that are not in the view and cannot be read
+	saved      backup.Log          // the partition's entry in this cluster's backup, or zero
 }
 
-// usable returns the segments after which a log may go on. It leaves out three kinds of those that were only found:
-//   - A copy that the catalog shows as begun. Its broker may have taken it for failed, and may delete it.
-//   - A copy from before the catalog's last one. A catalog loses its end, so the cluster has gone on without this copy: older
-//     directories were put back, or a restore has chosen another history. Its epoch may be higher all the same.
-//   - A copy of which the backup says the same. That also holds if the catalog is empty.
+// usable returns the segments after which the log may continue: the finished segments in the
+// catalog, and the additional segments found in the store. It excludes a found segment in three
+// cases:
+//   - The catalog lists it as CopyStarted. Its broker may consider the upload failed, and delete
+//     it.
+//   - It was uploaded before the catalog's newest segment. A catalog loses only its latest records,
+//     so the cluster must have continued without this segment, because old directories were
+//     restored or a restore chose another history. The segment's epoch may still be higher.
+//   - The backup shows that the log has continued without it. This test also works if the catalog
+//     is empty.
 func (c copies) usable() []tiered.Segment {
 	segments := finished(c.view)
 	newest, _ := Newest(c.view)
@@ -34,13 +39,14 @@ func (c copies) usable() []tiered.Segment {
 	return segments
 }
 
-// unreadableEnd returns a segment that cannot be read and may have the newest record, or nil. It judges by offsets and times what
-// usable judges by epochs.
+// unreadableEnd returns an unreadable segment that may contain the newest record, or nil. The
+// epochs of such a segment are unknown, so offsets and modification times decide.
 func (c copies) unreadableEnd() *inventory.Stored {
 	from := max(c.view.LastDeletedEnd(), 0)
 	if last, found := newestOf(c.usable()); found {
 		from = last.Last + 1
-		// Replicas cut their segments at different offsets, so the next one may begin inside the last.
+		// Replicas roll their segments at different offsets, so the next segment may begin inside
+		// the last segment.
 		if c.saved.Copied > from {
 			from = last.First
 		}

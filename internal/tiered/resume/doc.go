@@ -1,15 +1,13 @@
-// Package resume compares a log that may be incomplete with the remote store, which counts as one of its replicas (decision 42).
+// Package resume compares a possibly incomplete log with the remote store, which counts as one more
+// replica of the partition (decision 42).
 //
-// After a restore, a recovery or an unclean election the leader waits. If the store has a newer record than its log, it continues after
-// the last copied segment. A replica whose start is in doubt does not wait, and gets the right start in the background.
+// After a restore, a recovery or an unclean election, the store may contain records that the new
+// leader lacks. If the leader accepted writes, it would reuse their offsets. So the leader waits
+// for the comparison, and continues after the last copied segment if the store has the newer
+// record. Only remote.log.recovery.timeout.ms lets a leader give up records that it cannot read.
 //
-//	options.go  the parts that it works with
-//	resume.go   one job for each replica that has a question; retries, timeouts and problems
-//	history.go  pure: which record is the newest, and where a history starts
-//	copies.go   pure: which segments of the store may be the end
-//	end.go      where a waiting leader goes on
-//	start.go    where a log starts whose files cannot tell
-//	gaps.go     remote records of a serving leader that the catalog has lost
-//	store.go    lists a partition's objects, and records the segments that the catalog has lost
-//	shared.go   one request to the store for many partitions
+// Two other comparisons run in the background while the replica serves: finding a log start that
+// the local files do not prove, and recording segments again that the catalog has lost. Each
+// pending comparison is a [Question]. The caller must call [Resumer.Wake] when the questions may
+// have changed.
 package resume

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// settleEnd ends the wait of a leader.
+// settleEnd decides where a waiting leader continues, and lets it serve.
 func (a *attempt) settleEnd(ctx context.Context) error {
 	view, err := a.currentView(ctx)
 	if err != nil {
@@ -36,8 +36,9 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 	return err
 }
 
-// continueAfterNewest lets the leader go on after the newest record that can be read. A missing or damaged object may be put back, so
-// only the operator gives it up, with the timeout. givenUp describes the newest such object.
+// continueAfterNewest lets the leader continue after the newest readable record. A missing or
+// damaged object may still be recovered, so it is skipped only after the timeout that the operator
+// has set. givenUp describes the newest skipped object.
 func (a *attempt) continueAfterNewest(ctx context.Context, c copies) (givenUp, err error) {
 	if s := c.unreadableEnd(); s != nil {
 		if !a.isOverdue() {
@@ -63,10 +64,11 @@ func (a *attempt) continueAfterNewest(ctx context.Context, c copies) (givenUp, e
 	return givenUp, a.keepLog(ctx, c)
 }
 
-// winnersAmong returns the segments that should replace the log, the best first.
+// winnersAmong returns the segments whose history should replace the local log, best first.
 func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) ([]tiered.Segment, error) {
 	last, found := newestOf(segments)
-	// No other broker can have led in the place of a sole replica.
+	// If the partition has only one replica, no other leader can have written a conflicting
+	// history.
 	if !found || a.Sole || !contradicts(a.local, last) {
 		return newerThan(segments, a.local), nil
 	}
@@ -74,20 +76,23 @@ func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) (
 	if err != nil && !layout.IsLost(err) {
 		return nil, fmt.Errorf("the log and the last segment in the store have different records: %w", err)
 	}
-	// If older metadata was put back, the store has epochs that did not come before this one.
+	// Ignore the later epochs unless they precede this leader's epoch. Higher epochs occur if the
+	// metadata was restored from an older copy.
 	if isOverruled(a.local, later) && slices.Max(later) < a.Epoch {
 		return []tiered.Segment{last}, nil
 	}
 	return nil, nil
 }
 
-// storeShowsNoMore reports whether the store alone proves that the catalog, which is not available, could not change the answer.
+// storeShowsNoMore reports whether the store alone proves that the log lacks no remote records. It
+// is used while the catalog is unavailable.
 func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 	isUnused := a.hasNeverCopied()
 	if a.Restore || a.isLost() && !isUnused {
 		return false
 	}
-	// A cluster without a catalog has made no claim, and an outage of the store does not concern it unless a log is gone.
+	// A cluster that never had a catalog has no claim and no segments. So a store outage matters to
+	// it only if the log was lost.
 	if err := a.checkStore(ctx); err != nil && !(isUnused && errors.Is(err, objstore.ErrNotFound)) {
 		return isUnused && !a.isLost()
 	}
@@ -97,7 +102,8 @@ func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 	})
 }
 
-// hasNeverCopied reports whether the cluster had no catalog when this leader was elected. No broker copies without one.
+// hasNeverCopied reports whether __remote_log_metadata did not exist when this leader was elected.
+// No broker copies segments without that topic.
 func (a *attempt) hasNeverCopied() bool {
 	image := a.o.Image()
 	topic := image.TopicByID(a.name.TopicID)
@@ -105,18 +111,20 @@ func (a *attempt) hasNeverCopied() bool {
 	return hasElection && image.Topic(ident.RemoteLogTopic) == nil && !a.Log.HasRemotePart()
 }
 
-// isLost reports whether the log is an empty one in the place of a lost log.
+// isLost reports whether the log is the empty replacement of a lost log.
 func (a *attempt) isLost() bool { return a.local.End == 0 && a.Log.StartInDoubt() }
 
-// findCopies also lists the store if the catalog may have lost records too.
+// findCopies returns the remote segments of the partition. It lists the store if the catalog may be
+// incomplete.
 func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, error) {
 	lists, err := a.needsListing(ctx, view)
 	if !lists {
 		return copies{view: view}, err
 	}
 	c, err := a.listCopies(ctx, view)
-	// A cluster that has never saved a restored log has not added to it either. So the store's other segments were left out by the
-	// restore, or are those of an owner that has gone on beside a drill.
+	// If a restored log is not in this cluster's backup, this cluster has not copied segments of it
+	// either. Any additional segments in the store were omitted by the restore, or belong to the
+	// owner of a prefix that this cluster only reads.
 	topic := a.o.Image().TopicByID(a.name.TopicID)
 	if topic != nil && topic.Restored && c.saved.At.IsZero() && (!a.isLost() || view.Len() > 0) {
 		return copies{view: view, listed: true}, err
@@ -124,13 +132,17 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 	return c, err
 }
 
-// needsListing reports whether the store must be listed. It returns an error if the leader must wait for the store, which is so only
-// if the log has certainly lost records. After a mere power failure the catalog is complete, because each of its records is synced.
-// A sole replica must not list then: if all directories of its cluster were put back, the store has other records under the same epochs.
+// needsListing reports whether the store must be listed. It returns an error, which keeps the
+// leader waiting for the store, only if the log has certainly lost records.
+//
+// After a plain power failure the catalog is complete, because each of its records is synced. A
+// sole replica must not list the store in that case: if all directories of the cluster were
+// restored from an older copy, the store has different records under the same epochs.
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
-	// A catalog without copies may be a new one. One that has deleted them knows the partition, and is trusted like one that has kept them.
+	// A catalog without segments of the partition may have been recreated. But a catalog that
+	// records their deletion is as trustworthy as a catalog that still lists them.
 	isKnown := hasCopies || hasPassedDeletions(view, a.local)
 	switch {
 	case a.Restore:
@@ -148,6 +160,8 @@ func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, er
 
 // continueAfter replaces the log with the history that ends with a segment.
 func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segment) error {
+	// New records must get a higher leader epoch than all remote records. Otherwise the same epoch
+	// and offset could identify two different records.
 	if LastEpoch(last) >= a.Epoch {
 		return a.askForLaterEpoch(ctx, LastEpoch(last))
 	}
@@ -158,7 +172,7 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 	if err != nil {
 		return err
 	}
-	// The epochs of a segment begin where the log started when it was copied.
+	// The leader epochs stored with a segment begin at the log start at the time of the upload.
 	history := catalog.Lineage{Epochs: state.Epochs, End: state.End}
 	saved, err := a.savedStart(ctx, history)
 	if err != nil {
@@ -176,15 +190,19 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 		return err
 	}
 	state.Start = firstCopied(view, history)
-	// A higher start would give up the records of objects that may be put back.
+	// Keep unreadable segments inside the log. A higher start would discard their records, although
+	// the objects may be recovered.
 	if s := c.unreadableBelow(state.Start); s != nil {
 		state.Start = max(s.First, history.Start)
 	}
+	// Replacing the log drops its local records. From the first record whose copy cannot be
+	// verified in the store, the local records are set aside instead of deleted.
 	isStored := func(s tiered.Segment) bool { return a.isStored(ctx, s) }
 	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(history.Start, a.Log.LocalStartOffset()), isStored))
 }
 
-// beginAt lets the log go on after records that were all deleted on purpose.
+// beginAt replaces the log with an empty log at start. All earlier records must have been deleted
+// on purpose.
 func (a *attempt) beginAt(start int64) error {
 	return a.replaceLog(log.RemoteState{Start: start, End: start}, start)
 }
@@ -198,8 +216,9 @@ func (a *attempt) replaceLog(state log.RemoteState, keepFrom int64) error {
 	return err
 }
 
-// askForLaterEpoch is for a store that is newer than the metadata. It looks the same to a leader that was replaced without knowing
-// it, so the metadata must be newer than the view.
+// askForLaterEpoch asks the controller to raise the leader epoch above an epoch found in the store.
+// It always returns an error, so the leader keeps waiting. A deposed leader also sees higher epochs
+// in the store, so the metadata is refreshed first.
 func (a *attempt) askForLaterEpoch(ctx context.Context, remote int32) error {
 	ctx, cancel := context.WithTimeout(ctx, lastAttempt)
 	defer cancel()
@@ -210,7 +229,7 @@ func (a *attempt) askForLaterEpoch(ctx context.Context, remote int32) error {
 	return fmt.Errorf("the controller has yet to raise the leader epoch from %d to above %d", a.Epoch, remote)
 }
 
-// keepLog is for a log that has the newest record.
+// keepLog lets the leader serve when the store has no newer record than the log.
 func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	start, err := a.startAfterDeletions(ctx, c)
 	if err != nil {
@@ -219,7 +238,7 @@ func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	if start > a.local.End {
 		return a.beginAt(start)
 	}
-	// The log may have lost the markers of copied transactions all the same.
+	// The log may still have lost the markers of transactions whose records were copied.
 	var how log.Resumption
 	if last, found := Newest(c.view); found && a.local.Has(last) && len(a.Log.OpenTransactionsBelow(last.Last+1)) > 0 {
 		state, err := a.stateAt(ctx, last, last.Last)
@@ -231,8 +250,10 @@ func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	return a.Replica.Resume(how, a.Epoch)
 }
 
-// startAfterDeletions returns how far the partition had come, if its segments have all been deleted. The catalog alone costs no replica any
-// records, because copies of kept records are deleted too: when tiered storage is switched off, and when a damaged one is replaced.
+// startAfterDeletions returns the log start that the partition had reached, if all its remote
+// segments were deleted. Deletions in the catalog alone never make a replica drop records, because
+// copies of live records are also deleted: when tiering is disabled, and when a damaged copy is
+// replaced.
 func (a *attempt) startAfterDeletions(ctx context.Context, c copies) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// CatalogLoss returns the last leader epoch in which the catalog may have lost records of a partition; 0 if there is none.
+// CatalogLoss returns the last leader epoch in which the catalog partition responsible for p may
+// have lost records, or 0.
 func CatalogLoss(image *metadata.Image, p tiered.Partition) int32 {
 	topic := image.Topic(ident.RemoteLogTopic)
 	if topic == nil || len(topic.Partitions) == 0 {
@@ -18,7 +19,8 @@ func CatalogLoss(image *metadata.Image, p tiered.Partition) int32 {
 	return max(topic.Partitions[catalog.PartitionFor(p, int32(len(topic.Partitions)))].CleanSince(), 0)
 }
 
-// remotePart is the history of the records that only the store has. The local ones are copied again if the catalog lacks them.
+// remotePart returns the part of the log's lineage below the local start. Local records need no
+// repair, because they are copied again if the catalog lacks them.
 func (a *attempt) remotePart() catalog.Lineage {
 	part := a.local
 	part.End = min(part.End, a.Log.LocalStartOffset())
@@ -30,9 +32,10 @@ func hasGap(view catalog.View, history catalog.Lineage) bool {
 	return end < history.End
 }
 
-// fillGaps is for a leader that serves, and whose remote records the catalog may have lost with the disk of another broker.
+// fillGaps adds the stored segments of a serving leader back to the catalog, after the catalog may
+// have lost records, for example with another broker's disk.
 func (a *attempt) fillGaps(ctx context.Context) error {
-	part := a.remotePart() // before the view, which must have all of it
+	part := a.remotePart() // read before the view, so that a complete view covers the whole part
 	view, err := a.currentView(ctx)
 	if err != nil || !hasGap(view, part) {
 		return err
@@ -46,7 +49,7 @@ func (a *attempt) fillGaps(ctx context.Context) error {
 	}
 	view, err = a.recordMissing(ctx, view, part, c.found)
 	if s := c.unreadableBelow(part.End); s != nil && hasGap(view, part) {
-		return a.unreadableError(s) // so that a later attempt finds its objects when they are back
+		return a.unreadableError(s) // keep retrying, in case the objects are recovered
 	}
 	return err
 }

@@ -41,8 +41,9 @@ func finished(view catalog.View) []tiered.Segment {
 	return segments
 }
 
-// isNewer reports whether a segment ends with a newer record than a log. It is the rule by which the controller compares replicas: the
-// later epoch wins, so a history that was given up never replaces the one that followed it. A log without records has only its offset.
+// isNewer reports whether a segment ends with a newer record than a log does. As when the
+// controller compares replicas, the later leader epoch wins, so an abandoned history never replaces
+// its successor. An empty log is compared by offset only.
 func isNewer(s tiered.Segment, local catalog.Lineage) bool {
 	return isNewerRecord(LastEpoch(s), s.Last, local)
 }
@@ -55,23 +56,27 @@ func isNewerRecord(epoch int32, offset int64, local catalog.Lineage) bool {
 	return epoch > last
 }
 
-// hasPassedDeletions reports whether the catalog has deleted copies, and none had a newer record or a higher offset than the log.
+// hasPassedDeletions reports whether the catalog records deleted segments, and the log has reached
+// both the offset and the epoch of the newest deleted record.
 func hasPassedDeletions(view catalog.View, local catalog.Lineage) bool {
 	epoch, end := view.LastDeleted()
 	return end > 0 && end <= local.End && !isNewerRecord(epoch, end-1, local)
 }
 
-// contradicts reports whether a log has records of a later epoch where a segment has its own.
+// contradicts reports whether the log has a later leader epoch than s at the end of s, or at its
+// own end if the log is shorter.
 func contradicts(local catalog.Lineage, s tiered.Segment) bool {
 	return local.Start < local.End && local.EpochAt(min(s.Last, local.End-1)) > LastEpoch(s)
 }
 
-// isOverruled reports whether a segment wins against a log that contradicts it. laterEpochs followed the segment in the log of the
-// leader that has copied it.
+// isOverruled reports whether a segment wins against a local log that contradicts it. laterEpochs
+// are the epochs that followed the segment in the log from which it was copied.
 //
-// Broker A writes the segment in epoch 1. B leads epoch 2 without it, and writes records that are never committed. A leads epoch 3, and
-// commits and copies the segment. B's last record is now the newest one, but it is A's history that the partition went on with.
-// If A has B's epoch too, there is only one history, and compaction has moved the start of that epoch.
+// For example, broker A writes the segment in epoch 1. Broker B leads epoch 2 without these
+// records, and appends records that are never committed. A leads epoch 3, and commits and copies
+// the segment. B's last record has the higher epoch, but the partition continued with A's history.
+// If laterEpochs includes B's epoch, there is only one history, and compaction has merely moved the
+// start of that epoch.
 func isOverruled(local catalog.Lineage, laterEpochs []int32) bool {
 	last := local.EpochAt(local.End - 1)
 	return len(laterEpochs) > 0 && slices.Max(laterEpochs) > last && !slices.Contains(laterEpochs, last)
@@ -84,8 +89,9 @@ func newerThan(segments []tiered.Segment, local catalog.Lineage) []tiered.Segmen
 	return newer
 }
 
-// savedStartOf returns the highest start that a leader of a history has saved. A leader cannot have deleted the record of a later
-// one, so such a start belongs to another history.
+// savedStartOf returns the highest log start in the backup that applies to a history. It ignores a
+// start that lies beyond records of a later leader: no leader can delete such records, so that
+// start belongs to another history.
 func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Lineage) int64 {
 	var start int64
 	for _, f := range files {
@@ -99,7 +105,8 @@ func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Line
 	return start
 }
 
-// localStartIn returns the start of a log if it also holds for the history that replaces the log, or else 0.
+// localStartIn returns the local log's start offset if that start also applies to the history that
+// replaces the log. Otherwise it returns 0.
 func localStartIn(history, local catalog.Lineage) int64 {
 	if local.Start < history.End && (local.Start == local.End || local.EpochAt(local.Start) == history.EpochAt(local.Start)) {
 		return local.Start
@@ -115,7 +122,8 @@ func firstCopied(view catalog.View, history catalog.Lineage) int64 {
 	return history.End
 }
 
-// firstUnsaved returns the first offset from an offset on whose local record the store is not seen to have, as a part of a history.
+// firstUnsaved returns the first offset at or above from whose local record has no verified copy. A
+// copy counts only if it belongs to history and passes isStored.
 func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64, isStored func(tiered.Segment) bool) int64 {
 	end := from
 	for s := range view.From(local, from) {
@@ -129,7 +137,8 @@ func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64,
 	return end
 }
 
-// segmentBefore returns the segment with the record that precedes the start of a log. If several histories could, the latest one counts.
+// segmentBefore returns the segment that contains the record just before the log start. If several
+// histories qualify, the latest leader epoch wins.
 func segmentBefore(segments []tiered.Segment, local catalog.Lineage) (best tiered.Segment, found bool) {
 	offset := local.Start - 1
 	bestEpoch := int32(-1)

@@ -14,37 +14,38 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// Replica takes the answer to a Question.
+// Replica receives the result of a comparison with the store.
 type Replica interface {
 	Resume(how log.Resumption, leaderEpoch int32) error
 	ReportRemoteEpoch(remote, leaderEpoch int32)
 	SettleStart(l *log.Log, examined, start int64, earlier []logfile.EpochStart) error
 }
 
-// Subject says what is in question.
+// Subject is the kind of comparison that a replica needs.
 type Subject int
 
-// The subjects.
+// These are the values of Subject.
 const (
-	End   Subject = iota // a leader waits to learn where it goes on
-	Start                // the files of a replica do not prove its start
+	End   Subject = iota // a new leader waits to learn whether the store has newer records
+	Start                // the replica's files do not prove its log start
 	Gaps                 // the catalog may have lost segments of a leader
 )
 
-// Question is a replica that must be compared with the store. Questions are comparable, and one that changes is begun anew.
+// Question requests the comparison of a replica with the store. Questions are used as map keys, so
+// a change of any field restarts the comparison.
 type Question struct {
 	Replica     Replica
 	Log         *log.Log
 	About       Subject
-	CatalogLoss int32 // for Gaps, so that each loss is a new question
+	CatalogLoss int32 // set for Gaps, so that each new loss restarts the comparison
 
-	// The rest is for End.
+	// The remaining fields are set only if About is End.
 	log.TierWait
 	Timeout     time.Duration // how long a leader waits for the store and the catalog; negative: without limit
 	SwitchedOff bool          // the topic no longer has tiered storage
 }
 
-// Catalog has the remote segments of the cluster.
+// Catalog reads and writes the list of remote segments.
 type Catalog interface {
 	Sync(ctx context.Context, p tiered.Partition) error
 	View(p tiered.Partition) (catalog.View, error)
@@ -58,7 +59,8 @@ type Options struct {
 	Questions func() []Question
 	Catalog   Catalog
 	Bucket    *layout.Bucket
-	// StateAt returns the state after the finished segment that has an offset in an epoch.
+	// StateAt returns the epochs and producer state at the end of the finished segment that
+	// contains offset in the given epoch.
 	StateAt func(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error)
 	// AwaitMetadata returns when the replicas have the metadata that was committed before the call.
 	AwaitMetadata func(context.Context) error

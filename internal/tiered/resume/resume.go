@@ -19,19 +19,22 @@ import (
 )
 
 const (
-	partitionsAtOnce = 16 // that use the store
+	partitionsAtOnce = 16 // limit for comparisons that use the store concurrently
 	firstPause       = 50 * time.Millisecond
 	longestPause     = 2 * time.Second
-	longestGapsPause = time.Minute // a gap may last, and each attempt lists the store
-	// shortWait is how long a source may be silent before the other one is tried.
+	longestGapsPause = time.Minute // longer, because a gap may persist and each attempt lists the store
+	// shortWait is the initial timeout for the catalog and for the store, after which an attempt
+	// tries to decide without that source.
 	shortWait = 3 * time.Second
-	// lastAttempt is how long a leader still tries when its timeout has passed.
+	// lastAttempt is the minimum time that an attempt gets, even after the leader's timeout has
+	// expired.
 	lastAttempt = 10 * time.Second
-	// requestTimeout ends a request that hangs. An attempt as a whole has no limit, because a partition may have any number of segments.
+	// requestTimeout limits a single request. A whole attempt has no fixed limit, because a
+	// partition may have any number of segments.
 	requestTimeout = 2 * time.Minute
 )
 
-// Resumer answers the questions of the replicas of a broker.
+// Resumer compares the logs of one broker with the remote store.
 type Resumer struct {
 	o        Options
 	wake     chan struct{}
@@ -49,10 +52,12 @@ func New(o Options) *Resumer {
 	return r
 }
 
-// Wake says that the questions or the restores may have changed. It does not block.
+// Wake notifies the Resumer that the questions or the set of restoring topics may have changed. It
+// does not block.
 func (r *Resumer) Wake() { wake.Up(r.wake) }
 
-// Run works until ctx ends. Each question has a goroutine, so that no partition waits for the trouble of another one.
+// Run performs comparisons until ctx ends. Each question gets its own goroutine, so that a failing
+// partition does not delay other partitions.
 func (r *Resumer) Run(ctx context.Context) {
 	defer r.o.Board.Watch(r.problems.ReportTo)()
 	var running sync.WaitGroup
@@ -62,7 +67,7 @@ func (r *Resumer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		jobs = r.updateJobs(ctx, &running, jobs)
 		restoring = r.reportRestores(restoring)
-		clock.Sleep(ctx, firstPause) // the next changes often follow at once
+		clock.Sleep(ctx, firstPause) // batch changes, which often come in bursts
 		select {
 		case <-r.wake:
 		case <-ctx.Done():
@@ -88,7 +93,8 @@ func (r *Resumer) updateJobs(ctx context.Context, running *sync.WaitGroup, old m
 	return jobs
 }
 
-// reportRestores returns the topics that are being restored.
+// reportRestores updates the health problems for unfinished restores, and returns the topics that
+// are being restored.
 func (r *Resumer) reportRestores(before map[string]bool) map[string]bool {
 	now := map[string]bool{}
 	image := r.o.Image()
@@ -106,7 +112,7 @@ func (r *Resumer) reportRestores(before map[string]bool) map[string]bool {
 	return now
 }
 
-// attempt is one try to answer a question.
+// attempt holds the state of one comparison, and is reused for its retries.
 type attempt struct {
 	*Resumer
 	Question
@@ -115,7 +121,8 @@ type attempt struct {
 	local    catalog.Lineage
 	syncWait time.Duration
 	hasSlot  bool
-	// manifests has what earlier attempts have read, so that a store which fails now and then still lets a large partition finish.
+	// manifests caches the manifests that earlier attempts have read, so that a large partition can
+	// finish on an unreliable store.
 	manifests          *sync.Map
 	hasNamedUnreadable bool
 }
@@ -149,7 +156,7 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 	}
 }
 
-// report sets or clears the problem of the question. Gaps are reported by package tasks.
+// report sets or clears the health problem for this comparison. Package tasks reports gaps.
 func (a *attempt) report(err error) {
 	switch a.About {
 	case End:
@@ -186,7 +193,7 @@ func (a *attempt) run(ctx context.Context) error {
 
 func (a *attempt) isOverdue() bool { return a.Timeout >= 0 && time.Since(a.Since) >= a.Timeout }
 
-// currentView returns a view with all that the catalog had committed before the call.
+// currentView returns a view that includes all catalog records committed before the call.
 func (a *attempt) currentView(ctx context.Context) (catalog.View, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.syncWait)
 	defer cancel()
@@ -196,7 +203,8 @@ func (a *attempt) currentView(ctx context.Context) (catalog.View, error) {
 	return a.o.Catalog.View(a.name)
 }
 
-// takeSlot waits until the attempt may use the store. It keeps the slot to its end.
+// takeSlot waits until fewer than partitionsAtOnce attempts use the store. The slot is held until
+// the attempt ends.
 func (a *attempt) takeSlot(ctx context.Context) error {
 	if a.hasSlot {
 		return nil

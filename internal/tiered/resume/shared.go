@@ -7,7 +7,7 @@ import (
 	"gregor/internal/base/turn"
 )
 
-// shared lets all who wait at the same time use the result of one request.
+// shared lets concurrent callers share the result of one request.
 type shared[T any] struct {
 	load    func(context.Context) (T, error)
 	timeout time.Duration
@@ -18,7 +18,8 @@ type shared[T any] struct {
 	err   error
 }
 
-// get returns the result of a request that did not begin before a time.
+// get returns the result of a request that began at or after notBefore, and sends a new request if
+// necessary.
 func (s *shared[T]) get(ctx context.Context, notBefore time.Time) (value T, err error) {
 	if err := s.mu.Lock(ctx); err != nil {
 		return value, err
@@ -31,7 +32,7 @@ func (s *shared[T]) get(ctx context.Context, notBefore time.Time) (value T, err 
 	limited, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	value, err = s.load(limited)
-	if ctx.Err() == nil { // otherwise the error is this caller's own
+	if ctx.Err() == nil { // do not cache an error caused by this caller's context
 		s.began = began
 		s.value = value
 		s.err = err

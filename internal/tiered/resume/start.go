@@ -9,7 +9,8 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// settleStart finds the start of a log whose files cannot tell: see storage/log/remote_doubt.go.
+// settleStart determines the start of a log whose local files do not prove it. See
+// storage/log/remote_doubt.go.
 func (a *attempt) settleStart(ctx context.Context) error {
 	view, err := a.currentView(ctx)
 	if err != nil {
@@ -25,8 +26,9 @@ func (a *attempt) keepStart() error {
 	return a.Replica.SettleStart(a.Log, a.local.Start, a.local.Start, nil)
 }
 
-// lowerStart gives a log the remote records that lead up to its start. A leader that raises the start on purpose soon deletes the
-// segments below it, so a start inside the first segment stays.
+// lowerStart extends a log backward over the remote segments that lead up to its start. It keeps a
+// start that lies inside the first remote segment: such a start was probably raised on purpose, and
+// the earlier segments were deleted.
 func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	segments := finished(view)
 	before, found := segmentBefore(segments, a.local)
@@ -42,7 +44,7 @@ func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	if err != nil {
 		return err
 	}
-	if saved < a.local.Start { // otherwise a leader may have saved the very start that is in doubt
+	if saved < a.local.Start { // a higher saved start may merely repeat the doubtful start
 		history.Start = max(history.Start, saved)
 	}
 	start := min(firstCopied(view, history), a.local.Start)
@@ -54,8 +56,9 @@ func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	return err
 }
 
-// raiseStart takes the start from Kafka's files after all, if the catalog shows a deletion, and neither it nor the store has a segment
-// below that start. So it never deletes a remote record.
+// raiseStart accepts the higher log start from Kafka's checkpoint files, which the log had
+// distrusted. It does so only if the catalog records a deletion, and neither the catalog nor the
+// store has a segment below that start. So it never causes a remote record to be deleted.
 func (a *attempt) raiseStart(ctx context.Context, view catalog.View) error {
 	start := a.Log.OverruledStart()
 	hasSegments := slices.ContainsFunc(finished(view), func(s tiered.Segment) bool { return s.First < start })

@@ -17,10 +17,11 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// requestsAtOnce is how many manifests one partition reads, or records, at the same time.
+// requestsAtOnce limits the concurrent manifest reads and catalog writes of one partition.
 const requestsAtOnce = 8
 
-// findClaim tells a store that answers from one that is down, and from a wrong bucket, whose empty listings would prove nothing.
+// findClaim checks that the store responds and contains a claim. A bucket without a claim may be
+// the wrong bucket, whose empty listing would prove nothing.
 func (r *Resumer) findClaim(ctx context.Context) (none struct{}, err error) {
 	store := r.o.Bucket.Store()
 	key := r.o.Bucket.Prefix() + owner.ClaimName
@@ -40,7 +41,8 @@ func (a *attempt) checkStore(ctx context.Context) error {
 	return err
 }
 
-// readBackup leaves out the backups of earlier clusters, because a restore may have brought back what those had deleted.
+// readBackup reads this cluster's backup. It ignores earlier clusters, because a restore may have
+// recovered records that they had deleted.
 func (r *Resumer) readBackup(ctx context.Context) (backup.Cluster, error) {
 	own := r.o.Image().Topic(ident.RemoteLogTopic)
 	if own == nil {
@@ -57,7 +59,7 @@ func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
 	names := []string{a.name.Topic}
 	image := a.o.Image()
 	if topic := image.TopicByID(a.name.TopicID); topic != nil {
-		names = append(names, topic.Name) // see tiered.Partition.Unnamed
+		names = append(names, topic.Name) // segments may be stored under any name that the topic has had
 		names = append(names, topic.Comeback.Names()...)
 	}
 	slices.Sort(names)
@@ -109,7 +111,8 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 	return segments, err
 }
 
-// listCopies lists the store, and returns a view together with the segments that the view lacks or shows as unfinished.
+// listCopies lists the partition in the store, and returns the view together with the stored
+// segments that are not finished in the view.
 func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, error) {
 	c := copies{view: view, listed: true}
 	objects, err := a.list(ctx)
@@ -129,7 +132,9 @@ func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, er
 	c.unreadable = a.unreadableOf(c, stored)
 	kept := finished(view)
 	c.found = slices.DeleteFunc(segments, func(s tiered.Segment) bool {
-		// An upload can arrive after its deletion. Above a kept segment, a deletion has only replaced a copy.
+		// A delayed upload can recreate a deleted segment, which must stay deleted. This applies
+		// only below the first finished segment, because a deletion above it has merely replaced a
+		// copy.
 		isFirst := len(kept) == 0 || s.First < kept[0].First
 		wasDeleted := isFirst && view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
 		return wasDeleted || slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) })
@@ -137,8 +142,9 @@ func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, er
 	return c, err
 }
 
-// unreadableOf returns the segments that describe has left out, and logs the first. One that lacks an object is a failed upload or an
-// unfinished deletion, unless the backup says that the store had those records.
+// unreadableOf returns the unrecorded segments whose manifests could not be read, and logs the
+// first. A segment with a missing object counts only if the backup shows that its records were
+// copied. Otherwise it is a failed upload or an unfinished deletion.
 func (a *attempt) unreadableOf(c copies, stored []*inventory.Stored) (unreadable []*inventory.Stored) {
 	for _, s := range stored {
 		_, isRead := a.manifests.Load(s.Key)
@@ -174,7 +180,7 @@ func (a *attempt) latestStored(ctx context.Context) ([]tiered.Segment, error) {
 	return segments, err
 }
 
-// record writes segments of the store to the catalog, unless that has them as finished.
+// record adds stored segments to the catalog as finished, unless they are finished already.
 func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error {
 	view, err := a.o.Catalog.View(a.name)
 	if err != nil {
@@ -197,8 +203,9 @@ func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error 
 	})
 }
 
-// recordMissing records the segments with records of a history that the view lacks, and returns the new view. Those of other
-// histories stay out, because retention would delete them.
+// recordMissing adds the found segments to the catalog that fill gaps in history, and returns the
+// new view. It omits segments of other histories, because retention would delete them once they are
+// in the catalog.
 func (a *attempt) recordMissing(ctx context.Context, view catalog.View, history catalog.Lineage, found []tiered.Segment) (catalog.View, error) {
 	missing := slices.DeleteFunc(slices.Clone(found), func(s tiered.Segment) bool {
 		end, _ := view.CopiedEnd(history, max(s.First, history.Start))
@@ -213,7 +220,8 @@ func (a *attempt) recordMissing(ctx context.Context, view catalog.View, history 
 	return a.o.Catalog.View(a.name)
 }
 
-// stateAt returns the state after a segment that has the same record as s at an offset.
+// stateAt loads the epochs and producer state of s, or of another segment with the same record at
+// offset.
 func (a *attempt) stateAt(ctx context.Context, s tiered.Segment, offset int64) (log.RemoteState, error) {
 	if err := a.takeSlot(ctx); err != nil {
 		return log.RemoteState{}, err
@@ -223,7 +231,7 @@ func (a *attempt) stateAt(ctx context.Context, s tiered.Segment, offset int64) (
 	return a.o.StateAt(ctx, a.Log, offset, epochAt(s, offset))
 }
 
-// savedStart returns the offset below which the backup says that the records of a history were deleted.
+// savedStart returns the log start of a history according to the restore or the backup.
 func (a *attempt) savedStart(ctx context.Context, history catalog.Lineage) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil

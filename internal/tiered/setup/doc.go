@@ -1,9 +1,7 @@
-// Package setup turns the settings of a broker into a store and the layout of its objects. Brokers and tools use it alike, so they
-// agree on where the objects are. It asks no store anything.
+// Package setup creates the store and the layout options from a broker's settings. The location
+// comes from remote.log.storage.url, or from the settings of Aiven's plugin. Brokers and tools both
+// use this package, so they agree on where the objects are. It sends no request to the store.
 //
-//	setup.go     from the settings to a Storage
-//	location.go  which store: remote.log.storage.url, or the settings of Aiven's plugin
-//	identity.go  whether two brokers have the same store
-//	s3.go        the options of S3
-//	layout.go    chunks, compression and encryption
+// An [Identity] describes a store without its secrets, so that the stores of two brokers can be
+// compared.
 package setup

@@ -15,34 +15,38 @@ import (
 	"gregor/internal/config"
 )
 
-// Identity says which store a broker has, however its settings spell that. It has no secret. An empty text is not known, and differs
-// from nothing. A nil *Identity is a broker without a store.
+// Identity describes a broker's store independently of how the settings spell it. It contains no
+// secrets. An empty string means unknown, and matches any value. A nil *Identity means that the
+// broker has no store.
 type Identity struct {
 	Place     string `json:"place,omitempty"`     // s3://BUCKET/PREFIX, or a directory with the prefix
-	RealPlace string `json:"realPlace,omitempty"` // the same without symbolic links
+	RealPlace string `json:"realPlace,omitempty"` // Place with symbolic links resolved
 	Server    string `json:"server,omitempty"`
 	Encrypts  string `json:"encrypts,omitempty"` // "true" or "false"
-	// Keys has a fingerprint of the public key for the id of each key pair. It is nil if the ids are not known.
+	// Keys maps the id of each key pair to the fingerprint of its public key. It is nil if the ids
+	// are unknown.
 	Keys map[string]string `json:"keys"`
 
-	// These are an owner.Sight, which decides where it is known. A registration has none.
+	// The remaining fields come from an owner.Sight. Equal witnesses prove that two stores are the
+	// same, whatever their addresses. A broker's registration omits these fields.
 	Witness   string `json:"witness,omitempty"`
 	ClaimedMs int64  `json:"claimedMs,omitempty"`
 	MissedMs  int64  `json:"missedMs,omitempty"`
 }
 
-// claimingMs is for how long after its time a new claim may not yet be in the store.
+// claimingMs is how long a new claim may take to appear in the store after its timestamp.
 const claimingMs = 10_000
 
-// Lacks says why a broker with this store cannot go on with the segments of a broker with another. It returns what it has, such as
-// "no store (remote.log.storage.url)", or "" if it can.
+// Lacks explains why a broker with this store cannot serve the segments of a broker with the other
+// store. The result completes the phrase "the broker has", as in "no store
+// (remote.log.storage.url)". It is empty if the stores are compatible.
 func (id *Identity) Lacks(other *Identity) string {
 	switch {
 	case other == nil:
 		return ""
 	case id == nil:
 		return fmt.Sprintf("no store (%s, or %s with the plugin's settings)", config.StoreURLKey, config.TieringKey)
-	case id.Witness != "" && id.Witness == other.Witness: // one store, under whatever names
+	case id.Witness != "" && id.Witness == other.Witness: // the same store, even if the addresses differ
 	case differ(id.RealPlace, other.RealPlace) && id.Place == other.Place && filepath.IsLocal(strings.ReplaceAll(id.Place, "../", "")):
 		return fmt.Sprintf("the store %s instead of %s (%s is relative to the working directory)", id.RealPlace, other.RealPlace, id.Place)
 	case differ(id.Place, other.Place) && differ(cmp.Or(id.RealPlace, id.Place), cmp.Or(other.RealPlace, other.Place)):
@@ -69,7 +73,7 @@ func (id *Identity) Lacks(other *Identity) string {
 
 func differ(a, b string) bool { return a != "" && b != "" && a != b }
 
-// Identify returns the identity of a storage that FromValues has made from these arguments.
+// Identify returns the identity of s. The arguments must match the arguments of FromValues.
 func (s Storage) Identify(v *config.Values, getenv func(string) string) (*Identity, error) {
 	plugins, err := v.Plugins()
 	if err != nil {
@@ -100,8 +104,9 @@ func (d described) String(name string) string { return d[name] }
 
 var publicKeyFile = regexp.MustCompile(`encryption\.key\.pairs\.(.+)\.public\.key\.file$`)
 
-// IdentifyDescribed returns what the answer to DescribeConfigs tells of a broker's store. A hidden value is empty. Apache Kafka hides
-// all values of its plugin, but the names have the ids of the key pairs.
+// IdentifyDescribed derives a store's identity from a broker's DescribeConfigs response, in which
+// hidden values are empty. Apache Kafka hides all values of its plugin, but the setting names still
+// reveal the ids of the key pairs.
 func IdentifyDescribed(settings map[string]string) *Identity {
 	if settings[config.TieringKey] != "true" {
 		return nil
@@ -119,7 +124,7 @@ func IdentifyDescribed(settings map[string]string) *Identity {
 		}
 	}
 	if !namesPlace {
-		return &Identity{} // it does not even tell the names
+		return &Identity{} // the broker hides even the names of the store's settings
 	}
 	if len(id.Keys) == 0 {
 		id.Encrypts = "false"
@@ -141,7 +146,8 @@ func (at location) place() string {
 
 const amazon = "amazonaws.com"
 
-// serverOf returns the host and the port of an endpoint. The name of a bucket means the same at all endpoints of Amazon's S3.
+// serverOf returns the normalized host and port of an endpoint. All Amazon S3 endpoints give the
+// same result, because they share one namespace of buckets.
 func serverOf(endpoint string) string {
 	u, err := url.Parse(endpoint)
 	if err != nil {
@@ -160,7 +166,8 @@ func serverOf(endpoint string) string {
 	return net.JoinHostPort(host, u.Port())
 }
 
-// realPath resolves symbolic links if it can. A store that hangs must not hold up the start of the broker.
+// realPath returns the absolute path of directory with symbolic links resolved. It gives up after a
+// second, so that a hanging mount does not block the broker's start.
 func realPath(directory string) string {
 	found := make(chan string, 1)
 	go func() {

@@ -22,7 +22,7 @@ const (
 	prefixKey   = "rsm.config.key.prefix"
 )
 
-// The backends of the plugin whose objects can be reached.
+// These are the supported storage backends of Aiven's plugin.
 const (
 	s3Backend        = "io.aiven.kafka.tieredstorage.storage.s3.S3Storage"
 	directoryBackend = "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage"
@@ -36,7 +36,7 @@ type location struct {
 	prefix           string
 }
 
-// locate returns the place that the settings name.
+// locate returns the store location that the settings specify, and validates its prefix.
 func locate(plugins *config.Values) (location, error) {
 	at, err := locateStore(plugins)
 	if err != nil {
@@ -48,7 +48,8 @@ func locate(plugins *config.Values) (location, error) {
 	return at, nil
 }
 
-// texts are the settings of a store, of this broker or of another.
+// texts provides setting values, from this broker's configuration or from another broker's
+// DescribeConfigs response.
 type texts interface {
 	Has(name string) bool
 	String(name string) string
@@ -62,7 +63,8 @@ func locateStore(plugins texts) (location, error) {
 	if err != nil {
 		return location{}, fmt.Errorf("%s: %w", config.StoreURLKey, err)
 	}
-	// If one of two answers won silently, brokers with the same file could use different places, or lose sight of older segments.
+	// Reject a location that is specified twice. If one value won silently, brokers with the same
+	// file could use different stores, or lose access to older segments.
 	for _, twice := range []struct {
 		key   string
 		inURL bool
@@ -109,7 +111,8 @@ func pluginLocation(plugins texts) (location, error) {
 
 var errURLForm = errors.New("it must have the form s3://BUCKET/PREFIX or file:///DIRECTORY")
 
-// parseURL reads remote.log.storage.url. Its errors never repeat the text, in which somebody may have put a key.
+// parseURL parses remote.log.storage.url. Its errors never quote the URL, which may contain a
+// secret key by mistake.
 func parseURL(text string) (location, error) {
 	if filepath.IsAbs(text) {
 		return location{directory: text}, nil

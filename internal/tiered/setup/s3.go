@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/objstore/s3"
 )
 
-// openS3 returns a bucket. Its proxy and its trust come from Java's properties, as the plugin's do, and not from the listeners'.
+// openS3 returns an S3 store. As in Aiven's plugin, the proxy and the trusted certificates come
+// from Java system properties, and not from the listeners' settings.
 func openS3(broker, plugins *config.Values, at location, getenv func(string) string) (objstore.Store, error) {
 	java := func(name string) (string, bool) {
 		if !config.IsJava(name) {

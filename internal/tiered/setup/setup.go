@@ -12,20 +12,21 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// Storage is where the remote segments of a cluster are. The caller closes Store.
+// Storage combines a store with the layout of its segments. The caller must close Store.
 type Storage struct {
 	Store  objstore.Store
 	Layout layout.Options
 }
 
-// Options are what a store may use besides the settings.
+// Options contains the dependencies of a store that do not come from the settings.
 type Options struct {
-	FS     vfs.FS              // for a directory
-	Getenv func(string) string // nil: no credentials of the machine are used
+	FS     vfs.FS              // file system for a store that is a directory
+	Getenv func(string) string // if nil, credentials from the machine's environment are not used
 	Store  objstore.Store      // if not nil, it stands in for the store that the settings name
 }
 
-// FromProperties returns the storage that the properties of a broker name, with the files and the environment of this process.
+// FromProperties is like FromValues, but parses a broker's properties, and uses the real file
+// system and environment.
 func FromProperties(props map[string]string) (Storage, error) {
 	on := map[string]string{}
 	maps.Copy(on, props)
@@ -37,7 +38,7 @@ func FromProperties(props map[string]string) (Storage, error) {
 	return FromValues(v, Options{FS: vfs.OS{}, Getenv: os.Getenv})
 }
 
-// FromValues returns the storage of a broker.
+// FromValues returns the storage that a broker's settings specify.
 func FromValues(v *config.Values, s Options) (Storage, error) {
 	plugins, err := v.Plugins()
 	if err != nil {
@@ -65,8 +66,9 @@ func FromValues(v *config.Values, s Options) (Storage, error) {
 	return Storage{Store: store, Layout: options}, nil
 }
 
-// openDirectory refuses a store inside a log directory. The broker would take its folders for partitions, and the store would be
-// lost with the disk that it is meant to outlast.
+// openDirectory opens a store in a local directory. It refuses a path inside a log directory: the
+// broker would mistake the store's folders for partitions, and the store would be lost with the
+// disk that it should outlast.
 func openDirectory(fs vfs.FS, root string, logDirs []string) (objstore.Store, error) {
 	store, err := filepath.Abs(root)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// hasCopiesAfterGap reports whether the catalog has copies of the log that do not count, because it lacks one before them.
+// hasCopiesAfterGap reports whether the log has finished copies above the offset copied, which do
+// not count because of a gap at that offset.
 func hasCopiesAfterGap(f facts, copied int64) bool {
 	for s := range f.view.From(f.lineage, copied) {
 		return s.First > copied
@@ -17,7 +18,8 @@ func hasCopiesAfterGap(f facts, copied int64) bool {
 	return false
 }
 
-// closeGap returns an error for a follower whose local retention stays stuck at such a gap. A leader copies what is missing.
+// closeGap tries to close a gap between finished copies, which blocks local retention. If the gap
+// remains, it returns an error on a follower. A leader copies the missing records itself.
 func (t *Tasks) closeGap(ctx context.Context, p *partition, l *log.Log, f facts, copied int64) error {
 	if !hasCopiesAfterGap(f, copied) {
 		return nil
@@ -33,8 +35,10 @@ func (t *Tasks) closeGap(ctx context.Context, p *partition, l *log.Log, f facts,
 		copied, f.lineage.EpochAt(copied))
 }
 
-// adoptEpochs closes such a gap if it has no records, and the replicas only differ in the leader epochs that they give its offsets. The copy
-// of the next record has all epochs of the broker that made it. To pass over the gap would not do: this replica must read there when it leads.
+// adoptEpochs closes a gap that contains no records. Such a gap occurs in a formerly compacted log,
+// if replicas assign different leader epochs to the removed offsets. The log adopts the epochs that
+// are stored with the copy of the next record. Ignoring the gap is not enough, because this replica
+// must serve reads of these offsets when it becomes the leader.
 func (t *Tasks) adoptEpochs(ctx context.Context, l *log.Log, f facts, copied int64) (changed bool, err error) {
 	next, err := l.NextBatchOffset(copied)
 	if next <= copied {

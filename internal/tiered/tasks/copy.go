@@ -16,11 +16,11 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// copier is what the copies of one partition remember from step to step.
+// copier is the state that the copy steps of one partition share.
 type copier struct {
 	checkedRole Role            // the role in which checkLeadership has last succeeded
-	refusal     error           // stops the copies for as long as that role lasts
-	uploaded    *tiered.Segment // its objects are complete, and the catalog has not confirmed that it knows
+	refusal     error           // if set, nothing is copied until the role changes
+	uploaded    *tiered.Segment // a complete upload whose CopyFinished record is not yet confirmed
 	renewal     *renewal        // nil unless lost copies are being made again
 }
 
@@ -58,7 +58,7 @@ func (t *Tasks) copyNext(ctx context.Context, p *partition) (more bool, err erro
 	}
 	f, l := t.readFacts(p.currentReplica(), view)
 	if l == nil || f.role != role {
-		return false, nil // the survey after that change queues the copy again
+		return false, nil // the next survey queues the copy again
 	}
 	next, due, err := nextSegment(l, f, copiedEnd(f))
 	if !due && err == nil && f.mode == copying {
@@ -70,14 +70,15 @@ func (t *Tasks) copyNext(ctx context.Context, p *partition) (more bool, err erro
 	return true, t.tryCopy(ctx, p, l, f, next)
 }
 
-// tryCopy copies a segment unless an outage forbids that, and counts a failure.
+// tryCopy calls copySegment unless the retries are throttled by a store outage, and counts
+// failures.
 func (t *Tasks) tryCopy(ctx context.Context, p *partition, l *log.Log, f facts, next log.SealedSegment) error {
 	if err := t.outage.admit(p.id); err != nil {
 		return err
 	}
 	err := t.copySegment(ctx, p, l, f, next)
 	if err != nil && l.LocalStartOffset() >= next.End {
-		return nil // its records were deleted meanwhile
+		return nil // the segment was deleted during the copy
 	}
 	if err != nil && ctx.Err() == nil && !isPassing(t.copies, p.id, err) {
 		t.counters.add(p.id.Topic, Counters{CopyErrors: 1})
@@ -85,7 +86,8 @@ func (t *Tasks) tryCopy(ctx context.Context, p *partition, l *log.Log, f facts, 
 	return err
 }
 
-// checkLeadership reads the catalog to its end once in each leader epoch, so that a leader goes on where the one before it ended.
+// checkLeadership catches up with the catalog once per leader epoch, so that a new leader continues
+// where the previous leader stopped.
 func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) error {
 	if p.copier.checkedRole == role {
 		return p.copier.refusal
@@ -97,17 +99,18 @@ func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) er
 	p.copier.checkedRole = role
 	p.copier.refusal = nil
 	p.copier.renewal = nil
-	// After a loss of the metadata, this leader would give epochs and offsets to its records that other records have in the store.
+	// A higher epoch in the store means that this broker was deposed, or that the metadata was
+	// lost. In the second case, copies would reuse the epochs and offsets of different records.
 	if highest := view.HighestEpoch(); highest > role.Epoch {
 		p.copier.refusal = errors.New(laterEpochText(highest, role.Epoch))
 	}
 	return p.copier.refusal
 }
 
-// copySegment announces a copy, uploads it, and commits it. The catalog knows each copy before its first object exists, so a crash
-// leaves no object that nobody would delete.
+// copySegment adds a segment to the catalog, uploads it, and marks it as finished.
 func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f facts, next log.SealedSegment) error {
-	// The first question spares the quota and the catalog while the store is down.
+	// upload checks ownership again. This early check avoids using the quota and adding catalog
+	// records while the store is down.
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return err
 	}
@@ -128,10 +131,14 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 	s.Broker = t.o.Broker
 	s.EventMs = t.o.Now().UnixMilli()
 	if source.End != next.End || !f.lineage.Has(s) {
-		// Such a copy would never count, and would be made again and again.
+		// A copy outside the lineage would never count as copied, so it would be uploaded again
+		// endlessly.
 		return fmt.Errorf("the leader epochs of the log do not fit its segment at offset %d", s.First)
 	}
 
+	// Add the segment to the catalog before its first object exists, so that a crash leaves no
+	// untracked objects. Set newestCopy even earlier, so that a concurrent deletion step that sees
+	// the unfinished segment knows that it may still finish (see withoutRenewals).
 	p.newestCopy.Store(new(s.ID))
 	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, s) })
 	if err != nil {
@@ -147,28 +154,35 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		s.Custom = nil
 	}
 	if err == nil && p.copier.renewal != nil {
-		err = t.look(ctx, s) // a store that loses or archives everything at once must not get ever more copies
+		// Probe the replacement of a lost copy. Otherwise a store that immediately loses or
+		// archives every object would accumulate finished copies without end.
+		err = t.look(ctx, s)
 	}
 	if err != nil {
 		t.abandon(s)
 		return err
 	}
+	// Record CopyFinished only after all objects are stored, because this record allows every
+	// replica to delete its local segment.
 	err = t.finishCopy(ctx, s)
 	if errors.Is(err, catalog.ErrIgnored) {
-		// Its deletion has begun during the upload, and may have come too early for the objects.
+		// The segment's deletion began during the upload, and may have missed objects that were
+		// stored later. Delete them again.
 		t.abandon(s)
 		return nil
 	}
 	if err != nil {
-		// The record may be committed all the same, and followers may have deleted their local segments. So this copy is never
-		// abandoned. The next step sends the record again.
+		// The record may have been committed despite the error, and followers may then delete their
+		// local segments. So this copy must never be abandoned. The next step sends the record
+		// again.
 		p.copier.uploaded = &s
 	}
 	return err
 }
 
-// withEmptyBatch gives a segment without bytes a batch without records, at its last offset. Apache Kafka's cleaner leaves such segments
-// in a topic that was compacted once. The store cannot hold one, and to leave it out would make a gap.
+// withEmptyBatch replaces the content of a zero-length segment with an empty batch at its last
+// offset. Apache Kafka's cleaner leaves such segments in formerly compacted topics. The remote
+// format cannot store a zero-length segment, and skipping the segment would leave a gap.
 func withEmptyBatch(source log.SegmentCopy, epoch int32) *log.SegmentCopy {
 	builder := record.NewBuilder(record.BuilderOptions{BaseOffset: source.End - 1, LeaderEpoch: epoch})
 	builder.ReachTo(source.End - 1)
@@ -178,8 +192,8 @@ func withEmptyBatch(source log.SegmentCopy, epoch int32) *log.SegmentCopy {
 	return &source
 }
 
-// describeCopy returns a new try to copy a segment. Its id is new, so its objects never mix with those of an earlier try that
-// reach the store late.
+// describeCopy returns the catalog entry for a new upload attempt. It has a new id, so delayed
+// requests of an earlier attempt cannot overwrite its objects.
 func describeCopy(id tiered.Partition, source *log.SegmentCopy) tiered.Segment {
 	return tiered.Segment{
 		Partition:     id,
@@ -208,7 +222,7 @@ func (t *Tasks) upload(ctx context.Context, s tiered.Segment, source *log.Segmen
 	return custom, err
 }
 
-// uploadedRecords are the records of a segment on their way to the store.
+// uploadedRecords wraps the records of an upload, to limit the rate and to check ownership.
 type uploadedRecords struct {
 	io.ReadCloser
 	ctx   context.Context
@@ -217,8 +231,8 @@ type uploadedRecords struct {
 	left  int64
 }
 
-// Read asks the guard again before it yields the last bytes. An upload may take much longer than the guard's answer holds, and
-// the store shows none of its objects before those bytes.
+// Read checks ownership again before it returns the last bytes. An upload may take much longer than
+// the ownership lease, and none of its objects becomes visible before these bytes are sent.
 func (r *uploadedRecords) Read(p []byte) (int, error) {
 	p = p[:min(int64(len(p)), r.pace.most())]
 	n, err := r.ReadCloser.Read(p)
@@ -237,7 +251,8 @@ func (r *uploadedRecords) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// repeatFinish sends the last record of a copy again, whose answer has not come.
+// repeatFinish sends the CopyFinished record of an uploaded segment again, after an attempt with an
+// unknown outcome.
 func (t *Tasks) repeatFinish(ctx context.Context, p *partition) error {
 	err := t.finishCopy(ctx, *p.copier.uploaded)
 	if err != nil && !errors.Is(err, catalog.ErrIgnored) {
@@ -247,7 +262,8 @@ func (t *Tasks) repeatFinish(ctx context.Context, p *partition) error {
 	return nil
 }
 
-// finishCopy commits a copy whose objects are complete. It does not tell the log: that learns it from the catalog, as followers do.
+// finishCopy records CopyFinished for a completely uploaded segment. The leader's log learns of the
+// copy through the catalog, as the followers do.
 func (t *Tasks) finishCopy(ctx context.Context, s tiered.Segment) error {
 	if err := t.record(ctx, tiered.CopyFinished, s); err != nil {
 		return err
@@ -259,17 +275,17 @@ func (t *Tasks) finishCopy(ctx context.Context, s tiered.Segment) error {
 	return nil
 }
 
-// outage limits the retries while the uploads of many partitions fail. Each try adds three records to the catalog's topic, which
-// keeps them for ever.
+// outage throttles retries while the uploads of many partitions fail. Each failed attempt adds
+// three records to the catalog's topic, which keeps them for at least 30 days.
 type outage struct {
-	mu      sync.Mutex                 // a leaf
-	failed  map[tiered.Partition]error // since the last upload that succeeded
+	mu      sync.Mutex                 // no other lock is acquired while mu is held
+	failed  map[tiered.Partition]error // last error of each partition since the last successful upload
 	nextTry time.Time
 }
 
 const (
-	outagePartitions = 10          // so many failed partitions make an outage
-	outageRetry      = time.Second // during which one of them is retried so often
+	outagePartitions = 10          // number of failing partitions that indicates an outage
+	outageRetry      = time.Second // minimum time between any two retries during an outage
 )
 
 func (o *outage) note(id tiered.Partition, err error) {
@@ -285,8 +301,8 @@ func (o *outage) note(id tiered.Partition, err error) {
 	o.failed[id] = err
 }
 
-// admit returns the last error of a partition if it must not try now. One that has not failed may always try, so the trouble of
-// some partitions does not stop the others.
+// admit returns nil if a partition may upload now, and otherwise its last error. A partition that
+// has not failed is always admitted, so failing partitions do not block healthy partitions.
 func (o *outage) admit(id tiered.Partition) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

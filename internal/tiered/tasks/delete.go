@@ -11,7 +11,8 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// deleteStep deletes one batch of the segments of a partition. This broker need not have a replica of it.
+// deleteStep deletes one batch of a partition's remote segments. This broker need not have a
+// replica of the partition.
 func (t *Tasks) deleteStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	more, err = t.deleteNext(ctx, id)
 	t.logFailedDeletion(ctx, t.deletions, id, err)
@@ -26,7 +27,7 @@ func (t *Tasks) logFailedDeletion(ctx context.Context, jobs *pool[tiered.Partiti
 }
 
 func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool, err error) {
-	abandoned := t.abandoned.of(id) // before the view is taken, so that the view has them
+	abandoned := t.abandoned.of(id) // read first, so that the view includes these segments
 	view, err := t.currentView(ctx, id)
 	if err != nil {
 		return false, err
@@ -63,7 +64,8 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	if _, plan := t.presentPlan(p, view); len(plan.segments) == 0 {
 		return nil, nil
 	}
-	// The store is asked first, because a confirmation can cost the controller a write, and an outage of the store can last for days.
+	// Check the store first. Confirming the leadership can cost the controller a write, which would
+	// be wasted on every retry during a long store outage.
 	if err := t.allowDeletion(ctx, id); err != nil {
 		return nil, err
 	}
@@ -77,7 +79,8 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	return t.withoutRenewals(ctx, p, f, plan.segments)
 }
 
-// expireStep raises the start of a log that this broker leads. It has workers of its own, because it must not wait for the store.
+// expireStep applies retention by raising the start of a log that this broker leads. It runs in its
+// own pool, so that a slow store does not delay it.
 func (t *Tasks) expireStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {
@@ -108,7 +111,8 @@ func (t *Tasks) raiseStart(ctx context.Context, p *partition) error {
 	return nil
 }
 
-// presentPlan plans by the metadata that this broker has now. It returns zero values if the replica has no log.
+// presentPlan plans deletions with this broker's possibly stale metadata. It returns zero values if
+// the replica has no log.
 func (t *Tasks) presentPlan(p *partition, view catalog.View) (facts, deletionPlan) {
 	f, l := t.readFacts(p.currentReplica(), view)
 	if l == nil {
@@ -117,11 +121,12 @@ func (t *Tasks) presentPlan(p *partition, view catalog.View) (facts, deletionPla
 	return f, planDeletion(f)
 }
 
-// confirmedPlan is presentPlan with current metadata. It returns zero values with an error.
+// confirmedPlan is like presentPlan, but first waits for current metadata. On an error it returns
+// an empty plan.
 //
-// A broker that is cut off from the controllers may still think that it leads, and have settings that were changed long ago:
-// a short retention, or tiering switched off. It would delete what the real leader has copied. So the plan that counts is
-// made with metadata that is newer than the view.
+// A broker that is cut off from the controllers may still believe that it leads, and may have
+// outdated settings, such as a short retention or disabled tiering. It would delete segments that
+// the real leader has copied. So only a plan whose metadata is newer than the view may be executed.
 func (t *Tasks) confirmedPlan(ctx context.Context, p *partition, view catalog.View) (facts, deletionPlan, error) {
 	if err := t.awaitMetadata(ctx); err != nil {
 		return facts{}, deletionPlan{}, err
@@ -141,7 +146,8 @@ func (t *Tasks) awaitMetadata(ctx context.Context) error {
 	return nil
 }
 
-// allowDeletion asks the guard before a deletion is recorded, and counts a refusal.
+// allowDeletion checks that this cluster may delete in the store, and counts a failure in the
+// metrics.
 func (t *Tasks) allowDeletion(ctx context.Context, id tiered.Partition) error {
 	err := t.o.Guard.Allow(ctx)
 	if err != nil && ctx.Err() == nil && !isPassing(t.deletions, id, err) {
@@ -150,9 +156,8 @@ func (t *Tasks) allowDeletion(ctx context.Context, id tiered.Partition) error {
 	return err
 }
 
-// deleteSegments deletes segments in three steps, after each of which any broker can go on. No object goes before the catalog has
-// committed that its segment is being deleted, so no replica counts on a segment that is gone. Of the segments that are not in the
-// view, it deletes only the objects.
+// deleteSegments records DeleteStarted, deletes the objects, and records DeleteFinished. For
+// segments that are not in the view, it only deletes the objects.
 func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view catalog.View, segments []tiered.Segment) error {
 	if len(segments) == 0 {
 		return nil
@@ -160,6 +165,8 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 	if err := t.allowDeletion(ctx, id); err != nil {
 		return err
 	}
+	// Commit DeleteStarted before removing any object. Otherwise a crash would leave a finished
+	// segment without objects, which readers and replicas would rely on.
 	if err := t.record(ctx, tiered.DeleteStarted, notYet(tiered.DeleteStarted, view, segments)...); err != nil {
 		return err
 	}
@@ -167,11 +174,13 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 	t.counters.add(id.Topic, Counters{DeleteRequests: int64(len(copies))})
 	deleted, storeErr := t.deleteObjects(ctx, id, copies)
 	if storeErr != nil {
-		segments = copies[:deleted] // the catalog keeps the progress for the next step
+		segments = copies[:deleted] // finish the deleted segments, so that the next step skips them
 		if ctx.Err() == nil {
 			t.counters.add(id.Topic, Counters{DeleteErrors: int64(len(copies) - deleted)})
 		}
 	}
+	// DeleteFinished removes a segment from the catalog, so it is recorded only after the objects
+	// are gone. Until then any broker can find the segment and repeat the deletion.
 	if err := t.record(ctx, tiered.DeleteFinished, notYet(tiered.DeleteFinished, view, segments)...); err != nil {
 		return cmp.Or(storeErr, err)
 	}
@@ -190,15 +199,16 @@ func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []
 	})
 }
 
-// deleteObjects removes the objects of a batch, and returns how many of the first segments are gone. Some stores need a request for each
-// object. If such a store fails now and then, a large call might never succeed. So each failed step halves the size of the parts in which
-// the next step deletes, and each deleted part earns one retry. A store that is down gets no retries.
+// deleteObjects removes the objects of segments in order, and returns the number of deleted
+// segments. Some stores need one request per object, so a large call might never succeed on an
+// unreliable store. Therefore each failed step halves the size of the next step's calls, and each
+// successful call allows one retry. A store that is down gets no retries.
 func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) (deleted int, err error) {
 	failed := t.deletions.failureOf(id)
 	partSize := max(len(segments)>>failed.pauses.Failures(), 1)
 	retries := 0
 	for deleted < len(segments) {
-		err = t.o.Guard.Allow(ctx) // the work so far may have taken longer than the last answer holds
+		err = t.o.Guard.Allow(ctx) // the ownership lease may have expired during earlier calls
 		if err != nil {
 			return deleted, err
 		}
@@ -217,10 +227,10 @@ func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments
 	return deleted, nil
 }
 
-// maxRetriesOfPart ends a step soon if the store goes down in the middle of it.
+// maxRetriesOfPart limits consecutive retries, so that a step ends soon if the store goes down.
 const maxRetriesOfPart = 3
 
-// withAbandoned adds the abandoned copies to a batch that lacks them.
+// withAbandoned appends the abandoned copies to batch, without duplicates.
 func withAbandoned(batch, abandoned []tiered.Segment) []tiered.Segment {
 	for _, s := range abandoned {
 		if !containsSegment(batch, s) {
@@ -230,20 +240,21 @@ func withAbandoned(batch, abandoned []tiered.Segment) []tiered.Segment {
 	return batch
 }
 
-// abandon has a copy deleted that this process began, and that can never become finished: its CopyFinished was never sent, or was
-// refused. Nobody else can know that, so this broker does it even if it no longer leads.
+// abandon schedules the deletion of a copy that this process began and that can never finish,
+// because its CopyFinished record was never sent or was ignored. Only this process knows that, so
+// it deletes the copy even if it is no longer the leader.
 func (t *Tasks) abandon(s tiered.Segment) {
 	t.abandoned.add(s)
 	t.deletions.add(s.Partition)
 }
 
-// maxAbandoned bounds the abandoned copies that are remembered for a partition. The leader deletes the others when finished segments
-// have their records.
+// maxAbandoned limits the abandoned copies that are remembered per partition. The leader deletes a
+// forgotten copy once finished segments cover its records.
 const maxAbandoned = 30
 
 // abandonedCopies holds the abandoned copies until they are deleted.
 type abandonedCopies struct {
-	mu     sync.Mutex // a leaf
+	mu     sync.Mutex // no other lock is acquired while mu is held
 	copies map[tiered.Partition][]tiered.Segment
 }
 

@@ -5,15 +5,16 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// mode says what the settings of a topic ask for.
+// mode is the tiering behavior that a topic's settings select.
 type mode int
 
 const (
-	// keeping is the mode of all doubtful cases: nothing is copied, and nothing is deleted.
+	// keeping copies nothing and deletes nothing. It is also the safe choice whenever the settings
+	// are uncertain.
 	keeping     mode = iota
 	copying          // segments are copied, and expire
 	expiring         // remote.log.copy.disable: segments expire, and no more are copied (KIP-950)
-	switchedOff      // remote.log.delete.on.disable: all remote segments are given up (KIP-950)
+	switchedOff      // remote.log.delete.on.disable: all remote segments are deleted (KIP-950)
 )
 
 func modeOf(config *log.Config, role Role) mode {
@@ -31,7 +32,7 @@ func modeOf(config *log.Config, role Role) mode {
 	return copying
 }
 
-// facts describe a replica and its segments at about one moment.
+// facts is a snapshot of a replica and its remote segments, from which a step plans its work.
 type facts struct {
 	view    catalog.View
 	role    Role
@@ -41,18 +42,20 @@ type facts struct {
 	nowMs   int64
 
 	localStart    int64
-	localBytes    int64 // of the local segments that have records at or above the log start
+	localBytes    int64 // size of the local segments with records at or above the log start
 	highWatermark int64
 	stable        int64 // the last stable offset
 
 	expiredEnd func(cfg *log.Config, from, nowMs int64) int64 // see [log.Log.ExpiredEnd]
 }
 
-// readFacts reads the state of a replica. The log is nil if the replica is offline, or has changed meanwhile.
+// readFacts takes a snapshot of a replica. The returned log is nil if the replica is offline, or if
+// its role or log changed during the call.
 //
-// The log goes on while it is read. The order of the readings keeps each error on the safe side. The local start is read before the
-// size, so a segment that is deleted between them is not counted at all, and retention deletes less. The last stable offset is read
-// before the high watermark, so a segment below it is never taken for uncopied because the high watermark was still lower.
+// The log keeps changing, so the order of the reads makes every inconsistency harmless. The local
+// start is read before the size: a segment deleted in between is not counted, so retention deletes
+// less. The last stable offset is read before the high watermark: a stable segment is therefore
+// always below the high watermark, and its copy is never overlooked.
 func (t *Tasks) readFacts(replica Replica, view catalog.View) (facts, *log.Log) {
 	f := facts{view: view, role: replica.Role(), nowMs: t.o.Now().UnixMilli()}
 	l := replica.Log()

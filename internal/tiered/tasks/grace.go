@@ -9,33 +9,41 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// A leader of Apache Kafka or of an older release deletes the copies of local segments without a notice (see notice.go), and its
-// deletion can be late too. A replica that has restarted or was away does not even know that tiering was off. So wherever that is
-// possible, a local segment stays for lateDeletion after it has become due. Then there are two cases:
-//   - A deletion was sent before the segment was due. It has arrived, the catalog shows it, and the segment stays.
-//   - It was sent later. So tiering was off when the records were beyond their local retention, and the operator has given them up.
+// When tiering is disabled, a leader that runs Apache Kafka or an older release deletes the copies
+// of local segments without a notice (see notice.go). Its deletion record may reach the catalog
+// after tiering was enabled again, and a replica that was offline may not even know that tiering
+// was disabled. Wherever this is possible, a local segment is kept for the grace period
+// lateDeletion after it exceeds local retention. Then there are two cases:
+//   - The deletion was sent before the segment exceeded local retention. It has arrived by now, so
+//     the catalog shows it, and the local segment stays.
+//   - The deletion was sent later. Then tiering was disabled while the records were beyond local
+//     retention, so the operator has accepted their loss.
 //
-// A deletion that has arrived can stay uncommitted for any time, so after the wait the replica commits a record behind it. A new process
-// does that also if the old leader has been upgraded since, and so sends nothing more.
+// An appended deletion can stay uncommitted indefinitely, so after the grace period the replica
+// commits another record behind it. A new process does so even if the old leader has been upgraded
+// since.
 //
-// If the setting was removed too, a new process has only the log to go by. Switching off raises the log start to the local start before
-// any deletion is sent. So a log that has copies from before this process, but no remote part, may have been switched off just now.
+// If remote.log.delete.on.disable was removed again, a new process can only inspect the log.
+// Disabling tiering raises the log start to the local start before any deletion is sent. So if a
+// log has copies from before this process, but no remote-only records, tiering may have been
+// disabled moments ago.
 
-// LateDeletions is what the metadata says about such deletions in a partition.
+// LateDeletions describes whether a partition may be affected by deletions that an older leader
+// sent without a notice.
 type LateDeletions struct {
-	OldReplica     bool // a broker with a replica writes no notices
+	OldReplica     bool // a replica runs Apache Kafka or a release that writes no notices
 	MayHaveBeenOff bool // the topic sets remote.log.delete.on.disable, to any value
 }
 
-// grace is the wait of one replica.
+// grace tracks the grace period before one replica may delete local segments.
 type grace struct {
-	mu        sync.Mutex // a leaf
-	wasOff    bool       // this process has seen tiering off; the setting may have been removed since
-	lastOld   time.Time  // when an old broker last had a replica; its deletion may outlast its upgrade
-	dueEnd    int64      // the segments below it wait
-	since     time.Time
-	began     time.Time // when this process first compared the log with the catalog
-	hadCopies bool      // at that time
+	mu        sync.Mutex // no other lock is acquired while mu is held
+	wasOff    bool       // this process has seen tiering disabled
+	lastOld   time.Time  // when OldReplica was last true; a deletion may arrive after an upgrade
+	dueEnd    int64      // the segments below this offset are in their grace period
+	since     time.Time  // start of the grace period
+	began     time.Time  // when this process first compared the log with the catalog
+	hadCopies bool       // the catalog had segments of the log at the time began
 
 	mayBePending atomic.Bool // the catalog may have a deletion that is not committed
 }
@@ -47,7 +55,8 @@ func (g *grace) noteOff() {
 	g.dueEnd = 0
 }
 
-// waitedEnd returns how much of the part of a log that is due has waited long enough.
+// waitedEnd returns the offset below which local segments have completed their grace period, or
+// need none. dueEnd is the offset below which they exceed local retention.
 func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -75,7 +84,8 @@ func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	return g.dueEnd
 }
 
-// dueEnd returns the offset below which the local segments may go once their copies are seen.
+// dueEnd returns the offset below which local segments may be deleted, once their copies have been
+// probed.
 func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	var late LateDeletions
 	if t.o.LateDeletions != nil {
@@ -84,7 +94,8 @@ func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	return p.grace.waitedEnd(late, f, l.DueEnd())
 }
 
-// commitLateDeletions makes the catalog show the deletions that have arrived without a notice.
+// commitLateDeletions makes sure that any uncommitted deletion from an older leader is committed
+// and visible in the catalog.
 func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
 	if !p.grace.mayBePending.Swap(false) {
 		return nil

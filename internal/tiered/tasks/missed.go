@@ -10,11 +10,13 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// noteMissedDeletions takes up the deletions that only the metadata remembers, because no broker has recorded them in the catalog.
+// noteMissedDeletions finds topics whose deletion is in the metadata but not in the catalog, and
+// marks them for deletion.
 //
-// A cluster that only read the prefix at that time has deleted its own topic, not the owner's, and must not delete the objects after
-// it has taken the prefix over. The metadata does not say when a topic was deleted. But if a broker has copied a segment of the topic
-// since this cluster's claim, then the topic existed under that claim, and its deletion came later.
+// If the cluster only read the prefix when it deleted a topic, the objects belonged to the owner,
+// and must survive a later takeover. The metadata does not record when a topic was deleted. But if
+// a broker has copied a segment of the topic since this cluster's claim, the deletion must have
+// happened after that claim.
 func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, marked map[metadata.UUID]bool) {
 	if t.o.TopicDeleted == nil {
 		return
@@ -34,15 +36,17 @@ func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, m
 		if err != nil {
 			return // the next sweep tries again
 		}
-		// The topic may have been restored since, and this broker may have yet to learn of that.
+		// Check again with current metadata, because the topic may have been restored since its
+		// deletion.
 		if hasCopySince(view, since) && awaitMetadata() == nil && t.o.TopicDeleted(id) {
 			t.sweeper.noteDeleted([]metadata.UUID{id})
 		}
 	}
 }
 
-// hasCopySince does not count the records of a restore, which name no broker. A restore writes them before it creates the topic, so
-// the metadata may still remember that a rehearsal's topic with this id was deleted.
+// hasCopySince reports whether a broker has copied a segment at or after since. Segments recorded
+// by a restore (broker id -1) do not count. A restore records them before it creates the topic,
+// while the metadata may still list the topic id as deleted after an earlier read-only restore.
 func hasCopySince(view catalog.View, since time.Time) bool {
 	for s := range view.All() {
 		if s.Broker >= 0 && s.State != tiered.DeleteStarted && s.EventMs >= since.UnixMilli() {

@@ -9,22 +9,28 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// Switching tiering off deletes the copies of local segments too. The record of that deletion can reach the catalog after its write has
-// timed out, and after tiering was switched on again. Kafka's format has no way to fence that record. So the leader first commits a
-// notice, which is harmless if it is late itself.
+// Disabling tiering also deletes the copies of segments that are still local. The deletion record
+// can reach the catalog after its write has timed out and tiering was enabled again. A replica may
+// by then have deleted its local segment, so the late record would destroy the last copy. Kafka's
+// record format cannot fence such a record. So the leader first commits a notice, which announces
+// the deletion and is harmless if it is late itself.
 //
-// A notice is a segment without objects. It repeats the first copy of a local segment under a special id, so Apache Kafka and older
-// releases take it for a copy that has failed. A notice has two effects:
-//   - A replica that sees an open notice (CopyStarted) keeps its local segments. The last record of the deletion closes the notice.
-//   - This release keeps a closed notice (DeleteStarted) until all copies are gone, or until the log start is copied anew. A new
-//     leader of Apache Kafka takes the first segment of the catalog for the log start, and would else skip records that are local.
+// A notice is a catalog segment without objects. It duplicates the first copy of a local segment
+// under a special id, so Apache Kafka and older releases treat it as a failed copy. It has two
+// effects:
+//   - While a notice is open (CopyStarted), replicas keep their local segments. The last record of
+//     the deletion closes the notice.
+//   - A closed notice (DeleteStarted) is kept until all copies are gone, or until the log start has
+//     been copied again. A new Apache Kafka leader uses the catalog's first segment as its log
+//     start, and would otherwise skip local records.
 
 // noticeSuffix ends the id of a notice. The rest of the id is random.
 const noticeSuffix = "tier-off"
 
 func isNotice(s tiered.Segment) bool { return bytes.HasSuffix(s.ID[:], []byte(noticeSuffix)) }
 
-// needsNotice reports whether switching off would delete a copy of local records that no notice covers yet.
+// needsNotice reports whether disabling tiering would delete a copy of local records that no notice
+// covers yet.
 func needsNotice(f facts) bool {
 	hasNone := len(noticesOf(f.view)) == 0 // Apache Kafka and older releases begin deletions without a notice
 	for s := range f.view.Reaching(f.lineage.Start) {
@@ -35,7 +41,8 @@ func needsNotice(f facts) bool {
 	return false
 }
 
-// describeNotice returns the notice for a partition that needs one. It prefers to repeat a copy of the log's own lineage.
+// describeNotice builds a notice from the first copy of local records. It prefers a copy in the
+// log's own lineage.
 func describeNotice(f facts, random metadata.UUID) tiered.Segment {
 	var notice tiered.Segment
 	for s := range f.view.Reaching(f.lineage.Start) {
@@ -67,7 +74,7 @@ func openNotices(view catalog.View) []tiered.Segment {
 	return slices.DeleteFunc(noticesOf(view), func(s tiered.Segment) bool { return s.State != tiered.CopyStarted })
 }
 
-// isSpent reports whether a topic whose tiering is on again has no more use for a notice.
+// isSpent reports whether a notice can be deleted after tiering was enabled again.
 func isSpent(f facts, notice tiered.Segment) bool {
 	if notice.State == tiered.CopyStarted {
 		return false
@@ -76,7 +83,8 @@ func isSpent(f facts, notice tiered.Segment) bool {
 	return isCopied || !hasRecordsOfLog(f, notice)
 }
 
-// withLastNotices appends the notices to a batch of deletions, if that batch has all other segments of the partition.
+// withLastNotices appends the notices to a batch of deletions if the batch contains all other
+// segments of the partition. Notices must be deleted last.
 func withLastNotices(batch []tiered.Segment, view catalog.View) []tiered.Segment {
 	notices := noticesOf(view)
 	if len(batch)+len(notices) < view.Len() {

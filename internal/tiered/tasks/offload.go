@@ -13,29 +13,29 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// The catalog says that a segment was copied once, but not that the store of this broker has it now. The bucket may be another one,
-// or emptied, a lifecycle rule may have archived an object, or the catalog may come from a backup of the directories. So each replica
-// looks at the copies of each local segment right before it deletes that segment, and remembers no look for a later deletion.
-// A step handles one segment, and asks everybody else before it looks. So no request lies between the look and the deletion, and
-// LookLife can be kept however slow the store and the catalog are.
+// An offload step handles one segment, and sends all its other requests before the probe. So no
+// request lies between the probe and the deletion, and LookLife can be met however slow the store
+// and the catalog are.
 
 const (
-	// lookTimeout limits the look at one copy.
+	// lookTimeout limits the probe of one remote segment.
 	lookTimeout = 2 * time.Minute
-	// LookLife is the longest time from the end of the look at the copies of a segment until the log gives that segment up.
+	// LookLife is the maximum time between a successful probe of a segment's copies and the
+	// deletion of the local segment.
 	LookLife = 5 * time.Second
 )
 
 var errStaleLook = fmt.Errorf("the local disk has not deleted a segment within %v of the look at its copy, so that look is repeated", LookLife)
 
-// hasOffloadWork is asked by each survey. A process also looks at one copy of each replica before anything is due, so that the
-// operator learns early of a wrong store or an old catalog.
+// hasOffloadWork reports whether a survey should queue an offload step. Each process also probes
+// one copy per replica before any segment is due, so that the operator learns early of a wrong
+// store or an outdated catalog.
 func (t *Tasks) hasOffloadWork(p *partition, l *log.Log, f facts, copied int64) bool {
 	isDue := t.dueEnd(p, l, f) > f.localStart
 	return f.mode == copying && (isDue || !p.hasLooked.Load() && l.Copied() > f.localStart || hasCopiesAfterGap(f, copied))
 }
 
-// offloadStep deletes the first local segment if that is due.
+// offloadStep deletes the first local segment if it is copied and exceeds local retention.
 func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {
@@ -44,7 +44,7 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 	view, err := t.o.Catalog.View(id)
 	f, l := t.readFacts(p.currentReplica(), view)
 	if err != nil || l == nil || f.mode != copying {
-		return false, nil // a survey follows when that changes
+		return false, nil // the next survey queues this step again if necessary
 	}
 	copied := copiedEnd(f)
 	end := min(l.FirstSegmentEnd(), copied)
@@ -57,11 +57,12 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 	return false, t.closeGap(ctx, p, l, f, copied)
 }
 
-// offloadBelow deletes the local segment that ends at an offset, if the store shows its copies and these are not about to go.
+// offloadBelow deletes the local segment that ends at end, if its copies are in the store and are
+// not about to be deleted.
 func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f facts, end int64) (more bool, err error) {
 	view, err := t.viewOfOwner(ctx, p)
 	if err != nil {
-		return false, cmp.Or(t.lookBelow(ctx, p, l, f, end), err) // a lost copy is the worse news
+		return false, cmp.Or(t.lookBelow(ctx, p, l, f, end), err) // report a lost copy in preference to err
 	}
 	f.view = view
 	if undisputedEnd(f, copiedEnd(f)) < end {
@@ -71,11 +72,14 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 	if err := t.lookBelow(ctx, p, l, f, end); err != nil {
 		return false, err
 	}
-	// A slow store may have taken minutes, so whatever the catalog has brought meanwhile counts too. That takes no request.
+	// The probe may have taken minutes, during which a deletion of these copies may have begun.
+	// Check the in-memory catalog again, which needs no request.
 	f.view, err = t.o.Catalog.View(p.id)
 	if err != nil || len(openNotices(f.view)) > 0 || !slices.EqualFunc(copies, copiesBelow(f, end), isSameSegment) {
 		return err == nil, nil
 	}
+	// The log checks LastEpoch and Until when it deletes. So it keeps the segment if the records
+	// were replaced since the probe, or if a slow disk has made the probe stale.
 	seen := log.SeenCopies{End: end, LastEpoch: f.lineage.EpochAt(end - 1), Until: time.Now().Add(LookLife)}
 	n, err := l.DeleteSeen(seen)
 	if n == 0 && err == nil && time.Now().After(seen.Until) {
@@ -84,10 +88,12 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 	return n > 0, err
 }
 
-// viewOfOwner returns a view that shows which copies are about to go. Only the catalog of the prefix's owner can tell that.
+// viewOfOwner returns a current view that includes all pending deletions. It fails unless this
+// cluster owns the prefix, because only the owner's catalog records deletions.
 //
-// The view is newer than the moment at which the segment became due, so even a follower that has missed a switch of tiering sees each
-// notice until then. A later notice means that tiering was switched off when the records were beyond their local retention.
+// The view is taken after the segment has exceeded local retention. So it contains every earlier
+// notice, even on a follower that missed the disabling of tiering. A later notice means that the
+// operator disabled tiering while the records were already beyond local retention.
 func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, error) {
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return catalog.View{}, err
@@ -98,8 +104,9 @@ func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, er
 	return t.currentView(ctx, p.id)
 }
 
-// lookBelow looks at the copies of the local records below an offset. Where copies overlap it needs all of them, because a reader may
-// choose any. The oldest comes last, because a lifecycle rule takes that one first.
+// lookBelow probes the copies of the local records below end. Overlapping copies must all be
+// intact, because a reader may choose any of them. The oldest copy is probed last, because a
+// lifecycle rule would remove that copy first.
 func (t *Tasks) lookBelow(ctx context.Context, p *partition, l *log.Log, f facts, end int64) error {
 	for _, s := range slices.Backward(copiesBelow(f, end)) {
 		err := t.look(ctx, s)

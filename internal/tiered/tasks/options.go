@@ -30,24 +30,29 @@ type Replica interface {
 	RaiseStart(offset int64, leaderEpoch int32) error
 }
 
-// Role is what the metadata says about a replica, as far as this broker knows.
+// Role is a replica's role according to this broker's metadata.
 type Role struct {
-	Leads     bool
-	Epoch     int32 // the leader epoch
-	Restoring bool  // a restore or a comparison with the store has not ended, so the log does not say yet which segments belong to it
+	Leads bool
+	Epoch int32 // the leader epoch
+	// Restoring is true during a restore or a comparison with the store. Until that ends, the log
+	// does not determine which remote segments belong to it.
+	Restoring bool
 }
 
-// Catalog records which segments the store has. Its writes return when they are committed, and View shows them. After an error a
-// write may or may not have happened, and may still happen.
+// Catalog records which segments are in the store. A write returns once it is committed and visible
+// in View. After an error, the write may have been committed or may still be committed.
 type Catalog interface {
-	// View does not wait. It fails until this broker has loaded the records of the partition.
+	// View returns a partition's segments without blocking. It fails until this broker has loaded
+	// them.
 	View(tiered.Partition) (catalog.View, error)
-	// Reachable does not wait. It fails while the calls below are known to wait in vain for this partition.
+	// Reachable returns an error, without blocking, if Sync and writes for the partition are known
+	// to be unavailable.
 	Reachable(tiered.Partition) error
-	// Sync returns when View shows all that was committed before the call.
+	// Sync waits until View reflects all records that were committed before the call.
 	Sync(context.Context, tiered.Partition) error
 	Partitions() []tiered.Partition
-	// Leads is true on one broker for each partition, also after its topic was deleted.
+	// Leads reports whether this broker is responsible for cleaning up a partition. It is true on
+	// one broker, even after the topic was deleted.
 	Leads(tiered.Partition) bool
 
 	Add(context.Context, tiered.Segment) error
@@ -68,46 +73,50 @@ type Guard interface {
 	Allow(context.Context) error
 }
 
-// Options are the parts and the settings of Tasks. The settings may be left out, and then have Kafka's defaults. The functions are
-// called from several goroutines, and only those with a context may wait.
+// Options contains the dependencies and settings of Tasks. Omitted settings get Kafka's defaults.
+// The functions are called concurrently, and only functions with a context may block.
 type Options struct {
 	Broker  int32
 	Catalog Catalog
 	Bucket  Bucket
 	Guard   Guard
-	// Replicas returns the replicas that have to do with tiered storage: their topic has it or has just switched it off, or their
-	// log has a remote part.
+	// Replicas returns the local replicas whose topic has tiering enabled or just disabled, or
+	// whose log has a remote part.
 	Replicas func() []Replica
 	// TopicExists reports whether the metadata of this broker has a topic.
 	TopicExists func(metadata.UUID) bool
 	// TopicDeleted reports whether the metadata remembers the deletion of a topic. It may be nil.
 	TopicDeleted func(metadata.UUID) bool
-	// OwnerSince returns since when this cluster owns the prefix, or why it does not. TopicDeleted needs it.
+	// OwnerSince returns when this cluster claimed the prefix, or an error if it is not the owner.
+	// It is required if TopicDeleted is set.
 	OwnerSince func(context.Context) (time.Time, error)
-	// LateDeletions says what the metadata knows about deletions without a notice. It may be nil.
+	// LateDeletions reports whether a partition needs a grace period before local deletions (see
+	// grace.go). It may be nil.
 	LateDeletions func(tiered.Partition) LateDeletions
-	// CommitPending is Catalog.Sync for the records that are not committed yet too. It writes one. LateDeletions needs it.
+	// CommitPending is like Catalog.Sync, but also waits for uncommitted records, by appending a
+	// record behind them. It is required if LateDeletions is set.
 	CommitPending func(context.Context, tiered.Partition) error
-	// AwaitMetadata returns when the replicas have the roles and the settings that were committed before the call. It fails on a
-	// broker that is cut off from the controllers. It is called only when there is something to delete. It may be nil.
-	// Decision 33 has its limits.
+	// AwaitMetadata waits until the replicas have the roles and settings that were committed before
+	// the call. It fails if the broker is cut off from the controllers. It is called only before
+	// deletions, and may be nil. Decision 33 describes the limits of this check.
 	AwaitMetadata func(context.Context) error
-	// AbortUploads removes what unfinished uploads that began before a time have left below the prefix. It may be nil.
+	// AbortUploads removes the parts of unfinished multipart uploads that began before a time. It
+	// may be nil.
 	AbortUploads func(ctx context.Context, before time.Time) (int, error)
 
-	Interval time.Duration // all partitions are examined so often, also if nothing has changed
+	Interval time.Duration // how often all partitions are examined, even without changes
 	// Backoff sets the pauses between the failed steps of a partition. Its Random is ignored.
 	Backoff        backoff.Backoff
-	MaxCustomBytes int // of the custom metadata of a segment
+	MaxCustomBytes int // size limit for a segment's custom metadata
 
-	Copiers   func() int // copies at a time
-	Expirers  func() int // partitions that are deleted from at a time
-	Followers func() int // replicas that are compared with the catalog at a time
+	Copiers   func() int // number of concurrent uploads
+	Expirers  func() int // number of partitions with concurrent deletions
+	Followers func() int // number of replicas that are surveyed concurrently
 
-	CopyBytesPerSecond func() int64 // of the whole broker; 0 or less is no limit
-	CopyWindow         quota.Window // after a pause, the quota of all samples but one may be used at once
-	// UploadBytesPerSecond spreads the bytes of all uploads evenly over time, while the quota only delays their beginnings.
-	// 0 or less is no limit.
+	CopyBytesPerSecond func() int64 // quota for the whole broker; 0 or less means no limit
+	CopyWindow         quota.Window // allows a burst of all samples but one after an idle period
+	// UploadBytesPerSecond limits the combined transfer rate of all uploads, whereas
+	// CopyBytesPerSecond only delays their starts. 0 or less means no limit.
 	UploadBytesPerSecond int64
 
 	Now   func() time.Time // the wall clock; nil is time.Now

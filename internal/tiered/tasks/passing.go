@@ -9,7 +9,8 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// passingPatience is longer than the cluster takes to replace a broker that was killed.
+// passingPatience is how long transient failures go unreported. It exceeds the time that the
+// cluster needs to replace a killed broker.
 const passingPatience = 30 * time.Second
 
 // clusterError is a failure of the catalog, the controllers or the leadership, and not of the store or the disk.
@@ -25,8 +26,8 @@ func ofCluster(err error) error {
 	return clusterError{err}
 }
 
-// isPassing reports whether the failure of a step is neither logged nor counted yet. Each restart of a broker, and each deletion of
-// a topic, makes some steps fail in such a way.
+// isPassing reports whether a step's failure is expected to end soon, and is therefore not yet
+// logged or counted. Every broker restart and topic deletion causes such failures.
 func isPassing(jobs *pool[tiered.Partition], id tiered.Partition, err error) bool {
 	isOrdinary := errors.As(err, &clusterError{}) || errors.Is(err, log.ErrClosed) ||
 		errors.Is(err, owner.ErrNotYet) || errors.Is(err, owner.ErrClusterUnknown)

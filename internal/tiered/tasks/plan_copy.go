@@ -7,10 +7,11 @@ import (
 
 // copiedEnd returns the offset below which the catalog lists a copy of every local record.
 //
-// Local retention deletes only below this offset, so it counts only what is certain:
-//   - finished segments of the catalog, because a new leader would copy anything else again, or delete it;
-//   - records of the replica's own lineage, because other records may have the same offsets after an unclean election;
-//   - up to the first gap, because the highest copied offset says nothing about those before it.
+// Local retention deletes only below this offset, so three restrictions apply:
+//   - Only finished segments count, because a new leader may delete an unfinished segment.
+//   - Only the replica's own lineage counts, because different records may have the same offsets
+//     after an unclean election.
+//   - Counting stops at the first gap, because a copied offset proves nothing about lower offsets.
 func copiedEnd(f facts) int64 {
 	committed := f.lineage
 	committed.End = min(committed.End, f.highWatermark)
@@ -20,7 +21,8 @@ func copiedEnd(f facts) int64 {
 
 // copyIsDue reports whether a leader must copy a segment now. newerBytes is the size of the local segments after it.
 func copyIsDue(f facts, next log.SealedSegment, newerBytes int64) bool {
-	// An open transaction may still be aborted, and the remote segment could never learn of that.
+	// Copy only below the last stable offset. An open transaction may still be aborted, and a
+	// remote segment cannot be updated.
 	if f.mode != copying || !f.role.Leads || next.End > f.stable {
 		return false
 	}

@@ -6,23 +6,26 @@ import (
 	"gregor/internal/tiered"
 )
 
-// deletionBatch is how many copies one plan deletes at most. Each has three objects, and S3 deletes 1,000 with one request.
+// deletionBatch is the maximum number of segments that one step deletes. Each segment has three
+// objects, and S3 deletes up to 1,000 objects per request.
 const deletionBatch = 300
 
-// deletionPlan is what a leader must do, and what it has found.
+// deletionPlan contains the deletions that a leader must perform, and the problems found during
+// planning.
 type deletionPlan struct {
-	// start is where the log must start. The segments below it are deleted by a later plan, when the log has taken that start.
-	// So no consumer is ever sent to a segment that this leader has deleted.
+	// start is the required log start. The segments below it are deleted by a later plan, after the
+	// log has adopted this start. So a consumer is never directed to a segment that this leader has
+	// deleted.
 	start    int64
-	segments []tiered.Segment // the first of those that must be deleted now
-	due      amount           // all of them
-	// needsNotice says that the segments must wait until their deletion is recorded under a notice.
+	segments []tiered.Segment // the next batch of segments to delete
+	due      amount           // total of all segments to delete, including later batches
+	// needsNotice is true if the deletion must first be announced by a notice (see notice.go).
 	needsNotice bool
 
-	laterEpoch int32   // of a segment, if that is above the leader's epoch; else -1
+	laterEpoch int32   // highest epoch in the store if it exceeds the leader's epoch, or -1
 	gap        offsets // the first records above start that are neither local nor remote
 	foreign    amount  // finished segments of other lineages that are kept
-	totalBytes int64   // of the whole log, as retention.bytes counts it; 0 without that limit
+	totalBytes int64   // log size as counted by retention.bytes; 0 without that limit
 }
 
 type amount struct {
@@ -35,7 +38,7 @@ func (a *amount) add(s tiered.Segment) {
 	a.bytes += s.Size
 }
 
-// offsets is a range without its end.
+// offsets is the half-open range [first, end).
 type offsets struct{ first, end int64 }
 
 func (o offsets) isEmpty() bool { return o.end <= o.first }
@@ -46,8 +49,9 @@ func planDeletion(f facts) deletionPlan {
 	if !f.role.Leads || f.mode == keeping {
 		return nothing
 	}
-	// A segment with a later epoch proves that another broker has led since. All of that leader's segments would look foreign
-	// here, and its offsets may be below this log's start.
+	// A segment with a later epoch proves that another broker has been the leader since. Delete
+	// nothing: that leader's segments would appear to belong to another lineage, or to lie below
+	// this log's start.
 	if highest := f.view.HighestEpoch(); highest > f.role.Epoch {
 		nothing.laterEpoch = highest
 		return nothing
@@ -74,7 +78,7 @@ func (p *deletionPlan) delete(s tiered.Segment) {
 	}
 }
 
-// deleteAll is for a topic whose tiering is switched off.
+// deleteAll plans the deletion of all segments, after tiering was disabled.
 func (p *deletionPlan) deleteAll(f facts) {
 	for s := range f.view.All() {
 		if !isNotice(s) {
@@ -101,9 +105,9 @@ func (p piece) bytesBelow(offset int64) int64 {
 	return int64(float64(p.segment.Size) * float64(records) / float64(all))
 }
 
-// pieces yields the remote part of a log from its start to the first gap. Overlapping segments count once, so that a change of
-// the leader does not make a log look larger than it is.
-// Below the offset mergeBelow, one piece may stand for many segments.
+// pieces yields the copied part of a log, from the log start to the first gap. Overlaps count once,
+// so that a leader change does not inflate the log's size. Below the offset mergeBelow, one piece
+// may summarize many segments.
 func pieces(f facts, mergeBelow int64) iter.Seq[piece] {
 	return func(yield func(piece) bool) {
 		end := f.lineage.Start
@@ -117,7 +121,7 @@ func pieces(f facts, mergeBelow int64) iter.Seq[piece] {
 				continue
 			}
 			if end == f.lineage.Start {
-				p.first = s.First // as a local segment does, it counts in full until the start has passed it
+				p.first = s.First // like a local segment, the first segment counts in full
 			}
 			end = p.end
 			if !yield(p) {
@@ -145,9 +149,9 @@ func totalBytes(f facts) int64 {
 	return total
 }
 
-// startAfterRetention returns the log start that retention.ms and retention.bytes ask for. It goes from the start of the log, and
-// stops at a gap, because what is missing may be found again. Records that are not copied expire too: else no limit could free a disk
-// while the store is down.
+// startAfterRetention returns the log start that retention.ms and retention.bytes require. It never
+// passes a gap, because the missing segments may be recovered. Records that are not yet copied also
+// expire. Otherwise retention could not free the disk during a store outage.
 func startAfterRetention(f facts, totalBytes int64) int64 {
 	start := f.lineage.Start
 	if !f.config.CleanupDelete {
@@ -177,11 +181,12 @@ func isExpired(f facts, s tiered.Segment) bool {
 	return f.config.CleanupDelete && retentionMs >= 0 && s.MaxTimestamp < f.nowMs-retentionMs
 }
 
-// startAfterDeletions returns the log start that an earlier leader had. That leader raised its start and deleted segments, and this
-// replica may not have learned of it before it was elected.
+// startAfterDeletions recovers the log start of an earlier leader. That leader may have raised its
+// start and deleted segments without this replica learning the new start before its election.
 //
-// Kafka takes the first remote segment for the start, so a catalog that lacks records silently cuts the log. Here the start passes
-// only offsets that are nowhere any more, and that the catalog knows to have been deleted.
+// Kafka uses the first remote segment as the start, so an incomplete catalog silently truncates the
+// log. This function skips only offsets that no longer exist anywhere, and whose deletion the
+// catalog records.
 func startAfterDeletions(f facts) int64 {
 	start := f.lineage.Start
 	gap := firstGap(f, start)
@@ -206,10 +211,11 @@ func firstGap(f facts, from int64) offsets {
 	return offsets{first, f.localStart}
 }
 
-// chooseSegments finds the segments that the log does not need with the start that it has now.
+// chooseSegments adds the segments to the plan that the log no longer needs, given its current
+// start.
 func (p *deletionPlan) chooseSegments(f facts) {
 	start := f.lineage.Start
-	coveredEnd := int64(-1) // finished segments have all records from the last unfinished one up to here
+	coveredEnd := int64(-1) // cached end of the finished segments around the last unfinished copy
 	for s := range f.view.OutsideRuns(f.lineage) {
 		switch {
 		case isNotice(s):
@@ -219,8 +225,9 @@ func (p *deletionPlan) chooseSegments(f facts) {
 		case s.State == tiered.DeleteStarted || s.Last < start:
 			p.delete(s)
 		case s.State == tiered.CopyStarted:
-			// Its broker may still run, or its last record may still be on the way to the catalog. Then a follower deletes its local
-			// segment on the strength of this copy. So it goes only when others have all of its records.
+			// The upload may still be running, or its CopyFinished record may be in flight. A
+			// follower could then delete its local segment because of this copy. So delete the copy
+			// only if finished segments contain all its records.
 			from := max(s.First, start)
 			if from > coveredEnd {
 				coveredEnd, _ = f.view.CopiedEnd(f.lineage, from)
@@ -242,12 +249,13 @@ func hasRecordsOfLog(f facts, s tiered.Segment) bool {
 	return f.lineage.ValidEnd(s) > max(s.First, f.lineage.Start)
 }
 
-// isLeftBehind reports whether the log has moved on from the time of a segment of another lineage: all epochs of the segment are
-// older than the first one of the log.
+// isLeftBehind reports whether a segment of another lineage can be deleted because all its epochs
+// precede the log's first epoch.
 //
-// That alone is Kafka's rule, and it also holds for an empty replica that was elected uncleanly, or one that has lost its epochs.
-// Then the store has the only copy of the records. So the log must have lost its earlier epochs because its start has risen, and it
-// must have records of its own in the place of the segment.
+// Kafka applies only that rule. But the rule also matches on an empty replica after an unclean
+// election, and on a replica that has lost its epochs, where the store holds the only copy of the
+// records. So two more conditions apply: the log must have dropped its earlier epochs because its
+// start was raised, and it must have committed its own records at the segment's offsets.
 func isLeftBehind(f facts, s tiered.Segment) bool {
 	l := f.lineage
 	if len(l.Epochs) == 0 || l.Start == 0 || l.Epochs[0].Start > l.Start {

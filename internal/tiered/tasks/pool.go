@@ -17,22 +17,22 @@ type pool[K comparable] struct {
 	size    func() int
 	pauses  backoff.Backoff
 	step    func(context.Context, K) (more bool, err error)
-	disk    func(K) *vfs.Watchdog // that a step may wait for; it may return nil
+	disk    func(K) *vfs.Watchdog // returns the disk that a step may block on, or nil
 	workers sync.WaitGroup
 
-	mu      sync.Mutex // a leaf
+	mu      sync.Mutex // no other lock is acquired while mu is held
 	jobs    map[K]*job[K]
 	queue   []*job[K]
 	running int
 }
 
-// job is in the queue, runs a step, or waits after a failure.
+// job is the pending work for one key. It is either queued, running a step, or waiting for a retry.
 type job[K comparable] struct {
 	key     K
-	cancel  context.CancelFunc // set while it runs
-	retry   *time.Timer        // set while it waits
-	again   bool               // it was added while it ran
-	stopped bool               // it was stopped while it ran
+	cancel  context.CancelFunc // set while a step is running
+	retry   *time.Timer        // set while the job waits for a retry
+	again   bool               // add was called during the running step
+	stopped bool               // stop was called during the running step
 	failure failure
 }
 
@@ -49,7 +49,8 @@ func newPool[K comparable](ctx context.Context, size func() int, pauses backoff.
 	return &pool[K]{ctx: ctx, size: size, pauses: pauses, step: step, disk: noDisk, jobs: map[K]*job[K]{}}
 }
 
-// add sees to it that a step for the key begins after this call. It does not shorten the wait after a failure.
+// add ensures that a step for key starts after this call. It does not shorten the pause after a
+// failure.
 func (p *pool[K]) add(key K) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -83,7 +84,8 @@ func (p *pool[K]) stop(key K) {
 	}
 }
 
-// startWorker starts a worker if there is work and room for one. mu is held.
+// startWorker starts a worker if a job is queued and the pool is below its size. The caller holds
+// mu.
 func (p *pool[K]) startWorker() {
 	if len(p.queue) > 0 && p.running < max(p.size(), 1) && p.ctx.Err() == nil {
 		p.running++
@@ -104,7 +106,8 @@ func (p *pool[K]) work() {
 			p.finish(j, false, errDiskHung)
 			continue
 		}
-		// A step that is left behind on a hung disk keeps its job, so no second one begins for that key.
+		// If the disk hangs, Await returns while the step is still blocked. The job stays marked as
+		// running, so no second step starts for its key.
 		disk.Await(func() {
 			more, err := p.step(ctx, j.key)
 			p.finish(j, more, err)
@@ -125,7 +128,7 @@ func (p *pool[K]) take() (context.Context, *job[K]) {
 	p.queue = p.queue[1:]
 	ctx, cancel := context.WithCancel(p.ctx)
 	j.cancel = cancel
-	p.startWorker() // the size may have grown
+	p.startWorker() // the pool's size may have been raised
 	return ctx, j
 }
 
@@ -146,7 +149,7 @@ func (p *pool[K]) finish(j *job[K], more bool, err error) {
 	case more:
 		j.failure = failure{}
 		p.queue = append(p.queue, j)
-		if p.running == 0 { // the step was left behind
+		if p.running == 0 { // the step was blocked on a hung disk, and its worker has exited
 			p.startWorker()
 		}
 	default:
@@ -179,7 +182,7 @@ func (p *pool[K]) failures() map[K]failure {
 	return failed
 }
 
-// failureOf returns the zero value unless the last step of a job has failed.
+// failureOf returns the current failures of a job, or the zero value if its last step succeeded.
 func (p *pool[K]) failureOf(key K) failure {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -189,7 +192,7 @@ func (p *pool[K]) failureOf(key K) failure {
 	return failure{}
 }
 
-// failingFor returns for how long the steps of a job have failed; 0 if the last one has not.
+// failingFor returns how long a job has been failing, or 0 if its last step succeeded.
 func (p *pool[K]) failingFor(key K) time.Duration {
 	f := p.failureOf(key)
 	if f.last == nil {

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// finding is something wrong with a partition. The zero value is none.
+// finding describes a problem of a partition. The zero value means no problem.
 type finding struct {
 	detail string
 	since  time.Time
@@ -50,7 +50,7 @@ func laterEpochText(remote, leader int32) string {
 	return fmt.Sprintf("the store has records of leader epoch %d, and this broker leads in epoch %d", remote, leader)
 }
 
-// reportProblems tells the board what is wrong now.
+// reportProblems reports the current problems to the health board.
 func (t *Tasks) reportProblems(report health.Report) {
 	copies := t.copies.failures()
 	reportFailures(report, health.RemoteCopyFailing, t.surveys.failures())
@@ -63,7 +63,7 @@ func (t *Tasks) reportProblems(report health.Report) {
 			ofCatalog[id] = f
 		} else if errors.Is(f.last, owner.ErrNotYet) {
 			copies[id] = f
-		} else if !owner.IsRefusal(f.last) { // the guard reports that
+		} else if !owner.IsRefusal(f.last) { // owner.Guard reports ownership problems itself
 			finding{f.last.Error(), f.since}.report(report, health.RemoteCopiesNotFound, id)
 		}
 	}

@@ -15,24 +15,25 @@ import (
 // quotaRecheck is how soon a waiting copy notices that the quota was raised.
 const quotaRecheck = time.Second
 
-// copyQuota limits the bytes that a broker copies (KIP-956). As in Kafka, a copy waits until the quota is not exceeded, and then
-// counts with its whole size. Kafka forgets those bytes after its window, so large segments exceed the quota many times over.
-// Here they count until the quota has paid for them.
+// copyQuota limits the bytes that a broker copies (KIP-956). As in Kafka, a copy waits until the
+// quota is no longer exceeded, and is then charged in full. Kafka forgets the charge after its
+// sampling window, so large segments can far exceed the quota. copyQuota instead reduces the charge
+// at the configured rate.
 type copyQuota struct {
 	limit  func() int64
 	window quota.Window
 	// waiting is held while a copy waits for the quota, so that copies proceed in the order of
 	// their arrival. It guards used and usedAt.
 	waiting turn.Mutex
-	used    float64 // bytes that were copied, less what the quota has allowed since
+	used    float64 // charged bytes as of usedAt, which drain at the configured rate
 	usedAt  time.Time
-	unused  atomic.Int64 // bytes that were given back, and are still in used
+	unused  atomic.Int64 // refunded bytes that are not yet subtracted from used
 
-	mu    sync.Mutex // a leaf
+	mu    sync.Mutex // no other lock is acquired while mu is held
 	waits []quotaWait
 }
 
-// quotaWait is a wait that a copy was told to make.
+// quotaWait records one throttling delay, for the metrics.
 type quotaWait struct {
 	at     time.Time
 	length time.Duration
@@ -56,7 +57,8 @@ func (q *copyQuota) take(ctx context.Context, size int64) error {
 	}
 }
 
-// giveBack takes back the bytes of a copy that has failed before its upload, so that its retries do not use up the quota.
+// giveBack refunds the bytes of a copy that failed before its upload, so that retries do not
+// exhaust the quota.
 func (q *copyQuota) giveBack(size int64) { q.unused.Add(size) }
 
 // tryTake counts a segment and returns 0, or returns how long the quota is still exceeded.
@@ -109,11 +111,12 @@ func (q *copyQuota) throttled() (average, longest time.Duration) {
 type pace struct {
 	bytesPerSecond int64
 
-	mu   sync.Mutex // a leaf
-	free time.Time  // when the bytes so far have had their time
+	mu   sync.Mutex // no other lock is acquired while mu is held
+	free time.Time  // earliest time at which the next bytes may be sent
 }
 
-// most returns how many bytes one read may take, so that no connection to the store is silent for long.
+// most returns the maximum size of one read. Small reads keep the pauses short, so that connections
+// to the store do not time out.
 func (p *pace) most() int64 {
 	if p.bytesPerSecond <= 0 {
 		return math.MaxInt64

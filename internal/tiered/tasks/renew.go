@@ -11,24 +11,29 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// A leader that finds one copy lost looks at the copies of all its local records. It copies the records of each lost one again, and
-// then deletes the lost one, which would else be offered to readers. The guard keeps a broker with the wrong store from doing so.
+// A leader that finds a lost copy starts a renewal: it probes the copies of all its local records,
+// and uploads the records of each lost copy again. It then deletes the lost copy, which readers
+// would otherwise still select. The ownership check prevents a broker with the wrong store from
+// doing this.
 //
-// A copy may only look lost. It is deleted in favour of copies that were finished after it, never of older ones. So two brokers that
-// both take themselves for the leader cannot each delete the copy that the other counts on.
+// A copy may only appear to be lost. So it is deleted only in favor of copies that were finished
+// later. Two brokers that both believe they are the leader therefore cannot each delete the copy
+// that the other relies on.
 
 // renewal is one pass over the copies of the local records.
 type renewal struct {
-	view catalog.View     // at its beginning
-	left []tiered.Segment // the copies of that view that are still to be looked at
+	view catalog.View     // the catalog at the start of the renewal
+	left []tiered.Segment // the segments of view that remain to be probed
 }
 
-// noteLost has a leader begin a renewal, and returns the error for the operator.
+// noteLost schedules a renewal if this broker is the leader, and returns the error to report for
+// the lost segment.
 func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, cause error) error {
 	if !f.role.Leads {
 		return cause
 	}
-	// A copy that cannot be made again is found at each retry, and is a reason for only one pass.
+	// A lost copy that cannot be replaced is found again at every retry, but should trigger only
+	// one renewal.
 	if canRenew(l, f, s) || p.lastLost != s.ID {
 		p.renewalDue.Store(true)
 		t.copies.add(p.id)
@@ -40,10 +45,11 @@ func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, ca
 	return cause
 }
 
-// canRenew reports whether sealed local segments have all records that the log needs of a copy.
+// canRenew reports whether sealed local segments contain all records of s that the log still needs.
 func canRenew(l *log.Log, f facts, s tiered.Segment) bool {
 	last, _ := l.FirstSealedSegments(f.lineage.ValidEnd(s)-1, 1)
-	// A deletion would make an earlier gap look intended: see startAfterDeletions.
+	// Deleting s could make an earlier gap look intentional, and raise the log start past it. See
+	// startAfterDeletions.
 	hasGap := !firstGap(f, f.lineage.Start).isEmpty()
 	return !hasGap && hasRecordsOfLog(f, s) && max(s.First, f.lineage.Start) >= f.localStart && len(last) > 0 && last[0].End <= f.stable
 }
@@ -72,7 +78,8 @@ func (t *Tasks) renewNext(ctx context.Context, p *partition, l *log.Log, f facts
 	return true, err
 }
 
-// renew copies the next segment with records of a lost copy, or deletes that copy if new ones have them all.
+// renew uploads the next local segment that overlaps a lost copy. Once new copies cover all its
+// records, it deletes the lost copy.
 func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lost tiered.Segment, cause error) error {
 	end, err := t.renewedEnd(ctx, p.copier.renewal, f, lost)
 	if err != nil {
@@ -85,7 +92,8 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 		}
 		return t.tryCopy(ctx, p, l, f, next[0])
 	}
-	// A later leader may have seen a new copy unfinished, and be about to delete it: see withoutRenewals.
+	// Confirm the leadership before deleting the old copy. A newer leader may have seen the
+	// replacement unfinished, and be about to delete it. See withoutRenewals.
 	if err := t.awaitMetadata(ctx); err != nil || p.currentReplica().Role() != f.role {
 		return err
 	}
@@ -96,7 +104,8 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 	return t.deleteSegments(ctx, p.id, f.view, []tiered.Segment{lost})
 }
 
-// renewedEnd returns how far the store shows new copies of the records of a lost one.
+// renewedEnd returns the offset up to which a lost copy has been replaced. It counts only copies
+// that this broker made during the renewal, and that pass a probe.
 func (t *Tasks) renewedEnd(ctx context.Context, r *renewal, f facts, lost tiered.Segment) (int64, error) {
 	end := max(lost.First, f.lineage.Start)
 	for s := range f.view.From(f.lineage, end) {

@@ -11,13 +11,15 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// withoutRenewals takes the unfinished copies out of a deletion that may be about to replace lost ones. The catalog shows them as
-// needless, because finished copies have their records. But the deletion may be recorded much later than the view of f was taken, when
-// the new copy is finished, and the lost one and the local segment are gone. So the store must show the finished copies first.
+// withoutRenewals removes the unfinished copies from due that may be about to replace lost copies.
+// Such a copy looks redundant in the catalog, because finished copies cover its records. But its
+// deletion may be recorded much later, when it has finished and both the lost copy and the local
+// segment are gone. So the finished copies must first pass a probe.
 //
-// That is not enough, because an old copy may look lost to the renewal and whole to the deletion. But a renewal counts only on its own
-// copies, and only on those that were finished while its broker led. This broker has confirmed that it leads, and finishes none but its
-// newest copy. So no renewal can come to count on another copy that a later view still shows unfinished.
+// The probe alone is not enough, because an old copy may appear lost to the renewal and intact to
+// this step. However, a renewal relies only on copies that its own broker finished while it was the
+// leader. This broker has just confirmed its leadership, and can finish only its newest copy. So no
+// renewal can come to rely on any other copy that is still unfinished in a later view.
 func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due []tiered.Segment) ([]tiered.Segment, error) {
 	var safe, unfinished []tiered.Segment
 	newest := p.newestCopy.Load()
@@ -26,7 +28,7 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 		case s.State != tiered.CopyStarted || isNotice(s) || s.Last < f.lineage.Start:
 			safe = append(safe, s)
 		case newest != nil && *newest == s.ID:
-			t.copies.add(p.id) // its last record may have to be sent again
+			t.copies.add(p.id) // the CopyFinished record may have to be sent again
 		default:
 			unfinished = append(unfinished, s)
 		}
@@ -52,7 +54,7 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 	return safe, nil
 }
 
-// lookAtOthers looks at the finished copies that have records of an unfinished one.
+// lookAtOthers probes the finished copies that overlap an unfinished copy.
 func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
 	for s := range f.view.From(f.lineage, max(unfinished.First, f.lineage.Start)) {
 		if s.First > unfinished.Last {
@@ -65,10 +67,13 @@ func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Seg
 	return nil
 }
 
-// withoutLastCopies takes those segments out of an interrupted deletion that have become the last copy of some records. The deletion of a
-// failed copy begins while the disks have its records. When it goes on, the disks and the finished copy may both be lost.
+// withoutLastCopies removes the segments from due whose deletion was interrupted, and that have
+// since become the last copy of some records. The deletion of a failed copy begins while the
+// records are still on local disks. By the time it resumes, both the disks and the finished copy
+// may be lost.
 func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []tiered.Segment) (safe []tiered.Segment, err error) {
-	// A failed look holds back only the segments that need one, and a store that is down is not asked for each of them.
+	// After one probe fails, cancel the remaining probes instead of waiting for each. Segments that
+	// need no probe are still deleted.
 	ctx, stopLooking := context.WithCancel(ctx)
 	defer stopLooking()
 	for _, s := range due {
@@ -83,8 +88,9 @@ func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []
 	return safe, err
 }
 
-// outlivesFinishedCopy reports whether the store has a segment that is being deleted, but has lost a finished one with some of its offsets.
-// A finished segment that is due does not count, because its records are given up.
+// outlivesFinishedCopy reports whether s, whose deletion has begun, is still in the store while an
+// overlapping finished segment is lost. Finished segments in due are ignored, because their records
+// are being deleted on purpose.
 func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, due []tiered.Segment, s tiered.Segment) (bool, error) {
 	if recorded, found := view.Get(s.First, s.ID); !found || recorded.State != tiered.DeleteStarted || isNotice(s) {
 		return false, nil
@@ -102,7 +108,7 @@ func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, due
 		}
 		err := t.look(ctx, s)
 		switch {
-		case errors.Is(err, objstore.ErrArchived): // it can be brought back
+		case errors.Is(err, objstore.ErrArchived): // an archived copy can be recovered, so it counts
 		case layout.IsLost(err):
 			return false, nil
 		case err != nil:

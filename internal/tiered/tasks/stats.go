@@ -10,38 +10,40 @@ import (
 	"gregor/internal/tiered"
 )
 
-// Stats has what Kafka's metrics show of the copies and deletions of a broker.
+// Stats contains the values of Kafka's metrics for remote copies and deletions.
 type Stats struct {
-	Total      Counters            // also of topics that this broker no longer has
-	Topics     map[string]Counters // of the topics that it has tiered replicas of
-	Partitions []PartitionStats    // of those that it leads, by topic and index
+	Total      Counters            // includes topics that this broker no longer has
+	Topics     map[string]Counters // topics with a tiered replica on this broker
+	Partitions []PartitionStats    // partitions that this broker leads, sorted
 
-	CopiersIdle float64 // from 0 to 1
+	CopiersIdle float64 // fraction of the copy workers that are idle
 	// The average and the longest wait that the copy quota has asked for in the last minute.
 	ThrottleAverage, ThrottleMax time.Duration
 }
 
-// Counters count since the start. A request is the upload or the deletion of one segment.
+// Counters accumulate from the broker's start. One request is the upload or the deletion of one
+// segment.
 type Counters struct {
 	CopyBytes, CopyRequests, CopyErrors int64
 	DeleteRequests, DeleteErrors        int64
 }
 
-// PartitionStats are the figures of a partition that this broker leads.
+// PartitionStats contains the metrics of a partition that this broker leads.
 type PartitionStats struct {
 	Partition tiered.Partition
 
-	// The sealed segments that are not copied, also those that are not due yet. Zero if the topic copies nothing.
+	// CopyLagSegments and CopyLagBytes measure the sealed segments that are not copied, including
+	// segments that are not yet due. They are zero if copying is disabled.
 	CopyLagSegments int
 	CopyLagBytes    int64
-	CopyDueSince    time.Time // since when there has always been a segment to copy; zero if none is due
+	CopyDueSince    time.Time // since when a copy has been continuously due, or zero
 
 	DeleteLagSegments int
 	DeleteLagBytes    int64
 
-	RemoteSegments int           // in all states and of all lineages
-	RemoteBytes    int64         // without the unfinished copies
-	PlanTime       time.Duration // of the last computation of sizes and deletions
+	RemoteSegments int           // number of segments in all states and lineages
+	RemoteBytes    int64         // size of the remote segments, without unfinished uploads
+	PlanTime       time.Duration // duration of the last computation of sizes and deletions
 
 	// The size of the whole log and of its local part, in percent of their limits; 0 without a limit.
 	RetentionPercent, LocalRetentionPercent int64
@@ -91,7 +93,7 @@ func percent(size, limit int64) int64 {
 }
 
 type counters struct {
-	mu     sync.Mutex // a leaf
+	mu     sync.Mutex // no other lock is acquired while mu is held
 	total  Counters
 	topics map[string]Counters
 }
@@ -105,7 +107,8 @@ func (c *counters) add(topic string, more Counters) {
 	}
 }
 
-// keepTopics counts for these topics from now on, and for no others.
+// keepTopics sets the topics that have their own counters, and drops the counters of all other
+// topics.
 func (c *counters) keepTopics(topics map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

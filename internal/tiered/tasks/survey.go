@@ -8,7 +8,7 @@ import (
 	"gregor/internal/tiered"
 )
 
-// findings are the results of the surveys of a leader.
+// findings contains the metrics and problems from the last survey of a leader.
 type findings struct {
 	leads bool
 	stats PartitionStats
@@ -18,8 +18,9 @@ type findings struct {
 	foreign    finding
 }
 
-// survey compares a replica with the catalog. It tells the log how far it is copied, and queues the work of a leader. It waits
-// neither for the store nor for the catalog, so followers and figures stay current while those hang.
+// survey compares a replica with the catalog, updates the log's copied offset, and queues any due
+// work. It sends no requests, so offsets and metrics stay current while the store or the catalog
+// hangs.
 func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {
@@ -38,8 +39,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	}
 	copied := f.localStart
 	if viewErr != nil || f.mode == switchedOff {
-		// What the log was told before may no longer hold: the catalog is read anew after it has lost records, and the segments of
-		// a topic that is switched off are gone when it is switched on again. A leader's copy then waits for the catalog.
+		// Reset the log's copied offset, which may no longer be valid. The catalog may be reloading
+		// after it lost records, or the remote segments are being deleted because tiering is
+		// disabled.
 		l.SetCopied(-1, -1)
 	} else {
 		copied = copiedEnd(f)
@@ -52,7 +54,7 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		}
 	}
 	if copied == f.highWatermark && copied > f.localStart {
-		p.awaited.Store(copied + 1) // the store may have more than this replica knows to be committed
+		p.awaited.Store(copied + 1) // survey again later, because more records may be copied already
 	}
 	if !f.role.Leads {
 		p.forgetFindings()
@@ -64,13 +66,14 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	return false, t.surveyCopies(p, l, f, copied)
 }
 
-// setCopied tells a log how far it is copied. That may be less than before, if the remote segments were given up.
+// setCopied sets the offset below which a log is copied. The offset decreases if remote segments
+// were deleted.
 func setCopied(l *log.Log, f facts, end int64) {
 	if l.Copied() != end {
 		l.SetCopied(end, f.lineage.EpochAt(end-1))
 	}
 	if l.Copied() > end {
-		l.SetCopied(-1, -1) // the log has refused that epoch, and must not keep the higher offset
+		l.SetCopied(-1, -1) // the log rejected the epoch, and must not keep the higher offset
 	}
 }
 
@@ -84,7 +87,7 @@ func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) er
 	if next.End > f.stable {
 		p.awaited.CompareAndSwap(0, next.End)
 	}
-	if err == nil && f.mode == copying && lag.segments == 0 { // while others wait for their copy, a roll would only make small segments
+	if err == nil && f.mode == copying && lag.segments == 0 { // rolling during a backlog would only create small segments
 		err = l.RollIfOld()
 	}
 	if due {
@@ -120,8 +123,8 @@ func nextSegment(l *log.Log, f facts, copied int64) (next log.SealedSegment, due
 	return next, copyIsDue(f, next, newerBytes), nil
 }
 
-// surveyDeletions notes what the plan of a leader finds, and queues its deletions. A plan visits all segments of the partition, so
-// it is made once for each poll at most.
+// surveyDeletions plans a leader's deletions, queues them, and records the findings. Planning may
+// visit all segments of the partition, so it runs at most once per poll.
 func (t *Tasks) surveyDeletions(p *partition, f facts) {
 	began := time.Now()
 	if began.Sub(p.plannedAt) < min(pollInterval, t.o.Interval)/2 {

@@ -18,37 +18,42 @@ import (
 const (
 	// maxDeletedTopics bounds the deleted topics that are remembered. Each is needed only until the catalog has recorded it.
 	maxDeletedTopics = 100_000
-	// forgottenAfter is how long a deletion may be unfinished before a broker that does not lead the partition takes it up.
+	// forgottenAfter is how long a deletion may stay unfinished before a broker other than the
+	// partition's leader completes it.
 	forgottenAfter = 5 * time.Minute
-	// ownerTimeout is how long the record of a deleted topic waits for a store that hangs.
+	// ownerTimeout limits the ownership check that precedes recording a topic's deletion.
 	ownerTimeout = 2 * time.Second
 
-	// Unfinished uploads are looked for soon after the start, and then a few times a day. No upload that runs is as old as uploadAge.
+	// Unfinished multipart uploads are aborted soon after the start, and then a few times a day.
+	// uploadAge is their minimum age, which no running upload reaches.
 	firstAbort    = 10 * time.Minute
 	abortInterval = 6 * time.Hour
 	uploadAge     = 24 * time.Hour
 )
 
-// sweeper is the state of the work that depends on no replica.
+// sweeper holds the state for cleaning up deleted topics, which needs no local replica.
 type sweeper struct {
 	wake chan struct{}
 
-	mu           sync.Mutex // a leaf
+	mu           sync.Mutex // no other lock is acquired while mu is held
 	deleted      map[metadata.UUID]bool
 	deletedOrder []metadata.UUID
-	fresh        []metadata.UUID         // deleted since the last sweep
-	purged       map[metadata.UUID]int64 // see TopicPurged
-	unknown      map[string]time.Time    // since when topics have had segments, and neither exist nor are known to be deleted
+	fresh        []metadata.UUID         // topics deleted since the last sweep
+	purged       map[metadata.UUID]int64 // topics purged from the trash, with their deletion time in ms
+	unknown      map[string]time.Time    // missing topics with segments but no known deletion, and since when
 }
 
-// progress says since when a partition of a deleted topic has had a number of segments.
+// progress records how many segments a deleted partition has left, and when that number last
+// changed.
 type progress struct {
 	segments int
 	since    time.Time
 }
 
-// TopicsDeleted says that this broker has seen the committed deletion of topics, whether or not it had replicas of them. A topic
-// that the metadata merely lacks must not be named: the metadata may lag, or may have been restored. It does not wait.
+// TopicsDeleted schedules the deletion of all remote segments of topics, whether or not this broker
+// had replicas. The caller must have seen the committed deletion of each topic. Absence from the
+// metadata is not enough, because the metadata may lag or may have been restored. TopicsDeleted
+// does not block.
 func (t *Tasks) TopicsDeleted(ids ...metadata.UUID) {
 	if len(ids) == 0 {
 		return
@@ -107,20 +112,22 @@ func (s *sweeper) noteUnknown(topics map[string]bool) {
 	s.unknown = unknown
 }
 
-// unknownTopics returns a map that nobody changes.
+// unknownTopics returns s.unknown. The map is never modified, so it can be read without the lock.
 func (s *sweeper) unknownTopics() map[string]time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.unknown
 }
 
-// isDeleted reports whether all segments of a partition must go. That takes a deletion which a broker has seen, or the metadata remembers.
-// Even then, a topic that exists again under its id, after a restore of the metadata, keeps what is left.
+// isDeleted reports whether all segments of a partition must be deleted. This requires positive
+// evidence of the topic's deletion. If the topic exists again under its id, after a restore of the
+// metadata, it keeps its remaining segments.
 func (t *Tasks) isDeleted(id tiered.Partition, view catalog.View) bool {
 	return (view.PartitionDeleted() || t.sweeper.sawDeleted(id.TopicID)) && !t.o.TopicExists(id.TopicID)
 }
 
-// sweepCatalog looks at all partitions of the catalog at each interval, and when a topic was deleted. Only deletions take requests.
+// sweepCatalog calls sweep at each interval, and after each topic deletion. A sweep sends requests
+// only if there are deletions.
 func (t *Tasks) sweepCatalog(ctx context.Context) {
 	interval := time.NewTicker(t.o.Interval)
 	defer interval.Stop()
@@ -136,11 +143,13 @@ func (t *Tasks) sweepCatalog(ctx context.Context) {
 	}
 }
 
-// sweep queues the deletions that no leader will do. It gets and returns the partitions of deleted topics that have segments left.
+// sweep queues the deletions that no partition leader will perform. It returns the progress of the
+// deleted partitions that still have segments. before is the result of the previous call.
 func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress) map[tiered.Partition]progress {
 	notOwner := sync.OnceValue(func() error { return t.notOwner(ctx) })
-	// A broker may come to markDeleted much later: when it steps in for another one, or when a restore has added the first
-	// segments. Its cluster may be the owner by then. So a cluster that only reads forgets its deletions at once.
+	// A cluster that does not own the prefix forgets topic deletions immediately. markDeleted may
+	// run much later, when this broker stands in for another broker or after a restore has added
+	// segments. By then the cluster may be the owner, and would delete the objects.
 	for _, id := range t.sweeper.takeFresh() {
 		if notOwner() != nil {
 			t.sweeper.forgetDeleted(id)
@@ -154,7 +163,7 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 	for _, view := range views {
 		id := view.Partition()
 		if marked[id.TopicID] && !t.sweeper.sawDeleted(id.TopicID) {
-			t.sweeper.noteDeleted([]metadata.UUID{id.TopicID}) // the mark of one partition stands for all of its topic
+			t.sweeper.noteDeleted([]metadata.UUID{id.TopicID}) // one marked partition implies the whole topic
 		}
 		leads := t.o.Catalog.Leads(id)
 		if !t.isDeleted(id, view) {
@@ -171,13 +180,14 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 			last = progress{segments: view.Len(), since: time.Now()}
 		}
 		deleting[id] = last
-		// One broker is in charge. But it may have missed the deletion, or be Apache Kafka, so the others step in.
+		// The leader of the catalog partition is responsible. But it may have missed the deletion
+		// or run Apache Kafka, so other brokers take over if there is no progress for an interval.
 		if !leads && time.Since(last.since) < t.o.Interval {
 			continue
 		}
 		if !marked[id.TopicID] && t.reachable(id) == nil {
-			// The first mark does not wait in the queue of deletions, which a store that hangs holds up. If it fails, the deletion
-			// tries again and reports why.
+			// Record the topic's deletion here, because a hanging store could block the deletion
+			// queue. If this fails, the deletion step retries and reports the error.
 			_ = t.markDeleted(ctx, id, notOwner())
 			marked[id.TopicID] = true
 		}
@@ -205,11 +215,12 @@ func (t *Tasks) readCatalog() (views []catalog.View, marked map[metadata.UUID]bo
 	return views, marked
 }
 
-// markDeleted records in the catalog that the topic of a partition was deleted, so that this outlasts the process, and an outage
-// of the store.
+// markDeleted records in the catalog that a partition's topic was deleted, so that the deletion
+// survives restarts and store outages.
 //
-// A cluster that only reads the prefix of another one has deleted its own topic, not that cluster's. If it recorded that, it would
-// delete the objects when it takes the prefix over. So it forgets the deletion, and returns notOwner.
+// If notOwner is non-nil, the objects belong to another cluster, and a recorded deletion would
+// remove them after a later takeover. In that case markDeleted forgets the deletion, and returns
+// notOwner.
 func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition, notOwner error) error {
 	if notOwner != nil {
 		t.sweeper.forgetDeleted(id.TopicID)
@@ -218,7 +229,8 @@ func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition, notOwner e
 	return writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.MarkDeleted(ctx, id) })
 }
 
-// notOwner returns an error only if the store says that the prefix is another cluster's.
+// notOwner returns an error only if another cluster is known to own the prefix. It returns nil if
+// the store fails.
 func (t *Tasks) notOwner(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
@@ -246,7 +258,8 @@ func (t *Tasks) segmentsOfDeletedTopic(ctx context.Context, id tiered.Partition,
 	return segments, nil
 }
 
-// forgottenDeletions returns segments whose deletion began long ago. Their topic may have no tiering any more, or no leader.
+// forgottenDeletions returns segments whose deletion began more than forgottenAfter ago. Their
+// partition may have no leader, or no longer use tiering.
 func (t *Tasks) forgottenDeletions(view catalog.View) []tiered.Segment {
 	var segments []tiered.Segment
 	longAgoMs := t.o.Now().Add(-forgottenAfter).UnixMilli()
@@ -261,7 +274,8 @@ func (t *Tasks) forgottenDeletions(view catalog.View) []tiered.Segment {
 	return withLastNotices(segments, view)
 }
 
-// abortOldUploads removes the parts of uploads whose brokers were killed. S3 charges for them, and lists them nowhere else.
+// abortOldUploads periodically aborts the multipart uploads left by killed brokers. S3 charges for
+// their parts, which ordinary listings do not show.
 func (t *Tasks) abortOldUploads(ctx context.Context) {
 	for wait := firstAbort; clock.Sleep(ctx, wait); wait = abortInterval {
 		if len(t.o.Catalog.Partitions()) == 0 || t.o.Guard.Allow(ctx) != nil {

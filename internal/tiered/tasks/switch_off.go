@@ -7,9 +7,11 @@ import (
 	"gregor/internal/tiered"
 )
 
-// giveUpCopies records that all copies of a partition are being deleted, under the cover of a notice. Later steps delete the objects.
+// giveUpCopies marks all segments of a partition as DeleteStarted, after announcing this with a
+// notice. Later steps delete the objects.
 func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
-	// One deadline covers all calls, so that a process that was paused sends no deletion when its notice is overdue.
+	// One deadline covers all calls, so that a paused process cannot send the deletion after other
+	// replicas have closed its notice as overdue.
 	ctx, cancel := context.WithTimeout(ctx, 3*catalogTimeout)
 	defer cancel()
 	if err := t.allowDeletion(ctx, p.id); err != nil {
@@ -27,7 +29,8 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 			marks = append(marks, s)
 		}
 	}
-	// The catalog commits records in their order. So when the notices close, no late deletion can change anything any more.
+	// Close the notices last. The catalog commits records in order, so once a replica sees a closed
+	// notice, it has also seen all the announced deletions.
 	marks = append(marks, openNotices(f.view)...)
 	marks = append(marks, notice)
 	if err := t.record(ctx, tiered.DeleteStarted, marks...); err != nil {
@@ -37,7 +40,8 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 	return nil
 }
 
-// giveNotice commits a notice, and reports whether tiering was still off after that. If so, the notice precedes the next switching on.
+// giveNotice commits a notice, and reports whether tiering was still disabled afterwards. If so,
+// the notice is in the catalog before tiering can be enabled again.
 func (t *Tasks) giveNotice(ctx context.Context, p *partition, f facts, notice tiered.Segment) (isOff bool, err error) {
 	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, notice) })
 	if err != nil {

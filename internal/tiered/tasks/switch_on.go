@@ -9,10 +9,13 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// lateDeletion is much longer than a leader tries to record a deletion, and than a broker can hang and still lead a partition of the catalog.
+// lateDeletion bounds how late a deletion record can reach the catalog. It is much longer than a
+// leader retries the write, and much longer than a hanging broker can remain the leader of a
+// catalog partition.
 const lateDeletion = 5 * time.Minute
 
-// undisputedEnd returns how much of the copied part of a log no announced deletion can reach.
+// undisputedEnd returns copied, unless an open notice announces the deletion of the copies. In that
+// case it returns the local start, so that no local segment is deleted.
 func undisputedEnd(f facts, copied int64) int64 {
 	if len(openNotices(f.view)) > 0 {
 		return f.localStart
@@ -20,9 +23,11 @@ func undisputedEnd(f facts, copied int64) int64 {
 	return copied
 }
 
-// checkNotices closes the overdue notices. Each replica does so, because a leader of Apache Kafka would not.
+// checkNotices closes overdue notices. Every replica does this, because an Apache Kafka leader
+// would not.
 //
-// Time alone ends no notice: a deletion can stay uncommitted in the catalog's log for any time, but the closing record comes after it.
+// A notice must be closed by a record, and never just time out. A deletion can stay uncommitted in
+// the catalog's log indefinitely, but it is committed before the closing record that follows it.
 func (t *Tasks) checkNotices(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {

@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// pollInterval is how often the loop looks for logs that have changed. That takes a few atomic loads for each, and no request.
+	// pollInterval is how often watchReplicas checks the logs for changes. A check costs a few
+	// atomic loads per log, and no request.
 	pollInterval = time.Second
 	// catalogTimeout limits each call that waits for the catalog or the controllers.
 	catalogTimeout = 30 * time.Second
@@ -33,7 +34,7 @@ type Tasks struct {
 	unwatch  func()
 	logLimit *logging.Limiter
 
-	partitions atomic.Pointer[map[tiered.Partition]*partition] // replaced by the loop, never changed in place
+	partitions atomic.Pointer[map[tiered.Partition]*partition] // replaced by watchReplicas, never modified in place
 
 	surveys      *pool[tiered.Partition]
 	copies       *pool[tiered.Partition]
@@ -50,31 +51,33 @@ type Tasks struct {
 	counters  counters
 }
 
-// partition is the state of one replica. All of it can be found again from the catalog and the log.
+// partition holds the tiering state of one replica. All of it can be rebuilt from the catalog and
+// the log.
 type partition struct {
 	id      tiered.Partition
 	replica atomic.Pointer[Replica]
 
-	seen    observation  // by the loop, when it last queued a survey
-	awaited atomic.Int64 // a survey is due when the last stable offset has reached this; 0 if none is awaited
+	seen    observation  // the replica's state when watchReplicas last saw a change
+	awaited atomic.Int64 // last stable offset that triggers the next survey, or 0
 	planDue atomic.Bool  // something has changed since the last plan of deletions
 
-	hasLooked  atomic.Bool // the store has shown this process a copy of local records
+	hasLooked  atomic.Bool // this process has successfully probed a copy of local records
 	renewalDue atomic.Bool // a copy of local records is lost: see renew.go
 	grace      grace
 
 	newestCopy atomic.Pointer[metadata.UUID] // the id of the last copy that this process has begun
 
-	plannedAt time.Time     // only surveys use it
-	lastLost  metadata.UUID // the copy that was last found lost; only offloads use it
-	copier    copier        // only copies use it
+	plannedAt time.Time     // when deletions were last planned; used only by survey steps
+	lastLost  metadata.UUID // the last copy that was found lost; used only by offload steps
+	copier    copier        // used only by copy steps
 
-	mu          sync.Mutex // a leaf
+	mu          sync.Mutex // no other lock is acquired while mu is held
 	findings    findings
 	noticesSeen map[metadata.UUID]time.Time // when each open notice was first seen
 }
 
-// observation has what the loop can see of a replica at little cost. A survey is due when it changes.
+// observation contains the properties of a replica that are cheap to poll. Any change triggers a
+// survey.
 type observation struct {
 	log               *log.Log
 	config            *log.Config
@@ -82,7 +85,7 @@ type observation struct {
 	start, localStart int64
 	dueEnd            int64
 	segments          int
-	loaded            bool // the catalog has the partition
+	loaded            bool // the partition's catalog records are loaded
 }
 
 // New starts the tasks. The caller must call Close.
@@ -117,7 +120,8 @@ func New(o Options) *Tasks {
 	return t
 }
 
-// Close cancels what runs, and waits for its end. The next leader cleans up after copies that are cut short.
+// Close cancels all running steps, and waits for them. The next leader cleans up interrupted
+// copies.
 func (t *Tasks) Close() {
 	t.unwatch()
 	t.stop()
@@ -131,10 +135,12 @@ func (t *Tasks) Close() {
 	t.logLimit.Close()
 }
 
-// Wake says that the list of replicas, a role or a setting has changed. It does not wait.
+// Wake notifies the tasks that the list of replicas, a role or a setting has changed. It does not
+// block.
 func (t *Tasks) Wake() { wake.Up(t.wake) }
 
-// Changed says that the catalog has new records of a partition. It does not wait, and does not call the catalog.
+// Changed notifies the tasks of new catalog records about a partition. It does not block, and does
+// not call the catalog.
 func (t *Tasks) Changed(id tiered.Partition) {
 	if p := t.partition(id); p != nil {
 		p.planDue.Store(true)
@@ -142,10 +148,10 @@ func (t *Tasks) Changed(id tiered.Partition) {
 	}
 }
 
-// partition returns nil if this broker has no such replica.
+// partition returns the state of a local replica, or nil if there is no such replica.
 func (t *Tasks) partition(id tiered.Partition) *partition { return (*t.partitions.Load())[id] }
 
-// diskOf returns nil if this broker has no log of a partition.
+// diskOf returns the watchdog of the disk that stores a partition's log, or nil if there is no log.
 func (t *Tasks) diskOf(id tiered.Partition) *vfs.Watchdog {
 	if p := t.partition(id); p != nil {
 		if l := p.currentReplica().Log(); l != nil {
@@ -157,7 +163,8 @@ func (t *Tasks) diskOf(id tiered.Partition) *vfs.Watchdog {
 
 func (p *partition) currentReplica() Replica { return *p.replica.Load() }
 
-// watchReplicas queues a survey for each replica that has changed, and for all at each interval.
+// watchReplicas queues a survey whenever a replica changes, and a survey of every replica at each
+// interval.
 func (t *Tasks) watchReplicas(ctx context.Context) {
 	interval := time.NewTicker(t.o.Interval)
 	defer interval.Stop()
@@ -215,7 +222,7 @@ func (t *Tasks) listReplicas() {
 	}
 }
 
-// observe queues a survey of a replica if it may find something new.
+// observe queues a survey if the replica has changed, or if always is set.
 func (t *Tasks) observe(p *partition, always bool) {
 	replica := p.currentReplica()
 	_, err := t.o.Catalog.View(p.id)
@@ -242,13 +249,13 @@ func (t *Tasks) observe(p *partition, always bool) {
 	}
 }
 
-// reachable comes first in each step. Otherwise the partitions that one part of the catalog has would occupy all workers while
-// that part has no leader.
+// reachable fails immediately if the catalog partition responsible for id is unavailable. Steps
+// call it first, so that one leaderless catalog partition cannot tie up all workers.
 func (t *Tasks) reachable(id tiered.Partition) error {
 	return ofCluster(t.o.Catalog.Reachable(id))
 }
 
-// currentView returns a view that has all that was committed before the call.
+// currentView returns a view that includes all catalog records committed before the call.
 func (t *Tasks) currentView(ctx context.Context, id tiered.Partition) (catalog.View, error) {
 	if err := t.reachable(id); err != nil {
 		return catalog.View{}, err
@@ -260,7 +267,7 @@ func (t *Tasks) currentView(ctx context.Context, id tiered.Partition) (catalog.V
 	return t.o.Catalog.View(id)
 }
 
-// record commits a new state of segments.
+// record moves segments to a new state in the catalog, and waits for the commit.
 func (t *Tasks) record(ctx context.Context, state tiered.State, segments ...tiered.Segment) error {
 	if len(segments) == 0 {
 		return nil
@@ -283,7 +290,8 @@ func writeCatalog(ctx context.Context, write func(context.Context) error) error 
 	return nil
 }
 
-// withTimeout makes a call that waits for the catalog or the controllers.
+// withTimeout runs a call to the catalog or the controllers with catalogTimeout, and marks its
+// error as a clusterError.
 func withTimeout(ctx context.Context, call func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()

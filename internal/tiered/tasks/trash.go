@@ -10,7 +10,8 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// TopicPurged is TopicsDeleted for a topic that has been in the trash since deletedMs.
+// TopicPurged is like TopicsDeleted, but handles a topic that was removed from the trash. deletedMs
+// is when the topic entered the trash.
 func (t *Tasks) TopicPurged(id metadata.UUID, deletedMs int64) {
 	s := &t.sweeper
 	s.mu.Lock()
@@ -19,8 +20,9 @@ func (t *Tasks) TopicPurged(id metadata.UUID, deletedMs int64) {
 	wake.Up(s.wake)
 }
 
-// notePurged takes up the purged topics that were deleted under this cluster's claim. A cluster that only read the prefix at that time has
-// deleted its own topic, not the owner's, although it may have taken the prefix over before its trash expired.
+// notePurged marks purged topics for deletion, but only if they entered the trash while this
+// cluster owned the prefix. If the cluster only read the prefix at that time, the objects belonged
+// to the former owner, and must survive the takeover.
 func (t *Tasks) notePurged(ctx context.Context) {
 	s := &t.sweeper
 	s.mu.Lock()

@@ -1,6 +1,4 @@
-// Package source reads what the backup in the remote tier needs from the parts of one broker.
-//
-//	source.go   the topics and the logs
-//	groups.go   the offsets of the groups
-//	schemas.go  the topic of the schema registry
+// Package source collects the state of one broker for the backup in the remote store: topics, logs,
+// group offsets and schemas. It is separate from package backup so that tools can read a backup
+// without depending on replicas and coordinators.
 package source

@@ -19,18 +19,20 @@ import (
 )
 
 const (
-	// groupsAtOnce keeps each request to a coordinator short, so that the requests of clients get their turns in between.
+	// groupsAtOnce limits the groups in one request to the coordinator, so that the backup does not
+	// delay client requests.
 	groupsAtOnce = 32
 )
 
-// shards returns the groups that this broker coordinates. A shard is complete or left out, and the error says why one is.
+// shards returns the groups that this broker coordinates, by partition of __consumer_offsets. A
+// partition that cannot be read completely is omitted, and the error gives the reason.
 func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[string]backup.ID, now time.Time) ([]backup.Shard, error) {
 	offsets := image.Topic(ident.OffsetsTopic)
 	if offsets == nil {
 		return nil, nil
 	}
 	var shards []backup.Shard
-	var shareGroups [][]string // of each shard
+	var shareGroups [][]string // ids of the share groups, parallel to shards
 	var lacks error
 	for i, p := range offsets.Partitions {
 		if p.Leader != b.ID {
@@ -64,7 +66,9 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 		}
 		sortGroups(shards[i].Groups)
 	}
-	// Offsets go with their topic. The last generation that has a topic must not lack them, so those of the last file stay.
+	// Deleting a topic also deletes its committed offsets. If that happened during the reads above,
+	// the new file would list the topic without its offsets. Return no shards instead, so that the
+	// offsets of the previous file are kept.
 	after := b.GroupsImage()
 	for name, id := range topics {
 		if after.TopicByID(metadata.UUID(id)) == nil {
@@ -74,7 +78,8 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 	return shards, lacks
 }
 
-// sortGroups gives the same offsets the same order, so that they make no new generation.
+// sortGroups sorts groups and their offsets, so that unchanged offsets do not cause a new
+// generation.
 func sortGroups(groups []backup.Group) {
 	slices.SortFunc(groups, func(a, b backup.Group) int { return cmp.Compare(a.ID, b.ID) })
 	for _, g := range groups {
@@ -84,7 +89,8 @@ func sortGroups(groups []backup.Group) {
 	}
 }
 
-// readShard adds the groups that commit offsets to a shard, and returns its share groups.
+// readShard adds the consumer groups of one partition of __consumer_offsets to shard, and returns
+// the ids of that partition's share groups.
 func (b Broker) readShard(ctx context.Context, shard *backup.Shard, topics map[string]backup.ID) (shareGroups []string, err error) {
 	listed, err := request.Await(ctx, func(done func([]kmsg.ListGroupsResponseGroup, error)) {
 		b.Groups.ListPartition(shard.Partition, done)

@@ -24,7 +24,7 @@ func usedSchemaIDs(image *metadata.Image) map[string]int32 {
 	return used
 }
 
-// lookAtSchemas adds the topic of the schema registry to a sight, if this broker leads it.
+// lookAtSchemas adds the schema registry's topic to s, if this broker leads that topic.
 func (b Broker) lookAtSchemas(image *metadata.Image, s *backup.Sight) error {
 	topic := image.Topic(s.SchemasTopic)
 	leads := topic != nil && len(topic.Partitions) > 0 && topic.Partitions[0].Leader == b.ID
@@ -35,7 +35,9 @@ func (b Broker) lookAtSchemas(image *metadata.Image, s *backup.Sight) error {
 	if err != nil {
 		return err
 	}
-	// A new leader refuses this until it knows all that was committed before it (KIP-207), so its copy lacks nothing of the last one's.
+	// A new leader refuses ListOffset until its high watermark covers all records committed by
+	// earlier leaders (KIP-207). So the new copy contains everything that the previous leader
+	// saved.
 	epoch := topic.Partitions[0].LeaderEpoch
 	end, err := partition.ListOffset(request.Latest, replica.ReadUncommitted, epoch)
 	if err != nil {
@@ -72,7 +74,8 @@ func readLog(ctx context.Context, partition *replica.Partition, epoch int32, end
 	return all, nil
 }
 
-// readBatches returns at least one whole batch, and the offset after the last. A damaged one must not replace its good copy.
+// readBatches returns at least one whole batch, and the offset after the last batch. It verifies
+// checksums, so that a damaged batch never replaces its intact copy in the backup.
 func readBatches(ctx context.Context, partition *replica.Partition, epoch int32, offset int64) (batches []byte, next int64, err error) {
 	result, err := partition.ReadWaiting(ctx, replica.ReadOptions{
 		Offset: offset, LastFetchedEpoch: replica.NoEpoch, LeaderEpoch: epoch, MaxBytes: readBytes, AtLeastOne: true,

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// Broker has the parts of a broker.
+// Broker provides access to the components of a broker that the backup reads.
 type Broker struct {
 	ID         int32
 	Image      func() *metadata.Image
@@ -25,12 +25,14 @@ type Broker struct {
 	Replicas   *replica.Manager
 	Groups     *group.Service
 	ShareState func(ctx context.Context, e sharestate.Event) sharestate.Result
-	// GroupsImage is the metadata of the coordinators, which get each change before Image shows it.
+	// GroupsImage returns the metadata that the group coordinators use. It reflects each change
+	// earlier than Image does.
 	GroupsImage func() *metadata.Image
 }
 
-// Look returns what the broker sees now. It takes the metadata first, so the offsets are at least as new as the settings: a topic
-// whose restore has ended has its offsets.
+// Observe returns the current state of the broker. It reads the metadata first, so the group
+// offsets are at least as new as the settings. In particular, a topic whose restore is marked as
+// finished is saved with its restored offsets.
 func (b Broker) Look(ctx context.Context) *backup.Sight {
 	image := b.Image()
 	s := &backup.Sight{
@@ -107,7 +109,7 @@ func savedTopic(image *metadata.Image, topic *metadata.Topic, defaults map[strin
 	return saved
 }
 
-// topicDefaults returns the values that a topic without settings has.
+// topicDefaults returns this broker's default values for all topic settings.
 func (b Broker) topicDefaults() map[string]string {
 	effective, err := config.Topic(b.Settings(), nil)
 	if err != nil {
@@ -135,7 +137,8 @@ func (b Broker) appendLogs(logs []backup.Log, topic *metadata.Topic, now time.Ti
 	return logs
 }
 
-// ledLog describes a log that this broker leads. One that is still to continue after its remote segments has not lost them.
+// ledLog describes a log if this broker leads it. It reports false while the log has yet to be
+// compared with its remote segments, because such a log would be mistaken for a loss.
 func (b Broker) ledLog(topic metadata.UUID, index int32) (l backup.Log, leads bool) {
 	partition, err := b.Replicas.PartitionByID(topic, index)
 	if err != nil {
@@ -162,7 +165,7 @@ func (b Broker) ledLog(topic metadata.UUID, index int32) (l backup.Log, leads bo
 			l.EpochStarts = append(l.EpochStarts, e.Start)
 		}
 	}
-	// The offsets must be those of this epoch.
+	// Check the leadership again, to make sure that all offsets were read in the same leader epoch.
 	after := partition.Leadership()
 	return l, after.Leads && after.Epoch == leadership.Epoch
 }

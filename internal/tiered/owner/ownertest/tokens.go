@@ -1,4 +1,4 @@
-// Package ownertest has a catalog in memory for the tests of those who use a guard.
+// Package ownertest provides an in-memory token catalog for tests that use an owner.Guard.
 package ownertest
 
 import (
@@ -13,8 +13,8 @@ import (
 
 // Tokens implements owner.Tokens. The zero value is an empty catalog.
 type Tokens struct {
-	Changed atomic.Int64 // what Changes returns
-	Hangs   atomic.Bool  // calls wait until their context ends
+	Changed atomic.Int64 // the value that Changes returns
+	Hangs   atomic.Bool  // if true, calls block until their context ends
 
 	mu     sync.Mutex
 	tokens []catalog.Token
@@ -55,7 +55,7 @@ func (t *Tokens) All() []catalog.Token {
 	return slices.Clone(t.tokens)
 }
 
-// Set replaces them.
+// Set replaces all stored tokens.
 func (t *Tokens) Set(tokens []catalog.Token) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
