@@ -20,7 +20,8 @@ var (
 	orders = Topic{Name: "orders", ID: ID{1: 1}, Partitions: 1, Replicas: 3, Tiered: true}
 )
 
-// fileAt is the object of a broker that leads orders, and coordinates a group with an offset in it.
+// fileAt returns the backup file of a broker that leads orders, and coordinates a group with an
+// offset in that topic.
 func fileAt(at time.Time, epoch int32, offset int64) *File {
 	group := Group{ID: "g", Offsets: []Offset{{Topic: orders.ID, Offset: offset, Metadata: []byte{0xff}}}}
 	return &File{

@@ -17,7 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// save makes one backup of a leader whose logs end at an offset, which its group has committed. All records are of the epoch since.
+// save writes one backup for a leader whose logs and committed offset are at offset. All records
+// have the leader epoch given by since.
 func save(t *testing.T, w *Writer, at time.Time, epoch, since int32, offset int64) error {
 	f := fileAt(at, epoch, offset)
 	f.Broker = w.o.Broker
@@ -109,7 +110,7 @@ func TestALeaderThatIsCutOffRecordsNoLoss(t *testing.T) {
 	}
 }
 
-// The good file is of a release without generations.
+// The file from before the loss was written by a release without generations.
 func TestALossIsRecordedWhereverTheBrokerStops(t *testing.T) {
 	for _, broker := range []int32{0, 1} {
 		for requests, isDone := 0, false; !isDone; requests++ {
@@ -214,7 +215,7 @@ func TestALossOfTheShareStateAloneIsFound(t *testing.T) {
 	}
 }
 
-// The broker leads nothing.
+// The loss must be detected even by a broker that leads no partition.
 func TestSettingsThatVanishWithTheMetadataAreALoss(t *testing.T) {
 	for name, c := range map[string]struct {
 		offset   int64

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// storeWithFaultyReads has a file of each broker. Its reads meet the faults in turn.
+// storeWithFaultyReads returns a store with one file for each broker. Its reads cycle through the
+// given faults.
 func storeWithFaultyReads(t *testing.T, brokers int32, faults ...storetest.Fault) *storetest.Memory {
 	t.Helper()
 	store := storetest.NewMemory()

@@ -26,7 +26,7 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 	s := tiered.Segment{Partition: p, ID: metadata.UUID{1: 2}, Last: 9, Epochs: []logfile.EpochStart{{}}}
 	for _, c := range []struct {
 		name      string
-		writtenAt string // the prefix; the one that is checked is "x"
+		writtenAt string // prefix of the segment; the check runs on prefix "x"
 		change    func(*Check)
 		deleted   bool
 	}{
@@ -64,7 +64,7 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 	}
 }
 
-// release answers the question for the trash as a broker does.
+// release is a fake broker that either supports or rejects the request that lists the trash.
 type release struct{ isOlder bool }
 
 func (r release) Request(context.Context, kmsg.Request) (kmsg.Response, error) {

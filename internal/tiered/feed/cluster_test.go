@@ -54,8 +54,8 @@ type cluster struct {
 	feeds    []*Feed
 	requests map[kmsg.Key]int
 	created  []kmsg.CreateTopicsRequestTopic
-	refuse   *kerr.Error // the creation
-	lose     int         // the answers to so many Produce requests
+	refuse   *kerr.Error // error for CreateTopics, if set
+	lose     int         // number of Produce responses to drop
 	latency  time.Duration
 	// throttledUntil is the time until which a quota empties every Fetch response.
 	throttledUntil time.Time
@@ -89,7 +89,7 @@ type broker struct {
 	changes chan tiered.Partition
 }
 
-// start starts a feed, and lets it do all that it can at once. All feeds share one disk.
+// start starts a feed, and waits until it is idle. All feeds share one disk.
 func (c *cluster) start(id int32) *broker {
 	b := &broker{changes: make(chan tiered.Partition, 1)}
 	c.mu.Lock()
@@ -150,7 +150,7 @@ func (c *cluster) currentImage() *metadata.Image {
 	return c.image
 }
 
-// change changes the cluster, and lets the feeds do all that they can at once.
+// change applies a change to the cluster, and waits until the feeds are idle.
 func (c *cluster) change(do func()) {
 	c.locked(do)
 	synctest.Wait()
@@ -239,7 +239,7 @@ func (c *cluster) create(_ context.Context, r kmsg.Request, done func(kmsg.Respo
 	done(&kmsg.CreateTopicsResponse{Topics: []kmsg.CreateTopicsResponseTopic{result}})
 }
 
-// leader answers as one broker.
+// leader is a requestor that acts as one broker of the fake cluster.
 type leader struct {
 	*cluster
 	id int32
@@ -323,7 +323,8 @@ func (l leader) listOffsets(topic kmsg.ListOffsetsRequestTopic) kmsg.Response {
 	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: topic.Topic, Partitions: answers}}}
 }
 
-// read returns a channel if there is nothing to answer yet. It cuts the records at the limit, as Apache Kafka does.
+// read answers a Fetch, or returns a channel to wait on if there are no records yet. Like Apache
+// Kafka, it truncates the last batch at the size limit.
 func (l leader) read(topic kmsg.FetchRequestTopic) (kmsg.Response, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -31,7 +31,7 @@ func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
 			t.Fatalf("the claim is %+v, %v; want that of the new topic", claim, err)
 		}
 
-		// It does not take back what a restore has taken over.
+		// The former owner must not reclaim a prefix that a restore has taken over.
 		if _, err := Replace(t.Context(), store, "", claim, withTopic(3), claim.Token); err != nil {
 			t.Fatal(err)
 		}
@@ -42,7 +42,8 @@ func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
 	})
 }
 
-// While the brokers get the store one by one, the one that must claim the prefix may be the last.
+// When tiered storage is enabled by a rolling restart, the broker that claims the prefix may be the
+// last to restart.
 func TestAPrefixThatAnotherBrokerMustClaimIsAProblemOnlyWhenATopicNeedsIt(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		var needed atomic.Bool

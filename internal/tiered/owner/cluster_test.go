@@ -19,7 +19,7 @@ import (
 type site struct {
 	t          *testing.T
 	host       string
-	store      *storetest.Memory // its own way to the bucket
+	store      *storetest.Memory // this site's client of the shared bucket
 	tokens     ownertest.Tokens
 	registered sync.Map // the incarnations by broker
 }

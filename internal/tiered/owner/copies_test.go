@@ -213,10 +213,11 @@ func TestAChallengeTellsWhetherWritersRunAndLeavesCopiesBehind(t *testing.T) {
 	})
 }
 
-// withoutConditions swaps as package s3 does where the server ignores conditions.
+// withoutConditions implements Swap as package s3 does for a server that ignores conditional
+// writes.
 type withoutConditions struct {
 	*storetest.Memory
-	delay time.Duration // of each write, beyond the usual
+	delay time.Duration // additional latency of each write
 }
 
 func (withoutConditions) LacksConditions() bool { return true }

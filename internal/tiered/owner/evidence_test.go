@@ -35,8 +35,8 @@ type scene struct {
 	files         Files
 	places        Places
 	image         *metadata.Image // may be nil
-	hasOwnBackups bool            // this release has written them
-	cutOff        atomic.Bool     // from the controllers
+	hasOwnBackups bool            // the backups were written by the current release
+	cutOff        atomic.Bool     // the broker cannot reach the controllers
 }
 
 func newScene(t *testing.T) *scene {
@@ -106,10 +106,10 @@ func (s *scene) start() broker {
 func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 	for _, c := range []struct {
 		name               string
-		inCatalog, inStore int64 // segments
+		inCatalog, inStore int64 // numbers of segments
 		copiedBy           int32
 		reader             bool
-		writers            []Cluster // of the backups, the oldest first
+		writers            []Cluster // clusters that wrote backups, oldest first
 		want               error
 	}{
 		{name: "a cluster that comes from Apache Kafka", inCatalog: 1, inStore: 1},
@@ -193,7 +193,7 @@ const olderClaim = `{"version": 1, "cluster_id": "same", "metadata_topic_id": "A
 func TestACopyOfAClusterOfAnOlderReleaseIsRecognized(t *testing.T) {
 	for _, c := range []struct {
 		name                      string
-		rolledBack, hasMore, runs bool // of the original
+		rolledBack, hasMore, runs bool // state of the original cluster
 		want                      error
 	}{
 		{name: "an upgrade"},

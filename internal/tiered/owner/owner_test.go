@@ -20,7 +20,7 @@ import (
 	"gregor/test/kit"
 )
 
-// The two clusters have the same id, as a new one has that was formatted like the old one.
+// The two clusters have the same cluster id, as when a new cluster is formatted with the old id.
 var (
 	first  = Cluster{ID: "same", MetadataTopic: metadata.UUID{1: 1}}
 	second = Cluster{ID: "same", MetadataTopic: metadata.UUID{1: 2}}

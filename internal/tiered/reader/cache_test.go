@@ -143,7 +143,7 @@ func TestMorePartitionsThanFitTakeTurns(t *testing.T) {
 		partitions, count, size int
 		pause                   time.Duration
 		layout                  layout.Options
-		percent                 int64 // of what is served may be downloaded
+		percent                 int64 // limit for downloaded bytes, in percent of the served bytes
 	}{
 		"a thousand":        {partitions: 1000, count: 2, size: kit.Size(5000, 200_000), pause: 100 * time.Millisecond, percent: 100},
 		"large batches":     {partitions: kit.Size(8, 100), count: 3, size: 1_000_000, percent: 200},

@@ -39,7 +39,7 @@ type cluster struct {
 
 	mu      sync.Mutex
 	state   catalog.State
-	records int // that the catalog has got
+	records int // number of records written to the catalog
 	deleted map[metadata.UUID]bool
 	brokers []*broker
 }
@@ -294,7 +294,7 @@ func (b *broker) Open(ctx context.Context, s tiered.Segment, wanted ...layout.In
 	return b.bucket.Open(ctx, s, wanted...)
 }
 
-// Delete fails the test if the catalog does not know of the deletion.
+// Delete deletes the objects, and fails the test unless the catalog has recorded the deletion.
 func (b *broker) Delete(ctx context.Context, segments ...tiered.Segment) error {
 	return b.call(ctx, "Delete", func() error {
 		for _, s := range segments {

@@ -19,7 +19,8 @@ var deletePoints = []string{
 	"before DeleteStarted", "after DeleteStarted", "before Delete", "after Delete", "before DeleteFinished", "after DeleteFinished",
 }
 
-// newRemotePair is newPair with the segments 0-9 and 10-19, which are of oldAge, and 20-29. Only the store has them.
+// newRemotePair is like newPair, but adds the remote-only segments 0-9, 10-19 and 20-29. The first
+// two have the age oldAge.
 func newRemotePair(t *testing.T) (c *cluster, leader, follower *testReplica) {
 	c, leader, follower = newPair(t)
 	produce(1, 2, leader, follower)

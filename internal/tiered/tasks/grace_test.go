@@ -10,7 +10,7 @@ import (
 	"gregor/test/kit"
 )
 
-// restartKnowing restarts a broker whose metadata says something about late deletions.
+// restartKnowing restarts a broker so that Options.LateDeletions returns late.
 func (b *broker) restartKnowing(late LateDeletions) {
 	b.stop()
 	b.start(func(o *Options) { o.LateDeletions = func(tiered.Partition) LateDeletions { return late } })

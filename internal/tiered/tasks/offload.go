@@ -13,6 +13,11 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
+// The catalog proves that a segment was copied once, but not that this broker's store contains it
+// now. The bucket may be wrong or emptied, a lifecycle rule may have archived an object, or the
+// catalog may have been restored from a backup. So each replica probes the copies of a local segment
+// immediately before it deletes that segment, and never reuses the result of a probe.
+//
 // An offload step handles one segment, and sends all its other requests before the probe. So no
 // request lies between the probe and the deletion, and LookLife can be met however slow the store
 // and the catalog are.

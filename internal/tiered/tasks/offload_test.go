@@ -116,7 +116,7 @@ func TestLostCopyStaysListedIfTheLeaderHasOnlyAPartOfIt(t *testing.T) {
 		next.wantStart(0)
 		next.b.wantProblems(health.RemoteCopiesNotFound)
 
-		next.check(next.RaiseStart(5, 2)) // this is the advice of the problem
+		next.check(next.RaiseStart(5, 2)) // as the health problem advises
 		pass(4 * interval)
 		next.wantLocalStart(30)
 		next.b.wantProblems()
@@ -229,7 +229,7 @@ func TestSlowStoreDelaysLocalRetentionButDoesNotStopIt(t *testing.T) {
 		_, leader, _ := newCopiedPair(t)
 		leader.b.store.SetFaults(func(storetest.Request) storetest.Fault { return storetest.Fault{Delay: 20 * time.Second} })
 		leader.trim()
-		pass(4 * time.Minute) // a look takes a minute
+		pass(4 * time.Minute) // a probe takes a minute
 		leader.wantLocalStart(30)
 	})
 }
@@ -356,7 +356,7 @@ func TestFollowerWhoseEpochsDifferAtTheEndOfACopyReportsIt(t *testing.T) {
 		follower.b.wantProblems(health.RemoteCopiesNotFound)
 
 		leader.b.stop()
-		follower.lead(4) // this is the advice of the problem
+		follower.lead(4) // as the health problem advises
 		pass(2 * interval)
 		follower.trim()
 		follower.wantLocalStart(30)
