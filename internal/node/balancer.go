@@ -67,11 +67,11 @@ func (n *Node) storeIdentity() *setup.Identity {
 func (n *Node) tellSettings(question, answer *kmsg.Tags) {
 	store := n.storeIdentity()
 	if parts := n.tiering.running(); parts != nil {
-		sight := parts.guard.Sight()
+		observed := parts.guard.Observation()
 		store = new(*store)
-		store.Witness = sight.Witness
-		store.ClaimedMs = max(sight.Since.UnixMilli(), 0)
-		store.MissedMs = max(sight.Missed.UnixMilli(), 0)
+		store.Witness = observed.Witness
+		store.ClaimedMs = max(observed.Since.UnixMilli(), 0)
+		store.MissedMs = max(observed.Missed.UnixMilli(), 0)
 	}
 	differ.Tell(n.live, store, question, answer)
 }

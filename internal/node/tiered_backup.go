@@ -28,7 +28,7 @@ func (n *Node) backupOptions(p *tieredParts) backup.Options {
 		Interval: settings.BackupInterval(n.live.Load()),
 		Cluster:  n.owningCluster,
 		Allow:    p.guard.Allow,
-		Look:     parts.Look,
+		Observe:  parts.Observe,
 		Log:      n.logs.Part("tiered"),
 		Board:    &n.problems,
 	}

@@ -49,7 +49,7 @@ func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 	for i := range n {
 		c.partitions = append(c.partitions, tiered.Partition{Topic: ident.RemoteLogTopic, TopicID: who.MetadataTopic, Index: i})
 	}
-	starts, err := client.Offsets(ctx, c.partitions, request.Earliest, Patience)
+	starts, err := client.Offsets(ctx, c.partitions, request.Earliest, RetryTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 
 // Sync reads all records that were committed before the call.
 func (c *Catalog) Sync(ctx context.Context) error {
-	ends, err := c.client.Offsets(ctx, c.partitions, request.Latest, Patience)
+	ends, err := c.client.Offsets(ctx, c.partitions, request.Latest, RetryTimeout)
 	if err != nil {
 		return err
 	}

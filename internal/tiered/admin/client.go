@@ -17,8 +17,8 @@ type Client func(broker int32) kmsg.Requestor
 // AnyBroker asks a Client for any broker that answers.
 const AnyBroker int32 = -1
 
-// Patience is how long a request is retried while it fails with transient errors.
-const Patience = time.Minute
+// RetryTimeout is how long a request is retried while it fails with transient errors.
+const RetryTimeout = time.Minute
 
 const (
 	requestTimeout = 45 * time.Second

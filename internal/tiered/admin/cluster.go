@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// startPatience is how long brokers that have just started may need to create __remote_log_metadata.
-const startPatience = 15 * time.Second
+// startTimeout is how long brokers that have just started may need to create __remote_log_metadata.
+const startTimeout = 15 * time.Second
 
 // ErrNoTiering says that a cluster has no __remote_log_metadata.
 var ErrNoTiering = errors.New("the cluster has no topic " + ident.RemoteLogTopic + ". Its brokers create that when they run with " +
@@ -112,7 +112,7 @@ func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int
 	if err != nil {
 		return who, 0, err
 	}
-	err = request.Retry(ctx, startPatience, func() error {
+	err = request.Retry(ctx, startTimeout, func() error {
 		cluster, err := c.Describe(ctx, ident.RemoteLogTopic)
 		if err != nil {
 			return err
@@ -131,7 +131,7 @@ func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int
 // atLeader calls attempt with the current leader of a partition, and retries after transient
 // errors.
 func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(leader int32) error) error {
-	return request.Retry(ctx, Patience, func() error {
+	return request.Retry(ctx, RetryTimeout, func() error {
 		cluster, err := c.Describe(ctx, p.Topic)
 		if err != nil {
 			return err
@@ -147,11 +147,11 @@ func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(l
 // Offsets sends ListOffsets to the leaders of partitions. It retries transient errors until no
 // further partition has been answered for the given timeout. On an error it also returns the
 // offsets received so far.
-func (c Client) Offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64, patience time.Duration) (map[tiered.Partition]int64, error) {
+func (c Client) Offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64, timeout time.Duration) (map[tiered.Partition]int64, error) {
 	offsets := map[tiered.Partition]int64{}
 	for {
 		before := len(offsets)
-		err := request.Retry(ctx, patience, func() error { return c.addOffsets(ctx, offsets, partitions, timestamp) })
+		err := request.Retry(ctx, timeout, func() error { return c.addOffsets(ctx, offsets, partitions, timestamp) })
 		if !request.IsTransient(err) || len(offsets) == before {
 			return offsets, err
 		}

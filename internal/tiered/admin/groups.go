@@ -25,7 +25,7 @@ type GroupOffset struct {
 // SetOffsets commits offsets for a consumer group, or sets the start offsets of a share group. The
 // offsets of each topic must be adjacent in the slice.
 func (c Client) SetOffsets(ctx context.Context, group string, share bool, offsets []GroupOffset) error {
-	err := request.Retry(ctx, Patience, func() error {
+	err := request.Retry(ctx, RetryTimeout, func() error {
 		coordinator, err := c.findCoordinator(ctx, group)
 		if err != nil {
 			return err
@@ -117,7 +117,7 @@ func (c Client) alterShareOffsets(ctx context.Context, coordinator int32, group 
 func (c Client) GroupSettings(ctx context.Context, group string) (settings map[string]string, err error) {
 	req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeGroupConfig, []string{group})
 	isInherited := func(s request.Config) bool { return s.Source != kmsg.ConfigSourceGroupConfig }
-	err = request.Retry(ctx, Patience, func() error {
+	err = request.Retry(ctx, RetryTimeout, func() error {
 		configs, err := request.DescribeConfigs(ctx, c.to(AnyBroker), req, request.Answer)
 		settings, _ = settingsOf(slices.DeleteFunc(configs, isInherited))
 		return explainDenial(err, "DescribeConfigs on the group")

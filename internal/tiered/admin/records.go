@@ -26,11 +26,11 @@ var ErrOtherWriter = errors.New("somebody else has written to the topic meanwhil
 // ReadAll calls visit once for each batch of p that was committed before the call. It may also
 // visit later batches.
 func (c Client) ReadAll(ctx context.Context, p tiered.Partition, visit func(record.Batch)) error {
-	starts, err := c.Offsets(ctx, []tiered.Partition{p}, request.Earliest, Patience)
+	starts, err := c.Offsets(ctx, []tiered.Partition{p}, request.Earliest, RetryTimeout)
 	if err != nil {
 		return err
 	}
-	ends, err := c.Offsets(ctx, []tiered.Partition{p}, request.Latest, Patience)
+	ends, err := c.Offsets(ctx, []tiered.Partition{p}, request.Latest, RetryTimeout)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (c Client) read(ctx context.Context, p tiered.Partition, next *int64, end i
 
 func (c Client) fetch(ctx context.Context, leader int32, p tiered.Partition, from int64, visit func(record.Batch)) error {
 	// The deadline limits the time for which a quota can throttle the fetch.
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, RetryTimeout)
 	defer cancel()
 	wanted := request.FetchFrom(p.Index, request.NoEpoch, from, fetchBytes)
 	req := request.NewFetch(request.Topic{Name: p.Topic, ID: p.TopicID}, fetchBytes, wanted)
@@ -119,7 +119,7 @@ func (c Client) AppendAt(ctx context.Context, p tiered.Partition, records iter.S
 }
 
 func (c Client) newProducer(ctx context.Context, p tiered.Partition) (producer record.Producer, err error) {
-	err = request.Retry(ctx, Patience, func() error {
+	err = request.Retry(ctx, RetryTimeout, func() error {
 		resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, c.to(AnyBroker))
 		if err != nil {
 			return err
@@ -138,7 +138,7 @@ func (c Client) appendBatch(ctx context.Context, p tiered.Partition, producer re
 		builder.Append(r.Timestamp, r.Key, r.Value)
 	}
 	batch := builder.Build()
-	ends, err := c.Offsets(ctx, []tiered.Partition{p}, request.Latest, Patience)
+	ends, err := c.Offsets(ctx, []tiered.Partition{p}, request.Latest, RetryTimeout)
 	if err != nil {
 		return err
 	}

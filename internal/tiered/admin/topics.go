@@ -60,7 +60,7 @@ func (c Client) createTopic(ctx context.Context, t NewTopic, validateOnly bool) 
 	}
 	req := request.NewCreateTopic(topic, brokerTimeout)
 	req.ValidateOnly = validateOnly
-	err = request.Retry(ctx, Patience, func() error {
+	err = request.Retry(ctx, RetryTimeout, func() error {
 		result, err = request.CreateTopic(ctx, c.to(AnyBroker), req, request.Answer)
 		return explainDenial(err, "Create on topic "+t.Name+" and Alter on the cluster")
 	})
@@ -142,7 +142,7 @@ func alteration(kind kmsg.ConfigResourceType, name string, set map[string]string
 }
 
 func (c Client) alter(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest, what string) error {
-	return request.Retry(ctx, Patience, func() error {
+	return request.Retry(ctx, RetryTimeout, func() error {
 		return explainDenial(request.AlterConfigs(ctx, c.to(AnyBroker), req, request.Answer), "AlterConfigs on "+what)
 	})
 }
@@ -159,7 +159,7 @@ func (c Client) AwaitTopic(ctx context.Context, name string, id metadata.UUID) e
 
 // AwaitTopicID waits until a topic appears in a broker's metadata, and returns the topic's id.
 func (c Client) AwaitTopicID(ctx context.Context, name string) (id metadata.UUID, err error) {
-	err = request.Retry(ctx, Patience, func() error {
+	err = request.Retry(ctx, RetryTimeout, func() error {
 		cluster, err := c.Describe(ctx, name)
 		if err != nil {
 			return err

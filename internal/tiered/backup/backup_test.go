@@ -34,8 +34,8 @@ func fileAt(at time.Time, epoch int32, offset int64) *File {
 	}
 }
 
-func sightOf(f *File) *Sight {
-	return &Sight{File: *f, LogLedElsewhere: func(ID, int32) bool { return false }, ShardLedElsewhere: func(int32) bool { return false }}
+func observationOf(f *File) *Observation {
+	return &Observation{File: *f, LogLedElsewhere: func(ID, int32) bool { return false }, ShardLedElsewhere: func(int32) bool { return false }}
 }
 
 func wantOffset(t *testing.T, what string, b *Backup, want int64) {
@@ -63,7 +63,7 @@ func TestMergeTakesWhatTheLastLeaderKnew(t *testing.T) {
 
 func TestADeletedTopicIsRemembered(t *testing.T) {
 	before := fileAt(noon, 1, 10)
-	after := next(before, sightOf(&File{At: noon.Add(time.Minute), MetadataOffset: 2}))
+	after := next(before, observationOf(&File{At: noon.Add(time.Minute), MetadataOffset: 2}))
 	for name, files := range map[string][]*File{
 		"by the broker that saw it go":        {after},
 		"if a broker that lags still has it":  {after, fileAt(noon.Add(2*time.Minute), 1, 10)},
@@ -78,10 +78,10 @@ func TestADeletedTopicIsRemembered(t *testing.T) {
 func TestAGroupThatCannotBeReadKeepsItsOffsets(t *testing.T) {
 	now := fileAt(noon, 1, 10)
 	now.Shards[0].Groups = []Group{{ID: "g", Unread: true}}
-	wantOffset(t, "afterwards", Merge([]*Cluster{{Files: []*File{next(fileAt(noon, 1, 10), sightOf(now))}}}), 10)
+	wantOffset(t, "afterwards", Merge([]*Cluster{{Files: []*File{next(fileAt(noon, 1, 10), observationOf(now))}}}), 10)
 }
 
-func TestABrokerThatStartsBlindKeepsItsBackup(t *testing.T) {
+func TestABrokerThatLeadsNothingYetKeepsItsBackup(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		board := &health.Board{}
@@ -94,7 +94,7 @@ func TestABrokerThatStartsBlindKeepsItsBackup(t *testing.T) {
 				Interval: time.Minute,
 				Cluster:  func() owner.Cluster { return owner.Cluster{MetadataTopic: metadata.UUID{1: 9}} },
 				Allow:    func(context.Context) error { return refusal },
-				Look:     func(context.Context) *Sight { return sightOf(f) },
+				Observe:  func(context.Context) *Observation { return observationOf(f) },
 				Board:    board,
 			}).Run(ctx)
 		}

@@ -84,7 +84,7 @@ func VisitGenerations(ctx context.Context, store objstore.Store, prefix string, 
 		if errors.Is(err, objstore.ErrNotFound) {
 			return nil
 		}
-		if err != nil && !isUseless(err) {
+		if err != nil && !isMissingOrDamaged(err) {
 			return fmt.Errorf("cannot read the generations of the backup: %w", err)
 		}
 		visiting.Lock()

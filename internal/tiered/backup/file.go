@@ -94,7 +94,7 @@ type Log struct {
 	Epochs      []int32 `json:"epochs,omitempty"`
 	EpochStarts []int64 `json:"epoch_starts,omitempty"` // first offset of each entry in Epochs
 
-	Lineage catalog.Lineage `json:"-"` // set only in a Sight, to detect losses
+	Lineage catalog.Lineage `json:"-"` // set only in an Observation, to detect losses
 }
 
 // HasSkipped reports whether the log has moved past a leader epoch without containing a record of
@@ -122,7 +122,7 @@ type Shard struct {
 	Groups      []Group   `json:"groups,omitempty"`
 	End         int64     `json:"end,omitempty"` // the high watermark
 
-	Lineage catalog.Lineage `json:"-"` // set only in a Sight, to detect losses
+	Lineage catalog.Lineage `json:"-"` // set only in an Observation, to detect losses
 }
 
 // Group has the offsets of a group in topics with tiered storage.

@@ -26,7 +26,7 @@ func save(t *testing.T, w *Writer, at time.Time, epoch, since int32, offset int6
 	f.Shards[0].End = offset
 	f.Logs[0].Lineage = catalog.Lineage{Epochs: []logfile.EpochStart{{Epoch: since}}, End: offset}
 	f.Shards[0].Lineage = f.Logs[0].Lineage
-	w.o.Look = func(context.Context) *Sight { return sightOf(f) }
+	w.o.Observe = func(context.Context) *Observation { return observationOf(f) }
 	return w.write(t.Context())
 }
 
@@ -207,7 +207,7 @@ func TestALossOfTheShareStateAloneIsFound(t *testing.T) {
 	state := ID{1: 7}
 	saved := &File{Logs: []Log{{Topic: state, At: noon, End: 5}}}
 	for end, isLost := range map[int64]bool{4: true, 5: false} {
-		now := &Sight{ShareStateTopic: state, File: File{Logs: []Log{{Topic: state, LeaderEpoch: 1, Lineage: catalog.Lineage{End: end}}}}}
+		now := &Observation{ShareStateTopic: state, File: File{Logs: []Log{{Topic: state, LeaderEpoch: 1, Lineage: catalog.Lineage{End: end}}}}}
 		loss := findLoss([]*File{saved}, now, noon)
 		if (loss != nil && loss.ShareState) != isLost {
 			t.Errorf("a log that ends at %d gives the loss %+v", end, loss)
@@ -237,7 +237,7 @@ func TestSettingsThatVanishWithTheMetadataAreALoss(t *testing.T) {
 			}
 			f.Broker = 1
 			f.Topics = []Topic{orders}
-			w.o.Look = func(context.Context) *Sight { return sightOf(f) }
+			w.o.Observe = func(context.Context) *Observation { return observationOf(f) }
 			kit.Must(t, w.write(t.Context()))
 		}
 		if got := lossesIn(t, store); len(got) != c.losses {

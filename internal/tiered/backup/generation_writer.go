@@ -33,7 +33,7 @@ type leadership struct {
 	epoch     int32
 }
 
-func (s *Sight) leaderships() map[leadership]bool {
+func (s *Observation) leaderships() map[leadership]bool {
 	all := map[leadership]bool{}
 	for _, l := range s.Logs {
 		all[leadership{keyOf(l.Topic, l.Partition), l.LeaderEpoch}] = true
@@ -66,7 +66,7 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 	}
 	own := all[w.o.Broker]
 	last, err := read(ctx, w.store, key, Decode)
-	if isUseless(err) {
+	if isMissingOrDamaged(err) {
 		last, _, err = own.readNewest(ctx, w.store, w.o.Bucket.Prefix())
 	}
 	if err != nil {
@@ -88,11 +88,11 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 
 // recordLoss compares newly led partitions with the backup, and stores a Loss if they lack saved
 // data.
-func (w *Writer) recordLoss(ctx context.Context, sight *Sight) error {
-	led := sight.leaderships()
+func (w *Writer) recordLoss(ctx context.Context, observed *Observation) error {
+	led := observed.leaderships()
 	// The first call always compares, because even a broker that leads nothing can have lost
 	// settings.
-	isCompared := w.compared != nil && !sight.isRebuiltSince(w.last)
+	isCompared := w.compared != nil && !observed.isRebuiltSince(w.last)
 	for l := range led {
 		isCompared = isCompared && w.compared[l]
 	}
@@ -103,7 +103,7 @@ func (w *Writer) recordLoss(ctx context.Context, sight *Sight) error {
 	if err != nil {
 		return err
 	}
-	loss := findLoss(append(others, w.last), sight, w.started)
+	loss := findLoss(append(others, w.last), observed, w.started)
 	if loss != nil {
 		err = w.putLoss(ctx, loss, others)
 	}
@@ -127,7 +127,7 @@ func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 		f, err := read(ctx, w.store, object.Key, Decode)
 		if err == nil {
 			files = append(files, f)
-		} else if !isUseless(err) && !errors.Is(err, objstore.ErrRefused) {
+		} else if !isMissingOrDamaged(err) && !errors.Is(err, objstore.ErrRefused) {
 			return nil, err
 		}
 	}

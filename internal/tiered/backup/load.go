@@ -115,7 +115,7 @@ func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix st
 func (s series) readNewest(ctx context.Context, store objstore.Store, prefix string) (f *File, unreadable []error, err error) {
 	for _, g := range slices.Backward(s.files) {
 		f, err := g.Read(ctx, store, prefix)
-		if !isUseless(err) {
+		if !isMissingOrDamaged(err) {
 			return f, unreadable, err
 		}
 		unreadable = append(unreadable, err)
@@ -132,9 +132,9 @@ func (c *Cluster) fileOf(broker int32) *File {
 	return nil
 }
 
-// isUseless reports whether err means that the object is missing or damaged, as opposed to a failed
+// isMissingOrDamaged reports whether err means that the object is missing or damaged, as opposed to a failed
 // request.
-func isUseless(err error) bool {
+func isMissingOrDamaged(err error) bool {
 	return errors.Is(err, ErrUnreadable) || errors.Is(err, objstore.ErrNotFound)
 }
 

@@ -85,7 +85,7 @@ func (l *Loss) include(savedAt time.Time) {
 
 // findLoss compares the partitions that a broker leads with the latest files of all brokers. It
 // returns nil if nothing is lost.
-func findLoss(files []*File, now *Sight, started time.Time) *Loss {
+func findLoss(files []*File, now *Observation, started time.Time) *Loss {
 	l := &Loss{Started: started}
 	l.addLogs(bestLogs(files), now)
 	l.addOffsets(bestShards(files), now.Shards)
@@ -97,10 +97,10 @@ func findLoss(files []*File, now *Sight, started time.Time) *Loss {
 	return l
 }
 
-func (l *Loss) addLogs(saved map[ident.TopicIDPartition]Log, sight *Sight) {
-	for _, now := range sight.Logs {
+func (l *Loss) addLogs(saved map[ident.TopicIDPartition]Log, observed *Observation) {
+	for _, now := range observed.Logs {
 		old := saved[keyOf(now.Topic, now.Partition)]
-		if now.Topic == sight.ShareStateTopic && l.isLost(position{old.End, old.LeaderEpoch, old.At}, now.LeaderEpoch, now.Lineage) {
+		if now.Topic == observed.ShareStateTopic && l.isLost(position{old.End, old.LeaderEpoch, old.At}, now.LeaderEpoch, now.Lineage) {
 			l.ShareState = true
 			l.include(old.At)
 		}
@@ -155,7 +155,7 @@ func changedTopics(old, now Shard) (topics []ID) {
 
 // addSchemas records whether the schemas topic has lost records. An empty topic does not count,
 // because it never replaces the saved copy.
-func (l *Loss) addSchemas(files []*File, now *Sight) {
+func (l *Loss) addSchemas(files []*File, now *Observation) {
 	leader := lastSchemasLeader(files, now.LedSchemas.Topic)
 	if leader == nil || now.LedSchemas.End == 0 {
 		return
@@ -171,14 +171,14 @@ func (l *Loss) addSchemas(files []*File, now *Sight) {
 // recover adds more than this, and a running cluster adds far less between two backups.
 const rebuildJump = 100_000_000
 
-func (s *Sight) isRebuiltSince(old *File) bool {
+func (s *Observation) isRebuiltSince(old *File) bool {
 	return s.MetadataOffset-old.MetadataOffset > rebuildJump
 }
 
 // addSettings records whether settings were lost. Changed settings count only if the metadata was
 // rebuilt or restored from an older copy. A broker catches up with the metadata at its start, so a
 // lower metadata offset than in a file from before that start cannot be mere lag.
-func (l *Loss) addSettings(old *File, now *Sight) {
+func (l *Loss) addSettings(old *File, now *Observation) {
 	isPutBack := now.MetadataOffset < old.MetadataOffset && old.At.Before(l.Started)
 	if !isPutBack && !now.isRebuiltSince(old) {
 		return

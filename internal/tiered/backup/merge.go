@@ -157,7 +157,7 @@ func sharedSettings(files []*File, current *File) (defaults map[string]string, o
 	defaults = maps.Clone(newest.TopicDefaults)
 	for _, f := range files {
 		for _, key := range []string{"retention.ms", "retention.bytes"} {
-			if newest.At.Sub(f.At) <= rivalWindow && limitOf(f.TopicDefaults[key]) > limitOf(defaults[key]) {
+			if newest.At.Sub(f.At) <= rivalWindow && retentionRank(f.TopicDefaults[key]) > retentionRank(defaults[key]) {
 				defaults[key] = f.TopicDefaults[key]
 			}
 		}
@@ -165,9 +165,9 @@ func sharedSettings(files []*File, current *File) (defaults map[string]string, o
 	return defaults, newest.GroupSettings
 }
 
-// limitOf converts a retention setting to a number that is higher for a longer retention. A
+// retentionRank converts a retention setting to a number that is higher for a longer retention. A
 // negative value means no limit, and wraps around to exceed all limits.
-func limitOf(value string) uint64 {
+func retentionRank(value string) uint64 {
 	n, _ := strconv.ParseInt(value, 10, 64)
 	return uint64(n)
 }

@@ -18,8 +18,8 @@ const (
 	keptDeletions = 10_000
 )
 
-// Sight is the state of one broker at one moment, from which the next backup file is built.
-type Sight struct {
+// Observation is the state of one broker at one moment, from which the next backup file is built.
+type Observation struct {
 	File // omits the parts that the broker failed to read
 
 	// LogLedElsewhere and ShardLedElsewhere report whether another broker is the leader.
@@ -32,14 +32,14 @@ type Sight struct {
 	ReadSchemas    func(ctx context.Context) ([]byte, error)
 	// ShareStateTopic is the id of __share_group_state. Its logs are saved only so that their next leader can notice a loss.
 	ShareStateTopic ID
-	// Lacks is the error, if any, that kept data led by this broker out of File.
-	Lacks error
+	// ReadErr is the error, if any, that kept data led by this broker out of File.
+	ReadErr error
 }
 
 // next returns the file that replaces last. It carries over the entries of partitions that the
 // broker no longer leads, because a new leader may not exist or may not have saved them yet. So a
 // broker that is starting or stopping never empties the backup.
-func next(last *File, now *Sight) *File {
+func next(last *File, now *Observation) *File {
 	f := now.File
 	f.Version = fileVersion
 	f.Topics = nextTopics(last, now)
@@ -49,7 +49,7 @@ func next(last *File, now *Sight) *File {
 	return &f
 }
 
-func nextTopics(last *File, now *Sight) []Topic {
+func nextTopics(last *File, now *Observation) []Topic {
 	exists := map[ID]bool{}
 	for _, t := range now.Topics {
 		exists[t.ID] = true
@@ -72,7 +72,7 @@ func keyOf(topic ID, partition int32) ident.TopicIDPartition {
 	return ident.TopicIDPartition{TopicID: ident.UUID(topic), Partition: partition}
 }
 
-func nextLogs(last *File, now *Sight) []Log {
+func nextLogs(last *File, now *Observation) []Log {
 	tiered := map[ID]bool{now.ShareStateTopic: true}
 	for _, t := range now.Topics {
 		tiered[t.ID] = t.Tiered
@@ -95,7 +95,7 @@ func nextLogs(last *File, now *Sight) []Log {
 	return logs
 }
 
-func nextShards(last *File, now *Sight) []Shard {
+func nextShards(last *File, now *Observation) []Shard {
 	seen := map[int32]bool{}
 	for _, s := range now.Shards {
 		seen[s.Partition] = true

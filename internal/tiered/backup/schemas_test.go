@@ -30,10 +30,10 @@ func writerOf(bucket *layout.Bucket, cluster byte, broker int32) *Writer {
 
 // writeAsLeader makes one backup. Each byte of content stands for a record.
 func writeAsLeader(t *testing.T, w *Writer, epoch int32, content string) error {
-	sight := sightOf(&File{At: time.Now(), Broker: w.o.Broker, Topics: []Topic{schemasTopic}})
-	sight.LedSchemas = SchemasLog{Topic: schemasTopic.ID, LeaderEpoch: epoch, End: int64(len(content))}
-	sight.ReadSchemas = func(context.Context) ([]byte, error) { return []byte(content), nil }
-	w.o.Look = func(context.Context) *Sight { return sight }
+	observed := observationOf(&File{At: time.Now(), Broker: w.o.Broker, Topics: []Topic{schemasTopic}})
+	observed.LedSchemas = SchemasLog{Topic: schemasTopic.ID, LeaderEpoch: epoch, End: int64(len(content))}
+	observed.ReadSchemas = func(context.Context) ([]byte, error) { return []byte(content), nil }
+	w.o.Observe = func(context.Context) *Observation { return observed }
 	return w.write(t.Context())
 }
 

@@ -24,27 +24,27 @@ func (w *Writer) schemasFolders() []string {
 }
 
 // saveSchemas uploads the schemas topic if this broker leads it and it has changed, and sets
-// sight.Schemas. It never reuses a copy from an earlier process, which may be encrypted with a key
+// observed.Schemas. It never reuses a copy from an earlier process, which may be encrypted with a key
 // pair that is being retired.
-func (w *Writer) saveSchemas(ctx context.Context, sight *Sight) error {
-	if sight.LedSchemas.End == 0 {
+func (w *Writer) saveSchemas(ctx context.Context, observed *Observation) error {
+	if observed.LedSchemas.End == 0 {
 		return nil
 	}
-	if sight.LedSchemas != w.schemas.SchemasLog {
-		fresh := SchemasCopy{SchemasLog: sight.LedSchemas, Segment: ID(ident.NewUUID())}
-		err := w.uploadSchemas(ctx, sight, fresh)
+	if observed.LedSchemas != w.schemas.SchemasLog {
+		fresh := SchemasCopy{SchemasLog: observed.LedSchemas, Segment: ID(ident.NewUUID())}
+		err := w.uploadSchemas(ctx, observed, fresh)
 		if err != nil {
-			return fmt.Errorf("the schemas of topic %s cannot be saved: %w", sight.SchemasTopic, err)
+			return fmt.Errorf("the schemas of topic %s cannot be saved: %w", observed.SchemasTopic, err)
 		}
 		w.schemas = fresh
 	}
-	w.schemas.At = sight.At
-	sight.Schemas = new(w.schemas)
+	w.schemas.At = observed.At
+	observed.Schemas = new(w.schemas)
 	return nil
 }
 
-func (w *Writer) uploadSchemas(ctx context.Context, sight *Sight, fresh SchemasCopy) error {
-	batches, err := sight.ReadSchemas(ctx)
+func (w *Writer) uploadSchemas(ctx context.Context, observed *Observation, fresh SchemasCopy) error {
+	batches, err := observed.ReadSchemas(ctx)
 	if err != nil {
 		return err
 	}

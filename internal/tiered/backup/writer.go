@@ -22,7 +22,7 @@ import (
 const (
 	// shortestInterval is the minimum time between two backups, however often topics change.
 	shortestInterval = time.Second
-	lookTimeout      = 20 * time.Second
+	probeTimeout     = 20 * time.Second
 	writeTimeout     = 5 * time.Minute
 )
 
@@ -33,7 +33,7 @@ type Options struct {
 	Interval time.Duration
 	Cluster  func() owner.Cluster
 	Allow    func(ctx context.Context) error // checks that this cluster may write; see [owner.Guard.Allow]
-	Look     func(ctx context.Context) *Sight
+	Observe  func(ctx context.Context) *Observation
 
 	Log   *slog.Logger // may be nil
 	Board *health.Board
@@ -108,22 +108,22 @@ func (w *Writer) write(ctx context.Context) error {
 		return err
 	}
 
-	lookCtx, stopLooking := context.WithTimeout(ctx, min(lookTimeout, max(w.o.Interval/3, time.Second)))
-	sight := w.o.Look(lookCtx)
-	stopLooking()
-	sight.IntervalMs = w.o.Interval.Milliseconds()
+	observeCtx, stopObserving := context.WithTimeout(ctx, min(probeTimeout, max(w.o.Interval/3, time.Second)))
+	observed := w.o.Observe(observeCtx)
+	stopObserving()
+	observed.IntervalMs = w.o.Interval.Milliseconds()
 	// Store a loss before any file that reflects the loss. A loss is detected by comparison with
 	// the latest files, so overwriting this broker's file first could destroy the evidence. In this
 	// order a crash leaves either the Loss, or the files from which the next process detects it
 	// again.
-	err = w.recordLoss(ctx, sight)
+	err = w.recordLoss(ctx, observed)
 	if err != nil {
 		return err
 	}
-	unsavedSchemas := w.saveSchemas(ctx, sight)
+	unsavedSchemas := w.saveSchemas(ctx, observed)
 	// The new file becomes w.last even if the write fails. The store may have accepted the write
 	// anyway, and the new file carries over all entries of the old file that are still needed.
-	w.last = next(w.last, sight)
+	w.last = next(w.last, observed)
 	// Store the generation before overwriting the latest file, so that every overwritten file has
 	// an immutable version, to which readers can fall back.
 	err = w.addGeneration(ctx)
@@ -139,7 +139,7 @@ func (w *Writer) write(ctx context.Context) error {
 		return err
 	}
 	undeleted := w.thin(ctx)
-	return cmp.Or(unsavedSchemas, sight.Lacks, undeleted)
+	return cmp.Or(unsavedSchemas, observed.ReadErr, undeleted)
 }
 
 func (w *Writer) put(ctx context.Context, key string, content []byte) error {

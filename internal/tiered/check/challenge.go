@@ -10,16 +10,16 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// writerPatience is how long the check waits for newly started brokers to appear as writers in the
+// writerTimeout is how long the check waits for newly started brokers to appear as writers in the
 // claim.
-const writerPatience = 4 * owner.DefaultLease
+const writerTimeout = 4 * owner.DefaultLease
 
 // challengeOwner makes the brokers that own the prefix replace their token. If this cluster is a
 // clone, either challengeOwner or the next checkOwner fails. This matters because the newest
 // segments of the original look like orphans to a clone. A missing answer proves nothing, since the
 // original may be stopped, and is accepted only if the brokers are too old to answer.
 func (c *Check) challengeOwner(ctx context.Context) error {
-	deadline := time.Now().Add(writerPatience)
+	deadline := time.Now().Add(writerTimeout)
 	for {
 		answer, err := inventory.RetryValue(ctx, func() (owner.Answer, error) {
 			return owner.Challenge(ctx, c.bucket.Store(), c.Prefix)

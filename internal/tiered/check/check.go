@@ -259,7 +259,7 @@ func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err e
 	if keys := c.bucket.Keys(s); keys == c.bucket.Keys(stored.Segment()) && !stored.Archived {
 		_, f.missing = stored.Objects(c.bucket)
 	} else {
-		f.missing, err = c.lookFor(ctx, keys.All())
+		f.missing, err = c.missingKeys(ctx, keys.All())
 	}
 	if errors.Is(err, objstore.ErrArchived) {
 		return finding{damage: err}, nil
@@ -277,9 +277,9 @@ func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err e
 	return f, nil
 }
 
-// lookFor reads one byte of each object, and returns the missing keys. It is used where the listing
+// missingKeys reads one byte of each object, and returns the missing keys. It is used where the listing
 // is not enough: for archived objects, and for keys that custom metadata places outside the prefix.
-func (c *Check) lookFor(ctx context.Context, keys []string) (missing []string, err error) {
+func (c *Check) missingKeys(ctx context.Context, keys []string) (missing []string, err error) {
 	for _, key := range keys {
 		err := inventory.Retry(ctx, func() error {
 			body, err := c.bucket.Store().Get(ctx, key, 0, 1)

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// leaderPatience is how long the check waits for a partition's leader before it skips the
+	// leaderTimeout is how long the check waits for a partition's leader before it skips the
 	// partition.
-	leaderPatience = 5 * time.Second
+	leaderTimeout = 5 * time.Second
 )
 
 // logs holds the offsets that leaders report for tiered partitions. Partitions in map keys are

@@ -38,7 +38,7 @@ func (c *Check) offsets(ctx context.Context, partitions []tiered.Partition, time
 		p.Topic = c.logs.names[p.TopicID]
 		served[i] = p
 	}
-	answers, err := c.client.Offsets(ctx, served, timestamp, leaderPatience)
+	answers, err := c.client.Offsets(ctx, served, timestamp, leaderTimeout)
 	offsets := map[tiered.Partition]int64{}
 	for i, p := range partitions {
 		if offset, found := answers[served[i]]; found {

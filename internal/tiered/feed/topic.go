@@ -13,9 +13,9 @@ import (
 	"gregor/internal/tiered"
 )
 
-// creationPatience is how long the topic's creation may fail before a warning is logged. Failures
+// creationWarningDelay is how long the topic's creation may fail before a warning is logged. Failures
 // are normal until enough brokers have started.
-const creationPatience = 20 * time.Second
+const creationWarningDelay = 20 * time.Second
 
 var errNoLeader = errors.New("the partition has no leader")
 
@@ -116,10 +116,10 @@ func (f *Feed) create() {
 	warned := false
 	pause := newBackoff()
 	for f.topic() == nil && f.ctx.Err() == nil {
-		err := f.askForTopic()
+		err := f.requestCreation()
 		if err != nil && f.ctx.Err() == nil {
 			f.problems.Set(health.RemoteMetadataUnavailable, ident.RemoteLogTopic, "cannot create it: "+err.Error())
-			if !warned && time.Since(began) >= creationPatience {
+			if !warned && time.Since(began) >= creationWarningDelay {
 				warned = true
 				f.o.Logger.Warn("cannot create the topic that lists the remote segments, so nothing is copied; start more brokers, or lower its replication factor",
 					"topic", ident.RemoteLogTopic, "replication_factor", f.o.ReplicationFactor, "error", err.Error())
@@ -134,9 +134,9 @@ func (f *Feed) create() {
 	}
 }
 
-// askForTopic sends one request to create the topic. It overrides every setting whose cluster
+// requestCreation sends one request to create the topic. It overrides every setting whose cluster
 // default could lose or reject a record.
-func (f *Feed) askForTopic() error {
+func (f *Feed) requestCreation() error {
 	topic := request.NewTopic(ident.RemoteLogTopic, f.o.Partitions, f.o.ReplicationFactor, map[string]string{
 		"cleanup.policy":                 "delete",
 		"retention.ms":                   "-1",

@@ -156,7 +156,7 @@ func (f *Feed) retry(ctx context.Context, try func() error) error {
 	var previous error
 	for {
 		err := try()
-		if err == nil || isLasting(err) {
+		if err == nil || isPermanent(err) {
 			return err
 		}
 		if ctx.Err() != nil && previous == nil {
@@ -171,9 +171,9 @@ func (f *Feed) retry(ctx context.Context, try func() error) error {
 	}
 }
 
-// isLasting reports whether an immediate retry is pointless: the error is not retriable, or too few
+// isPermanent reports whether an immediate retry is pointless: the error is not retriable, or too few
 // replicas are in sync.
-func isLasting(err error) bool {
+func isPermanent(err error) bool {
 	refusal, isAnswer := errors.AsType[*kerr.Error](err)
 	return isAnswer && (!refusal.Retriable || refusal == kerr.NotEnoughReplicas)
 }

@@ -378,7 +378,7 @@ func readAll(b *Bucket, s tiered.Segment) ([]byte, error) {
 	return readRange(o, 0, s.Size)
 }
 
-func TestACutBodyIsNotDamage(t *testing.T) {
+func TestAnInterruptedDownloadIsNotReportedAsDamage(t *testing.T) {
 	src := golden(t)
 	store := storetest.NewMemory()
 	b := New(store, Options{})

@@ -19,9 +19,9 @@ import (
 const (
 	firstPause   = 250 * time.Millisecond
 	longestPause = 30 * time.Second
-	// claimPatience is how long a starting broker waits for another broker to claim the prefix
+	// claimWarningDelay is how long a starting broker waits for another broker to claim the prefix
 	// before it reports a problem.
-	claimPatience = 20 * time.Second
+	claimWarningDelay = 20 * time.Second
 )
 
 // checkUntilPassed repeats Check until it succeeds or ctx ends, and reports failures to the log and
@@ -37,7 +37,7 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 		}
 		// When tiered storage is enabled by a rolling restart, the broker that claims the prefix
 		// may be the last to restart.
-		isEarly := errors.Is(err, ErrNotYet) && (time.Since(began) < claimPatience || !g.Needed())
+		isEarly := errors.Is(err, ErrNotYet) && (time.Since(began) < claimWarningDelay || !g.Needed())
 		if err == nil || isForeign(err) || isEarly || errors.Is(err, ErrClusterUnknown) {
 			g.Board.Clear(health.RemoteStoreUnusable, "")
 		} else {

@@ -113,7 +113,7 @@ func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failed
 		// still have current metadata, or it would reject the other brokers.
 		return e.reachControllers(ctx)
 	}
-	if err := e.checkNoCopy(ctx, claim, past); err != nil {
+	if err := e.checkNotClone(ctx, claim, past); err != nil {
 		return err
 	}
 	if err := e.checkStoreIsCurrent(ctx, claim); err != nil {
@@ -129,10 +129,10 @@ func (e *Evidence) reachControllers(ctx context.Context) error {
 	return nil
 }
 
-// checkNoCopy is like checkFiles, but allows for a recreated claim that does not list all writers
+// checkNotClone is like checkFiles, but allows for a recreated claim that does not list all writers
 // yet. A former writer whose catalog contains the new token is not a clone. However, another
 // process may have taken over its broker id, which only the controllers can tell.
-func (e *Evidence) checkNoCopy(ctx context.Context, claim Claim, past Past) error {
+func (e *Evidence) checkNotClone(ctx context.Context, claim Claim, past Past) error {
 	refusal := e.checkFiles(ctx, claim)
 	if refusal == nil || past != WasWriter {
 		return refusal

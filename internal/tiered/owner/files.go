@@ -94,10 +94,10 @@ func (e *Evidence) checkAgeOfFiles(ctx context.Context, lastBackup time.Time) er
 	return e.refuseCopy(ctx, ErrCopiedFiles, "gregor tiered claim --own-topics --force --execute")
 }
 
-func (e *Evidence) refuseCopy(ctx context.Context, refusal error, wayOut string) error {
+func (e *Evidence) refuseCopy(ctx context.Context, refusal error, remedy string) error {
 	_, _, err := e.Bucket.Store().Load(ctx, e.Bucket.Prefix()+AnyDirectoriesName)
 	if errors.Is(err, objstore.ErrNotFound) {
-		return fmt.Errorf("%w; start the other brokers, or if the whole cluster has moved here for good, run %s", refusal, wayOut)
+		return fmt.Errorf("%w; start the other brokers, or if the whole cluster has moved here for good, run %s", refusal, remedy)
 	}
 	return err
 }

@@ -37,7 +37,7 @@ type draft struct {
 // committed to the catalog before the caller writes the claim. In the opposite order, a crash would
 // leave the cluster without its own token, like a clone.
 func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim, error) {
-	if d.token.IsZero() || d.version != claim.Version || !g.canShow(ctx, d.token) {
+	if d.token.IsZero() || d.version != claim.Version || !g.catalogHas(ctx, d.token) {
 		changes := g.Tokens.Changes()
 		token, err := g.Tokens.NewToken(ctx)
 		if err != nil {
@@ -50,8 +50,8 @@ func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim,
 	return claim.answered(g.Registered), nil
 }
 
-// canShow reports whether a broker that starts now would find a token in the catalog.
-func (g *Guard) canShow(ctx context.Context, token catalog.Token) bool {
+// catalogHas reports whether a broker that starts now would find a token in the catalog.
+func (g *Guard) catalogHas(ctx context.Context, token catalog.Token) bool {
 	ctx, cancel := context.WithTimeout(ctx, DefaultLease)
 	defer cancel()
 	has, err := g.Tokens.HasToken(ctx, token)
@@ -92,7 +92,7 @@ func (g *Guard) moveTokens(ctx context.Context) {
 			covered = g.Tokens.Changes() // another broker wrote this token, and handles the changes until now
 		}
 		seen = claim.Token
-		if !wanted && g.Tokens.Changes() == covered && g.canShow(ctx, seen) {
+		if !wanted && g.Tokens.Changes() == covered && g.catalogHas(ctx, seen) {
 			continue
 		}
 		err = g.move(ctx, &d, func(now Claim) (Claim, bool) { return now, wanted || now.Token == seen })

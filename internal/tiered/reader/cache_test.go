@@ -40,7 +40,7 @@ func TestReadAheadHidesTheLatencyOfTheStore(t *testing.T) {
 	}
 }
 
-func TestALookAtOneRecordDownloadsLittle(t *testing.T) {
+func TestReadingOneRecordDownloadsLittle(t *testing.T) {
 	run(t, setup{}, func(w *world) {
 		l := w.newLog("t", 0)
 		l.fill(2, 400, 10_000)
@@ -52,7 +52,7 @@ func TestALookAtOneRecordDownloadsLittle(t *testing.T) {
 	})
 }
 
-func TestTheWayFromTheIndexToARecordCausesNoReadAhead(t *testing.T) {
+func TestBytesThatASeekSkipsCauseNoReadAhead(t *testing.T) {
 	run(t, setup{}, func(w *world) {
 		l := w.newLog("t", 0)
 		l.write(60, 100_000, 0)

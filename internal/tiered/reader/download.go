@@ -83,7 +83,7 @@ func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool 
 	j.leaveQueue()
 	r.running.Go(func() {
 		step := max(pageSize, d.contents.ChunkSize())
-		err := retry(r.ctx, patienceFor(1, step), func(ctx context.Context, progress func()) error { return r.load(ctx, d, progress) })
+		err := retry(r.ctx, timeoutFor(1, step), func(ctx context.Context, progress func()) error { return r.load(ctx, d, progress) })
 		r.endDownload(d, err)
 	})
 	return true
@@ -203,6 +203,6 @@ func (r *Reader) noteFailedDownload(d *download, err error, now time.Time) {
 	if errors.Is(err, objstore.ErrNotFound) {
 		damageEnd = s.Size
 	}
-	err = withWayOut(err, d.contents.offsetAfter(s.Segment, damageEnd))
+	err = withNextReadable(err, d.contents.offsetAfter(s.Segment, damageEnd))
 	s.pageFailures[d.next] = s.pageFailures[d.next].again(err, now)
 }

@@ -110,7 +110,7 @@ func (w *world) transactional() (*testLog, tiered.Segment) {
 	return l, l.seal()
 }
 
-func TestAWrongByteOnItsWayIsFetchedAgain(t *testing.T) {
+func TestAByteCorruptedInTransitIsFetchedAgain(t *testing.T) {
 	withBothWriters(t, setup{}, func(w *world) {
 		l, s := w.transactional()
 		for _, key := range w.bucket.Keys(s).All() {
@@ -165,7 +165,7 @@ func TestDamageIsReportedWithTheOffsetAfterIt(t *testing.T) {
 			w.t.Fatalf("reading stops at offset %d with %v", stop, err)
 		}
 		w.expectProblems(health.RemoteRecordsUnreadable)
-		l.mustConsume(w.wayOut(err), 1<<20)
+		l.mustConsume(w.remedy(err), 1<<20)
 		w.expectProblems(health.RemoteRecordsUnreadable)
 
 		w.store.SetBytes(key, good)
@@ -200,7 +200,7 @@ func TestAWrongIndexNeverMakesAReadSkipRecords(t *testing.T) {
 	})
 }
 
-func (w *world) wayOut(err error) (offset int64) {
+func (w *world) remedy(err error) (offset int64) {
 	_, advice, _ := strings.Cut(err.Error(), "; reading can go on at offset ")
 	if _, scanErr := fmt.Sscan(advice, &offset); scanErr != nil {
 		w.t.Fatalf("%q does not say where reading can go on", err)
@@ -224,7 +224,7 @@ func TestMissingRecordsAreNeverSkipped(t *testing.T) {
 				if stop != lost.First || !isUnreadable(err) || errors.Is(err, log.ErrOffsetOutOfRange) {
 					w.t.Fatalf("reading stops at offset %d with %v", stop, err)
 				}
-				if got := w.wayOut(err); got != lost.Last+1 {
+				if got := w.remedy(err); got != lost.Last+1 {
 					w.t.Errorf("the error says that reading can go on at offset %d, want %d", got, lost.Last+1)
 				}
 				if got, _, _, err := w.reader.OffsetForTimestamp(w.t.Context(), l, timeOf(lost.First)); err == nil {

@@ -11,12 +11,12 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// concurrentLooks is how many segments one call probes in parallel.
-const concurrentLooks = 4
+// concurrentProbes is how many segments one call probes in parallel.
+const concurrentProbes = 4
 
-// lookPatience is how long the probe of one segment is retried. No client request waits for a
+// probeRetryPeriod is how long the probe of one segment is retried. No client request waits for a
 // probe.
-const lookPatience = 10 * time.Second
+const probeRetryPeriod = 10 * time.Second
 
 // LostEnd probes all finished segments of a lineage. It returns the end offset of the last segment
 // that is in the catalog but missing or damaged in the store, or 0 if there is none. It has no
@@ -28,7 +28,7 @@ func (r *Reader) LostEnd(ctx context.Context, p tiered.Partition, lineage catalo
 	}
 	copies := slices.Collect(view.From(lineage, lineage.Start))
 	slices.Reverse(copies)
-	failed, err := r.lookAt(ctx, copies)
+	failed, err := r.probeAll(ctx, copies)
 	if layout.IsLost(err) {
 		return lineage.ValidEnd(failed), r.checkStillListed(ctx, failed, err)
 	}
@@ -43,22 +43,22 @@ func (r *Reader) CheckCopies(ctx context.Context, p tiered.Partition, from, end 
 		return err
 	}
 	isNeedless := func(s tiered.Segment) bool { return s.State != tiered.CopyFinished || s.First >= end }
-	_, err = r.lookAt(ctx, slices.DeleteFunc(slices.Collect(view.Reaching(from)), isNeedless))
+	_, err = r.probeAll(ctx, slices.DeleteFunc(slices.Collect(view.Reaching(from)), isNeedless))
 	return err
 }
 
-// lookAt probes segments, and returns the first segment that fails, with its error.
-func (r *Reader) lookAt(ctx context.Context, copies []tiered.Segment) (tiered.Segment, error) {
+// probeAll probes segments, and returns the first segment that fails, with its error.
+func (r *Reader) probeAll(ctx context.Context, copies []tiered.Segment) (tiered.Segment, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.ctx, cancel)()
-	for group := range slices.Chunk(copies, concurrentLooks) {
+	for group := range slices.Chunk(copies, concurrentProbes) {
 		errs := make([]error, len(group))
-		var looks sync.WaitGroup
+		var probes sync.WaitGroup
 		for i, s := range group {
-			looks.Go(func() { errs[i] = r.look(ctx, s) })
+			probes.Go(func() { errs[i] = r.probe(ctx, s) })
 		}
-		looks.Wait()
+		probes.Wait()
 		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
 			return group[i], errs[i]
 		}
@@ -69,9 +69,9 @@ func (r *Reader) lookAt(ctx context.Context, copies []tiered.Segment) (tiered.Se
 // probe checks that the store serves a segment. It retries for longer than a read does, because one
 // failure makes the caller start over with all its segments, which might never finish on an
 // unreliable store.
-func (r *Reader) look(ctx context.Context, s tiered.Segment) error {
-	return retryFor(ctx, lookPatience, patienceFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
-		return r.o.Bucket.Look(ctx, s)
+func (r *Reader) probe(ctx context.Context, s tiered.Segment) error {
+	return retryFor(ctx, probeRetryPeriod, timeoutFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
+		return r.o.Bucket.Probe(ctx, s)
 	})
 }
 

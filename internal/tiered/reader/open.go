@@ -65,7 +65,7 @@ func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 func (r *Reader) open(s *segment) (*contents, error) {
 	var loaded *contents
 	load := func(wanted ...layout.Index) error {
-		return retry(r.ctx, patienceFor(2, openingBytes(s)), func(ctx context.Context, _ func()) error {
+		return retry(r.ctx, timeoutFor(2, openingBytes(s)), func(ctx context.Context, _ func()) error {
 			var err error
 			loaded, err = r.loadContents(ctx, s.Segment, wanted)
 			return err
@@ -95,7 +95,7 @@ func (r *Reader) endOpen(j *job, loaded *contents, err error) {
 	}
 	j.finish()
 	if err != nil {
-		s.openFailure = s.openFailure.again(withWayOut(err, s.Last+1), now)
+		s.openFailure = s.openFailure.again(withNextReadable(err, s.Last+1), now)
 	} else {
 		s.openFailure = failure{}
 		s.contents = loaded

@@ -45,9 +45,9 @@ func (p *problem) isOver(now time.Time) bool {
 	return p.offset < p.log.StartOffset() || now.Sub(p.last) >= memory
 }
 
-// withWayOut adds the next readable offset to an error about missing or damaged records. The
+// withNextReadable adds the next readable offset to an error about missing or damaged records. The
 // operator needs that offset for kafka-delete-records.
-func withWayOut(err error, readable int64) error {
+func withNextReadable(err error, readable int64) error {
 	if !isUnreadable(err) || errors.Is(err, layout.ErrNoKey) {
 		return err
 	}

@@ -341,5 +341,5 @@ func gapAt(l tiered.Log, view catalog.View, lineage catalog.Lineage, offset int6
 		end = min(end, max(s.First, offset+1))
 		break
 	}
-	return withWayOut(fmt.Errorf("%w at offset %d in leader epoch %d", ErrNoSegment, offset, lineage.EpochAt(offset)), end)
+	return withNextReadable(fmt.Errorf("%w at offset %d in leader epoch %d", ErrNoSegment, offset, lineage.EpochAt(offset)), end)
 }

@@ -79,13 +79,13 @@ type Options struct {
 
 // Reader reads remote records. Its methods may be called from any goroutine. An unused Reader has no goroutine and no timer.
 type Reader struct {
-	o         Options
-	ctx       context.Context // ends with Close
-	cancel    context.CancelFunc
-	running   sync.WaitGroup // the goroutines of jobs
-	stopWatch func()
-	lines     *logging.Limiter
-	stateRoom chan struct{} // semaphore that limits concurrent calls of StateAt
+	o          Options
+	ctx        context.Context // ends with Close
+	cancel     context.CancelFunc
+	running    sync.WaitGroup // the goroutines of jobs
+	stopWatch  func()
+	lines      *logging.Limiter
+	stateSlots chan struct{} // semaphore that limits concurrent calls of StateAt
 
 	buffers       bufferPool
 	responseBytes atomic.Int64 // total size of the returned slices that are not yet closed
@@ -110,11 +110,11 @@ func New(o Options) *Reader {
 	o.QuotaWindow = cmp.Or(o.QuotaWindow, quota.Window{Samples: 11, Width: time.Second})
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Reader{
-		o:         o,
-		lines:     logging.NewLogLimiter(o.Log),
-		stateRoom: make(chan struct{}, concurrentStates),
-		problems:  map[tiered.Partition]*problem{},
-		served:    quota.NewRate(o.QuotaWindow),
+		o:          o,
+		lines:      logging.NewLogLimiter(o.Log),
+		stateSlots: make(chan struct{}, concurrentStates),
+		problems:   map[tiered.Partition]*problem{},
+		served:     quota.NewRate(o.QuotaWindow),
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.pages = pageCache{limit: o.CacheBytes, buffers: &r.buffers}

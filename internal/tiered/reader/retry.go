@@ -34,23 +34,23 @@ const (
 
 var errStalled = errors.New("the store does not answer")
 
-// patienceFor returns the timeout of the first attempt at a step that sends the given requests and
+// timeoutFor returns the timeout of the first attempt at a step that sends the given requests and
 // downloads the given bytes.
-func patienceFor(requests int, bytes int64) time.Duration {
+func timeoutFor(requests int, bytes int64) time.Duration {
 	return time.Duration(requests)*stallTime + time.Duration(bytes/slowestBytesPerSecond)*time.Second
 }
 
 // retry calls attempt until it succeeds, at most attempts times. An attempt calls progress after
 // each step to restart its timeout.
-func retry(ctx context.Context, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
-	return retryFor(ctx, 0, patience, attempt)
+func retry(ctx context.Context, timeout time.Duration, attempt func(ctx context.Context, progress func()) error) error {
+	return retryFor(ctx, 0, timeout, attempt)
 }
 
 // retryFor is like retry, but keeps trying until period has elapsed, unless the segment is missing
 // or damaged.
-func retryFor(ctx context.Context, period, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
+func retryFor(ctx context.Context, period, timeout time.Duration, attempt func(ctx context.Context, progress func()) error) error {
 	began := time.Now()
-	timeouts := backoff.Backoff{First: patience, Max: patience << (attempts - 1)}
+	timeouts := backoff.Backoff{First: timeout, Max: timeout << (attempts - 1)}
 	again := func(err error) bool {
 		isFinal := errors.Is(err, objstore.ErrRefused) || errors.Is(err, objstore.ErrNotFound)
 		isLast := timeouts.Failures() >= attempts && (time.Since(began) >= period || layout.IsLost(err))
@@ -65,14 +65,14 @@ func retryFor(ctx context.Context, period, patience time.Duration, attempt func(
 	return last
 }
 
-func attemptWithin(ctx context.Context, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
+func attemptWithin(ctx context.Context, timeout time.Duration, attempt func(ctx context.Context, progress func()) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watchdog := time.AfterFunc(patience, func() { cancel(errStalled) })
+	watchdog := time.AfterFunc(timeout, func() { cancel(errStalled) })
 	defer watchdog.Stop()
-	err := attempt(ctx, func() { watchdog.Reset(patience) })
+	err := attempt(ctx, func() { watchdog.Reset(timeout) })
 	if err != nil && context.Cause(ctx) == errStalled {
-		return fmt.Errorf("%w: nothing has arrived for %v: %s", errStalled, patience, err.Error())
+		return fmt.Errorf("%w: nothing has arrived for %v: %s", errStalled, timeout, err.Error())
 	}
 	return err
 }

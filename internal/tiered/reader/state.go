@@ -48,8 +48,8 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 		return log.RemoteState{}, fmt.Errorf("%w at offset %d in leader epoch %d", ErrNoSegment, offset, epoch)
 	}
 	select {
-	case r.stateRoom <- struct{}{}:
-		defer func() { <-r.stateRoom }()
+	case r.stateSlots <- struct{}{}:
+		defer func() { <-r.stateSlots }()
 	case <-ctx.Done():
 		return log.RemoteState{}, ctx.Err()
 	}
@@ -57,11 +57,11 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	_, err = r.useAnyCopy(finished, offset, copiesWithState(view, finished, offset), func(s tiered.Segment) (log.Pending, error) {
 		// A longer copy makes the replica skip records that it has not probed, so probe them now.
 		if s.Last > finished.Last {
-			if err := r.look(ctx, s); err != nil {
+			if err := r.probe(ctx, s); err != nil {
 				return nil, err
 			}
 		}
-		return nil, retry(ctx, patienceFor(2, maxRunBytes), func(ctx context.Context, _ func()) (err error) {
+		return nil, retry(ctx, timeoutFor(2, maxRunBytes), func(ctx context.Context, _ func()) (err error) {
 			state, err = r.loadState(ctx, s)
 			return err
 		})

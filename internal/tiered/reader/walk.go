@@ -206,7 +206,7 @@ func (w *walk) copyTo(dst []byte, position int64) {
 }
 
 func (w *walk) bad(cause error) error {
-	return withWayOut(w.contents.BadBatch(w.position, cause), w.contents.offsetAfter(w.segment.Segment, w.position+1))
+	return withNextReadable(w.contents.BadBatch(w.position, cause), w.contents.offsetAfter(w.segment.Segment, w.position+1))
 }
 
 // spendPassed marks the pages that the walk has left behind since position from as evictable. The

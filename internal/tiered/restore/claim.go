@@ -60,13 +60,13 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 	return before, err
 }
 
-// writerPatience is longer than a broker takes to notice a new claim, and to become its first writer.
-const writerPatience = 9 * owner.DefaultLease
+// writerTimeout is longer than a broker takes to notice a new claim, and to become its first writer.
+const writerTimeout = 9 * owner.DefaultLease
 
 // awaitWriter waits until the claim lists a broker as a writer. Until then the claim identifies no
 // files, so the cluster cannot be distinguished from a clone.
 func (r *restorer) awaitWriter(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, writerPatience)
+	ctx, cancel := context.WithTimeout(ctx, writerTimeout)
 	defer cancel()
 	cluster, err := r.client.Describe(ctx)
 	if err == nil && r.client.AreOlder(ctx, cluster.Brokers) {

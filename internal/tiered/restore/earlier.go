@@ -17,9 +17,9 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// goBack sets r.backup to the backup at Options.At, and returns the topics that existed at that
+// loadEarlierBackup sets r.backup to the backup at Options.At, and returns the topics that existed at that
 // time.
-func (r *restorer) goBack(ctx context.Context, plan *Plan, listed *inventory.Inventory) ([]*candidate, error) {
+func (r *restorer) loadEarlierBackup(ctx context.Context, plan *Plan, listed *inventory.Inventory) ([]*candidate, error) {
 	earlier, err := backup.ReadAt(ctx, r.bucket.Store(), r.bucket.Prefix(), r.clusters, r.At)
 	if errors.Is(err, backup.ErrUnreadable) {
 		return nil, fmt.Errorf("%w. Choose another time from gregor tiered generations, or move that object away to use the one before it", err)

@@ -106,7 +106,7 @@ func TestEachRestoreSkipsTheIDsThatTheOneBeforeMayHaveGiven(t *testing.T) {
 	for r := range (&Schemas{history: saved, skips: saved.state().SkipIDs(used)}).records() {
 		restored.records = append(restored.records, r)
 	}
-	if again := restored.state().SkipIDs(used); len(again) > 0 || !restored.stemsFrom(saved) {
+	if again := restored.state().SkipIDs(used); len(again) > 0 || !restored.isRestoreOf(saved) {
 		t.Errorf("a second run would write %d records, or would not know its own", len(again))
 	}
 }

@@ -202,7 +202,7 @@ func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) er
 	for _, p := range partitions {
 		names = append(names, p.name)
 	}
-	ends, err := r.client.Offsets(ctx, names, request.Latest, admin.Patience)
+	ends, err := r.client.Offsets(ctx, names, request.Latest, admin.RetryTimeout)
 	if err != nil {
 		return fmt.Errorf("the brokers have not taken the remote segments: %w. They need the same store as this command, and the key pairs of "+
 			"encrypted segments; their logs have the reason. Run the command again when that is corrected", err)
@@ -253,8 +253,8 @@ func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 	})
 }
 
-// backupPatience is longer than the default interval of the backup.
-const backupPatience = 45 * time.Second
+// backupTimeout is longer than the default interval of the backup.
+const backupTimeout = 45 * time.Second
 
 // awaitBackup waits until the new cluster's backup includes every partition whose restore omitted
 // segments. Until then only the local disks record which history was chosen. If the disks were
@@ -268,7 +268,7 @@ func (r *restorer) awaitBackup(ctx context.Context, plan *Plan, topics []*Topic)
 	if len(unsaved) == 0 {
 		return
 	}
-	err := request.Retry(ctx, backupPatience, func() error {
+	err := request.Retry(ctx, backupTimeout, func() error {
 		own, err := backup.ReadCluster(ctx, r.bucket.Store(), r.bucket.Prefix(), r.catalog.Cluster.MetadataTopic)
 		unsaved = slices.DeleteFunc(unsaved, func(p *Partition) bool { return !own.LogOf(p.name.TopicID, p.Index).At.IsZero() })
 		if err == nil && len(unsaved) > 0 {

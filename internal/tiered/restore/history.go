@@ -87,11 +87,11 @@ func (h *history) countFrom(offset int64) int {
 	return len(h.records) - next
 }
 
-// stemsFrom reports whether h was restored from origin. That restore may be unfinished, or h may
+// isRestoreOf reports whether h was restored from origin. That restore may be unfinished, or h may
 // have been extended and compacted since. Within the common offsets, every record of h must be in
 // origin, and every value in origin must be in h or be superseded by a later record with the same
 // key. In doubt the result is false.
-func (h *history) stemsFrom(origin *history) bool {
+func (h *history) isRestoreOf(origin *history) bool {
 	lastOffsets := map[string]int64{}
 	for _, r := range h.records {
 		if origin.countFrom(r.Offset) > 0 && !origin.has(r) {
@@ -131,7 +131,7 @@ type schemasSource struct {
 func chooseSource(sources []schemasSource) (schemasSource, error) {
 	chosen := sources[0]
 	for _, later := range sources[1:] {
-		continues := later.history.stemsFrom(chosen.history)
+		continues := later.history.isRestoreOf(chosen.history)
 		if !continues && later.needed {
 			return chosen, errOtherHistories
 		}

@@ -61,7 +61,7 @@ func TestOnlyARestoreOfTheSameSchemasIsContinued(t *testing.T) {
 		"noop a=1 c=2":     false,
 		"- - - - c=1":      false,
 	} {
-		if got := historyFrom(present).stemsFrom(origin); got != want {
+		if got := historyFrom(present).isRestoreOf(origin); got != want {
 			t.Errorf("a topic with %q is continued: %v, want %v", present, got, want)
 		}
 	}

@@ -66,7 +66,7 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 				left.deleted = append(left.deleted, c.name)
 			}
 		case c.isLocal():
-		case r.hasGoneOn(c):
+		case r.hasNewerSegments(c):
 			left.used = append(left.used, c.name)
 			left.outdated = append(left.outdated, c.name)
 		case settings[c.name][metadata.RestoreKey] == "":
@@ -84,8 +84,8 @@ func (r *restorer) wouldDelete(c *candidate) bool {
 	return len(c.stored) > 0 && r.wasDeletedHere(c)
 }
 
-// hasGoneOn reports whether the store has a segment of a topic that begins after all those in the catalog.
-func (r *restorer) hasGoneOn(c *candidate) bool {
+// hasNewerSegments reports whether the store has a segment of a topic that begins after all those in the catalog.
+func (r *restorer) hasNewerSegments(c *candidate) bool {
 	for index, segments := range c.stored {
 		lastKnown := int64(-1)
 		for s := range r.catalog.View(c.inStore(index)).All() {

@@ -93,7 +93,7 @@ func TestChooseLeavesDeletedTopicsOut(t *testing.T) {
 	}
 }
 
-func TestRetentionThatWouldDeleteMostRecordsNeedsTheUsersWord(t *testing.T) {
+func TestRetentionThatWouldDeleteMostRecordsNeedsConfirmation(t *testing.T) {
 	fresh := segment(20, 29, 0)
 	fresh.MaxTimestamp = time.Now().UnixMilli()
 	for _, c := range []struct {
@@ -122,7 +122,7 @@ func TestTheStartsOfManyPartitionsFitIntoTheSetting(t *testing.T) {
 	}
 	topic.Partitions[4999].Segments = 1
 	var plan Plan
-	(&restorer{backup: &backup.Backup{}}).continueOld(&plan, topic, metadata.UUID{1: 1})
+	(&restorer{backup: &backup.Backup{}}).planContinuation(&plan, topic, metadata.UUID{1: 1})
 	text := topic.restore.String()
 	parsed, err := metadata.ParseRestore(text)
 	if err != nil || len(text) > 32767 || len(plan.Notes) != 1 || parsed.Starts[4999] != 1<<40 {
@@ -171,7 +171,9 @@ func TestAnOwnerWhoseNextBackupIsFarAwayMayStillRun(t *testing.T) {
 			Interval: time.Hour,
 			Cluster:  old,
 			Allow:    owner.New(owner.Options{Store: store, Cluster: old, Tokens: &ownertest.Tokens{}}).Allow,
-			Look:     func(context.Context) *backup.Sight { return &backup.Sight{File: backup.File{At: time.Now()}} },
+			Observe: func(context.Context) *backup.Observation {
+				return &backup.Observation{File: backup.File{At: time.Now()}}
+			},
 		})
 		running, stop := context.WithCancel(t.Context())
 		defer stop()

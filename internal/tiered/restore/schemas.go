@@ -158,7 +158,7 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 func (r *restorer) restoredPart(ctx context.Context, p tiered.Partition, saved *history) (*history, error) {
 	var present history
 	err := r.client.ReadAll(ctx, p, present.add)
-	if err == nil && !present.stemsFrom(saved) {
+	if err == nil && !present.isRestoreOf(saved) {
 		err = errors.New("the cluster has other records in that topic, and two registries cannot be merged. " +
 			"Stop the clients and any registry, and delete the topic, or restore into an empty cluster")
 	}

@@ -37,9 +37,9 @@ const (
 // has at most 32,767 bytes.
 const startsBytes = 32_000
 
-// continueOld fills t.restore with the topic id, leader epoch, producer id and log starts from
+// planContinuation fills t.restore with the topic id, leader epoch, producer id and log starts from
 // which the new cluster continues.
-func (r *restorer) continueOld(plan *Plan, t *Topic, id metadata.UUID) {
+func (r *restorer) planContinuation(plan *Plan, t *Topic, id metadata.UUID) {
 	t.restore = metadata.Restore{TopicID: id, Starts: map[int32]int64{}, RefusesDone: true}
 	lastEpoch := int64(-1)
 	lastProducer := r.backup.NextProducerID

@@ -99,7 +99,7 @@ func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
 	}
 	err = r.checkLeftovers(ctx, plan, all)
 	if err == nil && !r.At.IsZero() {
-		all, err = r.goBack(ctx, plan, listed)
+		all, err = r.loadEarlierBackup(ctx, plan, listed)
 	}
 	if err != nil {
 		return nil, err
@@ -342,7 +342,7 @@ func (r *restorer) settle(ctx context.Context, plan *Plan, due []*candidate, clu
 			plan.note("Topic %s was deleted, and the offsets of its groups with it. %s restores it with them.",
 				t.Name, words.Command("--at", backup.TimeText(c.saved.Deleted.Add(-time.Millisecond))))
 		}
-		r.continueOld(plan, t, c.id)
+		r.planContinuation(plan, t, c.id)
 		err := r.chooseSettings(ctx, plan, t, c.saved, len(cluster.Brokers))
 		if err != nil {
 			return fmt.Errorf("topic %s: %w", t.Name, err)

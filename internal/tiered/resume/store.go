@@ -68,7 +68,7 @@ func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
 
 // isStored reports whether the store serves a segment now.
 func (a *attempt) isStored(ctx context.Context, s tiered.Segment) bool {
-	return inventory.Retry(ctx, func() error { return a.o.Bucket.Look(ctx, s) }) == nil
+	return inventory.Retry(ctx, func() error { return a.o.Bucket.Probe(ctx, s) }) == nil
 }
 
 // laterEpochs reads [layout.Opened.LaterEpochs].

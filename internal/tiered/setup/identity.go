@@ -27,7 +27,7 @@ type Identity struct {
 	// are unknown.
 	Keys map[string]string `json:"keys"`
 
-	// The remaining fields come from an owner.Sight. Equal witnesses prove that two stores are the
+	// The remaining fields come from an owner.Observation. Equal witnesses prove that two stores are the
 	// same, whatever their addresses. A broker's registration omits these fields.
 	Witness   string `json:"witness,omitempty"`
 	ClaimedMs int64  `json:"claimedMs,omitempty"`

@@ -31,7 +31,7 @@ const (
 	aivenOnS3 = aiven + backendKey + "=" + s3Backend + " "
 )
 
-func TestLocations(t *testing.T) {
+func TestSettingsSelectTheStoreAndItsPrefix(t *testing.T) {
 	for lines, want := range map[string]location{
 		storeURL + "s3://b":        {bucket: "b"},
 		storeURL + "s3://b/":       {bucket: "b"},

@@ -286,8 +286,8 @@ func (b *broker) Upload(ctx context.Context, s tiered.Segment, source *log.Segme
 	return custom, err
 }
 
-func (b *broker) Look(ctx context.Context, s tiered.Segment) error {
-	return b.call(ctx, "Look", func() error { return b.bucket.Look(ctx, s) })
+func (b *broker) Probe(ctx context.Context, s tiered.Segment) error {
+	return b.call(ctx, "Probe", func() error { return b.bucket.Probe(ctx, s) })
 }
 
 func (b *broker) Open(ctx context.Context, s tiered.Segment, wanted ...layout.Index) (*layout.Opened, log.SegmentIndexes, error) {

@@ -48,7 +48,7 @@ func (t *Tasks) adoptEpochs(ctx context.Context, l *log.Log, f facts, copied int
 	if !found {
 		return false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	opened, indexes, err := t.o.Bucket.Open(ctx, s, layout.Epochs)
 	if err != nil {

@@ -31,7 +31,7 @@ func (t *Tasks) copyStep(ctx context.Context, id tiered.Partition) (more bool, e
 		return false, nil
 	}
 	more, err = t.copyNext(ctx, p)
-	if err != nil && ctx.Err() == nil && !isPassing(t.copies, id, err) && t.mayLog("failed copies", id) {
+	if err != nil && ctx.Err() == nil && !isTransient(t.copies, id, err) && t.mayLog("failed copies", id) {
 		t.o.Log.Warn("cannot copy a segment to the remote store, so it stays on the local disk; the copy is retried",
 			"topic", id.Topic, "partition", id.Index, "error", err)
 	}
@@ -80,7 +80,7 @@ func (t *Tasks) tryCopy(ctx context.Context, p *partition, l *log.Log, f facts, 
 	if err != nil && l.LocalStartOffset() >= next.End {
 		return nil // the segment was deleted during the copy
 	}
-	if err != nil && ctx.Err() == nil && !isPassing(t.copies, p.id, err) {
+	if err != nil && ctx.Err() == nil && !isTransient(t.copies, p.id, err) {
 		t.counters.add(p.id.Topic, Counters{CopyErrors: 1})
 	}
 	return err
@@ -118,7 +118,7 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		return err
 	}
 	unused := next.Size
-	defer func() { t.quota.giveBack(unused) }()
+	defer func() { t.quota.refund(unused) }()
 	source, err := l.OpenSegment(next.Base)
 	if err != nil {
 		return err
@@ -156,7 +156,7 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 	if err == nil && p.copier.renewal != nil {
 		// Probe the replacement of a lost copy. Otherwise a store that immediately loses or
 		// archives every object would accumulate finished copies without end.
-		err = t.look(ctx, s)
+		err = t.probe(ctx, s)
 	}
 	if err != nil {
 		t.abandon(s)

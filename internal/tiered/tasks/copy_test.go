@@ -65,7 +65,7 @@ func TestNothingCountsAsCopiedBeforeTheCatalogHasCommittedIt(t *testing.T) {
 	})
 }
 
-func TestLeaderDiesAtEachStepOfACopy(t *testing.T) {
+func TestACopySurvivesALeaderCrashAtEachStep(t *testing.T) {
 	for _, point := range copyPoints {
 		for _, successor := range []string{"another broker", "the same broker"} {
 			inBubble(t, point+"/"+successor, func(t *testing.T) {
@@ -94,7 +94,7 @@ func TestLeaderDiesAtEachStepOfACopy(t *testing.T) {
 	}
 }
 
-func TestCopyFailsOnceAtEachStep(t *testing.T) {
+func TestACopySurvivesAFailureAtEachStep(t *testing.T) {
 	for _, point := range append([]string{"Sync", "Allow"}, copyPoints...) {
 		inBubble(t, point, func(t *testing.T) {
 			c, leader, follower := newPair(t)
@@ -342,7 +342,7 @@ func TestQuotaHoldsForSegmentsLargerThanItsWindow(t *testing.T) {
 	})
 }
 
-func TestUploadsKeepTheirPace(t *testing.T) {
+func TestUploadsObeyTheirRateLimit(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
 		const bytesPerSecond = 50

@@ -20,7 +20,7 @@ func (t *Tasks) deleteStep(ctx context.Context, id tiered.Partition) (more bool,
 }
 
 func (t *Tasks) logFailedDeletion(ctx context.Context, jobs *pool[tiered.Partition], id tiered.Partition, err error) {
-	if err != nil && ctx.Err() == nil && !isPassing(jobs, id, err) && t.mayLog("failed deletions", id) {
+	if err != nil && ctx.Err() == nil && !isTransient(jobs, id, err) && t.mayLog("failed deletions", id) {
 		t.o.Log.Warn("cannot delete segments from the remote store; the deletion is retried",
 			"topic", id.Topic, "partition", id.Index, "error", err)
 	}
@@ -44,15 +44,15 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 		due = t.forgottenDeletions(view)
 	}
 	due = withAbandoned(due, abandoned)
-	var lookErr error
+	var probeErr error
 	if !isDeleted {
-		due, lookErr = t.withoutLastCopies(ctx, view, due)
+		due, probeErr = t.withoutLastCopies(ctx, view, due)
 	}
 	if err := t.deleteSegments(ctx, id, view, due); err != nil {
 		return false, err
 	}
 	t.abandoned.remove(id, slices.DeleteFunc(abandoned, func(s tiered.Segment) bool { return !containsSegment(due, s) }))
-	return len(due) >= deletionBatch, cmp.Or(planErr, lookErr)
+	return len(due) >= deletionBatch, cmp.Or(planErr, probeErr)
 }
 
 // unneededSegments returns the segments that must be deleted, if this broker leads their partition.
@@ -61,7 +61,7 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	if p == nil {
 		return nil, nil
 	}
-	if _, plan := t.presentPlan(p, view); len(plan.segments) == 0 {
+	if _, plan := t.unconfirmedPlan(p, view); len(plan.segments) == 0 {
 		return nil, nil
 	}
 	// Check the store first. Confirming the leadership can cost the controller a write, which would
@@ -96,7 +96,7 @@ func (t *Tasks) raiseStart(ctx context.Context, p *partition) error {
 	if err != nil {
 		return err
 	}
-	if f, plan := t.presentPlan(p, view); plan.start <= f.lineage.Start {
+	if f, plan := t.unconfirmedPlan(p, view); plan.start <= f.lineage.Start {
 		return nil
 	}
 	f, plan, err := t.confirmedPlan(ctx, p, view)
@@ -111,9 +111,9 @@ func (t *Tasks) raiseStart(ctx context.Context, p *partition) error {
 	return nil
 }
 
-// presentPlan plans deletions with this broker's possibly stale metadata. It returns zero values if
+// unconfirmedPlan plans deletions with this broker's possibly stale metadata. It returns zero values if
 // the replica has no log.
-func (t *Tasks) presentPlan(p *partition, view catalog.View) (facts, deletionPlan) {
+func (t *Tasks) unconfirmedPlan(p *partition, view catalog.View) (facts, deletionPlan) {
 	f, l := t.readFacts(p.currentReplica(), view)
 	if l == nil {
 		return facts{}, deletionPlan{}
@@ -121,7 +121,7 @@ func (t *Tasks) presentPlan(p *partition, view catalog.View) (facts, deletionPla
 	return f, planDeletion(f)
 }
 
-// confirmedPlan is like presentPlan, but first waits for current metadata. On an error it returns
+// confirmedPlan is like unconfirmedPlan, but first waits for current metadata. On an error it returns
 // an empty plan.
 //
 // A broker that is cut off from the controllers may still believe that it leads, and may have
@@ -131,7 +131,7 @@ func (t *Tasks) confirmedPlan(ctx context.Context, p *partition, view catalog.Vi
 	if err := t.awaitMetadata(ctx); err != nil {
 		return facts{}, deletionPlan{}, err
 	}
-	f, plan := t.presentPlan(p, view)
+	f, plan := t.unconfirmedPlan(p, view)
 	return f, plan, nil
 }
 
@@ -150,7 +150,7 @@ func (t *Tasks) awaitMetadata(ctx context.Context) error {
 // metrics.
 func (t *Tasks) allowDeletion(ctx context.Context, id tiered.Partition) error {
 	err := t.o.Guard.Allow(ctx)
-	if err != nil && ctx.Err() == nil && !isPassing(t.deletions, id, err) {
+	if err != nil && ctx.Err() == nil && !isTransient(t.deletions, id, err) {
 		t.counters.add(id.Topic, Counters{DeleteErrors: 1})
 	}
 	return err

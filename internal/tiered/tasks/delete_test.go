@@ -93,7 +93,7 @@ func TestDeletedRecordsLeaveTheStoreSoon(t *testing.T) {
 	})
 }
 
-func TestLeaderDiesAtEachStepOfADeletion(t *testing.T) {
+func TestADeletionSurvivesALeaderCrashAtEachStep(t *testing.T) {
 	for _, point := range append([]string{"AwaitMetadata"}, deletePoints...) {
 		inBubble(t, point, func(t *testing.T) {
 			c, leader, follower := newRemotePair(t)
@@ -329,7 +329,7 @@ func TestDeletedTopicIsRemovedByOneBroker(t *testing.T) {
 	})
 }
 
-func TestBrokerDiesAtEachStepOfTheDeletionOfATopic(t *testing.T) {
+func TestATopicDeletionSurvivesABrokerCrashAtEachStep(t *testing.T) {
 	for _, point := range append([]string{"after MarkDeleted"}, deletePoints...) {
 		inBubble(t, point, func(t *testing.T) {
 			c, leader, follower := newRemotePair(t)

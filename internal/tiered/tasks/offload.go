@@ -19,25 +19,25 @@ import (
 // immediately before it deletes that segment, and never reuses the result of a probe.
 //
 // An offload step handles one segment, and sends all its other requests before the probe. So no
-// request lies between the probe and the deletion, and LookLife can be met however slow the store
+// request lies between the probe and the deletion, and ProbeValidity can be met however slow the store
 // and the catalog are.
 
 const (
-	// lookTimeout limits the probe of one remote segment.
-	lookTimeout = 2 * time.Minute
-	// LookLife is the maximum time between a successful probe of a segment's copies and the
+	// probeTimeout limits the probe of one remote segment.
+	probeTimeout = 2 * time.Minute
+	// ProbeValidity is the maximum time between a successful probe of a segment's copies and the
 	// deletion of the local segment.
-	LookLife = 5 * time.Second
+	ProbeValidity = 5 * time.Second
 )
 
-var errStaleLook = fmt.Errorf("the local disk has not deleted a segment within %v of the look at its copy, so that look is repeated", LookLife)
+var errStaleProbe = fmt.Errorf("the local disk has not deleted a segment within %v of the look at its copy, so that look is repeated", ProbeValidity)
 
 // hasOffloadWork reports whether a survey should queue an offload step. Each process also probes
 // one copy per replica before any segment is due, so that the operator learns early of a wrong
 // store or an outdated catalog.
 func (t *Tasks) hasOffloadWork(p *partition, l *log.Log, f facts, copied int64) bool {
 	isDue := t.dueEnd(p, l, f) > f.localStart
-	return f.mode == copying && (isDue || !p.hasLooked.Load() && l.Copied() > f.localStart || hasCopiesAfterGap(f, copied))
+	return f.mode == copying && (isDue || !p.hasProbed.Load() && l.Copied() > f.localStart || hasCopiesAfterGap(f, copied))
 }
 
 // offloadStep deletes the first local segment if it is copied and exceeds local retention.
@@ -56,8 +56,8 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 	switch {
 	case min(t.dueEnd(p, l, f), copied) > f.localStart:
 		return t.offloadBelow(ctx, p, l, f, end)
-	case end > f.localStart && !p.hasLooked.Load():
-		return true, t.lookBelow(ctx, p, l, f, f.localStart+1)
+	case end > f.localStart && !p.hasProbed.Load():
+		return true, t.probeBelow(ctx, p, l, f, f.localStart+1)
 	}
 	return false, t.closeGap(ctx, p, l, f, copied)
 }
@@ -67,14 +67,14 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f facts, end int64) (more bool, err error) {
 	view, err := t.viewOfOwner(ctx, p)
 	if err != nil {
-		return false, cmp.Or(t.lookBelow(ctx, p, l, f, end), err) // report a lost copy in preference to err
+		return false, cmp.Or(t.probeBelow(ctx, p, l, f, end), err) // report a lost copy in preference to err
 	}
 	f.view = view
 	if undisputedEnd(f, copiedEnd(f)) < end {
 		return false, nil
 	}
 	copies := copiesBelow(f, end)
-	if err := t.lookBelow(ctx, p, l, f, end); err != nil {
+	if err := t.probeBelow(ctx, p, l, f, end); err != nil {
 		return false, err
 	}
 	// The probe may have taken minutes, during which a deletion of these copies may have begun.
@@ -85,10 +85,10 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 	}
 	// The log checks LastEpoch and Until when it deletes. So it keeps the segment if the records
 	// were replaced since the probe, or if a slow disk has made the probe stale.
-	seen := log.SeenCopies{End: end, LastEpoch: f.lineage.EpochAt(end - 1), Until: time.Now().Add(LookLife)}
+	seen := log.SeenCopies{End: end, LastEpoch: f.lineage.EpochAt(end - 1), Until: time.Now().Add(ProbeValidity)}
 	n, err := l.DeleteSeen(seen)
 	if n == 0 && err == nil && time.Now().After(seen.Until) {
-		return false, errStaleLook
+		return false, errStaleProbe
 	}
 	return n > 0, err
 }
@@ -109,12 +109,12 @@ func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, er
 	return t.currentView(ctx, p.id)
 }
 
-// lookBelow probes the copies of the local records below end. Overlapping copies must all be
+// probeBelow probes the copies of the local records below end. Overlapping copies must all be
 // intact, because a reader may choose any of them. The oldest copy is probed last, because a
 // lifecycle rule would remove that copy first.
-func (t *Tasks) lookBelow(ctx context.Context, p *partition, l *log.Log, f facts, end int64) error {
+func (t *Tasks) probeBelow(ctx context.Context, p *partition, l *log.Log, f facts, end int64) error {
 	for _, s := range slices.Backward(copiesBelow(f, end)) {
-		err := t.look(ctx, s)
+		err := t.probe(ctx, s)
 		if layout.IsLost(err) {
 			return t.noteLost(p, l, f, s, err)
 		}
@@ -122,7 +122,7 @@ func (t *Tasks) lookBelow(ctx context.Context, p *partition, l *log.Log, f facts
 			return err
 		}
 	}
-	p.hasLooked.Store(true)
+	p.hasProbed.Store(true)
 	return nil
 }
 
@@ -139,10 +139,10 @@ func copiesBelow(f facts, end int64) (copies []tiered.Segment) {
 
 func isSameSegment(a, b tiered.Segment) bool { return a.ID == b.ID }
 
-func (t *Tasks) look(ctx context.Context, s tiered.Segment) error {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+func (t *Tasks) probe(ctx context.Context, s tiered.Segment) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	if err := t.o.Bucket.Look(ctx, s); err != nil {
+	if err := t.o.Bucket.Probe(ctx, s); err != nil {
 		return fmt.Errorf("cannot read the copy of the offsets %d to %d: %w", s.First, s.Last, err)
 	}
 	return nil

@@ -75,7 +75,7 @@ func TestLocalSegmentStaysUntilItsLostCopyIsMadeAgain(t *testing.T) {
 	}
 }
 
-func TestLeaderRestartsAtEachStepOfCopyingAgain(t *testing.T) {
+func TestARenewalSurvivesALeaderRestartAtEachStep(t *testing.T) {
 	for _, point := range []string{"after Add", "after Upload", "after CopyFinished", "after DeleteStarted", "after Delete"} {
 		inBubble(t, point, func(t *testing.T) {
 			c, leader, _ := newCopiedPair(t)
@@ -124,7 +124,7 @@ func TestLostCopyStaysListedIfTheLeaderHasOnlyAPartOfIt(t *testing.T) {
 }
 
 func TestNoLocalSegmentGoesWithoutTheStoreTheClaimAndTheCatalog(t *testing.T) {
-	for point, err := range map[string]error{"before Look": errFailing, "Allow": owner.ErrNotOwner, "Sync": errFailing} {
+	for point, err := range map[string]error{"before Probe": errFailing, "Allow": owner.ErrNotOwner, "Sync": errFailing} {
 		inBubble(t, point, func(t *testing.T) {
 			c, leader, _ := newCopiedPair(t)
 			leader.b.failAt(point, err)
@@ -155,7 +155,7 @@ func TestCopyThatIsLostDuringAnyWaitForTheCatalogKeepsItsLocalSegment(t *testing
 					localStart.Store(follower.log.LocalStartOffset())
 					c.emptyStore()
 				}
-				clock.Sleep(ctx, 2*LookLife)
+				clock.Sleep(ctx, 2*ProbeValidity)
 				return nil
 			})
 			follower.trim()
@@ -165,11 +165,11 @@ func TestCopyThatIsLostDuringAnyWaitForTheCatalogKeepsItsLocalSegment(t *testing
 	}
 }
 
-func TestALookCountsOnlyForItsOwnSegment(t *testing.T) {
+func TestAProbeCountsOnlyForItsOwnSegment(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, _, follower := newCopiedPair(t)
 		follower.b.setHook(func(_ context.Context, point string) error {
-			if point == "after Look" {
+			if point == "after Probe" {
 				c.emptyStore()
 			}
 			return nil
@@ -203,7 +203,7 @@ func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
 		_, _, follower := newCopiedPair(t)
 		follower.b.setHook(func(ctx context.Context, point string) error {
 			if point == "Sync" {
-				clock.Sleep(ctx, 2*LookLife)
+				clock.Sleep(ctx, 2*ProbeValidity)
 			}
 			return nil
 		})
@@ -216,7 +216,7 @@ func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
 func TestStoreThatLosesEverythingGetsNoFurtherFinishedCopies(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, leader, _ := newCopiedPair(t)
-		leader.b.failAt("before Look", objstore.ErrNotFound)
+		leader.b.failAt("before Probe", objstore.ErrNotFound)
 		leader.trim()
 		pass(10 * time.Minute)
 		leader.wantLocalStart(0)

@@ -64,7 +64,7 @@ type Catalog interface {
 type Bucket interface {
 	Upload(context.Context, tiered.Segment, *log.SegmentCopy) (custom []byte, err error)
 	Delete(context.Context, ...tiered.Segment) error
-	Look(context.Context, tiered.Segment) error
+	Probe(context.Context, tiered.Segment) error
 	Open(context.Context, tiered.Segment, ...layout.Index) (*layout.Opened, log.SegmentIndexes, error)
 }
 

@@ -93,7 +93,7 @@ func describePlan(p deletionPlan) string {
 	return text
 }
 
-func TestPlanOfDeletions(t *testing.T) {
+func TestThePlanDeletesOnlyExpiredAndUnneededSegments(t *testing.T) {
 	type segments = []tiered.Segment
 	type changes = []func(*facts)
 	a, b, c := remote(0, 19, 1), remote(20, 39, 1), remote(40, 59, 1)
@@ -168,7 +168,7 @@ func TestPlanOfDeletions(t *testing.T) {
 	}
 }
 
-func TestCopyIsDue(t *testing.T) {
+func TestACopyIsDueWhenItsSegmentIsStableAndItsLagHasPassed(t *testing.T) {
 	const ageMs, newerBytes = 1000, 500
 	cases := []struct {
 		name                                 string

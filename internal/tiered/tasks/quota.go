@@ -57,9 +57,9 @@ func (q *copyQuota) take(ctx context.Context, size int64) error {
 	}
 }
 
-// giveBack refunds the bytes of a copy that failed before its upload, so that retries do not
+// refund refunds the bytes of a copy that failed before its upload, so that retries do not
 // exhaust the quota.
-func (q *copyQuota) giveBack(size int64) { q.unused.Add(size) }
+func (q *copyQuota) refund(size int64) { q.unused.Add(size) }
 
 // tryTake counts a segment and returns 0, or returns how long the quota is still exceeded.
 func (q *copyQuota) tryTake(size int64, now time.Time) time.Duration {

@@ -67,7 +67,7 @@ func (t *Tasks) renewNext(ctx context.Context, p *partition, l *log.Log, f facts
 	s := r.left[0]
 	now, found := f.view.Get(s.First, s.ID)
 	if found && now.State == tiered.CopyFinished && canRenew(l, f, s) {
-		err = t.look(ctx, s)
+		err = t.probe(ctx, s)
 	}
 	if layout.IsLost(err) {
 		return true, t.renew(ctx, p, l, f, s, err)
@@ -115,7 +115,7 @@ func (t *Tasks) renewedEnd(ctx context.Context, r *renewal, f facts, lost tiered
 		if _, isOld := r.view.Get(s.First, s.ID); isOld || s.Broker != t.o.Broker {
 			continue
 		}
-		err := t.look(ctx, s)
+		err := t.probe(ctx, s)
 		if err == nil {
 			end = max(end, f.lineage.ValidEnd(s))
 		} else if !layout.IsLost(err) {

@@ -44,7 +44,7 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 		if now, found := later.Get(s.First, s.ID); !found || now.State != tiered.CopyStarted {
 			continue
 		}
-		err := t.lookAtOthers(ctx, f, s)
+		err := t.probeOthers(ctx, f, s)
 		if err == nil {
 			safe = append(safe, s)
 		} else if !layout.IsLost(err) {
@@ -54,13 +54,13 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 	return safe, nil
 }
 
-// lookAtOthers probes the finished copies that overlap an unfinished copy.
-func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
+// probeOthers probes the finished copies that overlap an unfinished copy.
+func (t *Tasks) probeOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
 	for s := range f.view.From(f.lineage, max(unfinished.First, f.lineage.Start)) {
 		if s.First > unfinished.Last {
 			break
 		}
-		if err := t.look(ctx, s); err != nil {
+		if err := t.probe(ctx, s); err != nil {
 			return err
 		}
 	}
@@ -74,13 +74,13 @@ func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Seg
 func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []tiered.Segment) (safe []tiered.Segment, err error) {
 	// After one probe fails, cancel the remaining probes instead of waiting for each. Segments that
 	// need no probe are still deleted.
-	ctx, stopLooking := context.WithCancel(ctx)
-	defer stopLooking()
+	ctx, stopProbing := context.WithCancel(ctx)
+	defer stopProbing()
 	for _, s := range due {
-		isLast, lookErr := t.outlivesFinishedCopy(ctx, view, due, s)
-		if lookErr != nil {
-			err = cmp.Or(err, lookErr)
-			stopLooking()
+		isLast, probeErr := t.outlivesFinishedCopy(ctx, view, due, s)
+		if probeErr != nil {
+			err = cmp.Or(err, probeErr)
+			stopProbing()
 		} else if !isLast {
 			safe = append(safe, s)
 		}
@@ -102,11 +102,11 @@ func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, due
 		if other.State != tiered.CopyFinished || other.Last < s.First || containsSegment(due, other) {
 			continue
 		}
-		lost := t.look(ctx, other)
+		lost := t.probe(ctx, other)
 		if lost == nil {
 			continue
 		}
-		err := t.look(ctx, s)
+		err := t.probe(ctx, s)
 		switch {
 		case errors.Is(err, objstore.ErrArchived): // an archived copy can be recovered, so it counts
 		case layout.IsLost(err):

@@ -72,7 +72,7 @@ func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, leader, _ := withInterruptedDeletion(t, func(c *cluster, _ *testReplica) {
 			for _, b := range c.brokers {
-				b.failAt("before Look", layout.ErrNoKey)
+				b.failAt("before Probe", layout.ErrNoKey)
 			}
 		})
 		leader.configure(func(c *log.Config) { c.RetentionMs = 1 })
@@ -82,9 +82,9 @@ func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
 }
 
 // The deletion of another broker may have come before the end of the upload.
-func TestAbandonedCopyIsNotForgottenAfterAFailedLook(t *testing.T) {
+func TestAbandonedCopyIsNotForgottenAfterAFailedProbe(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) { leader.b.failAt("before Look", storetest.ErrDown) })
+		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) { leader.b.failAt("before Probe", storetest.ErrDown) })
 		leader.b.tasks.abandon(spare)
 		pass(soon)
 		leader.check(c.apply(catalog.UpdateSegment, withState(spare, tiered.DeleteFinished)))

@@ -61,7 +61,7 @@ type partition struct {
 	awaited atomic.Int64 // last stable offset that triggers the next survey, or 0
 	planDue atomic.Bool  // something has changed since the last plan of deletions
 
-	hasLooked  atomic.Bool // this process has successfully probed a copy of local records
+	hasProbed  atomic.Bool // this process has successfully probed a copy of local records
 	renewalDue atomic.Bool // a copy of local records is lost: see renew.go
 	grace      grace
 

@@ -11,7 +11,7 @@ import (
 
 // A broker cannot look at a copy and delete the local segment in one step, so the operator can remove the copy in between. That excuses
 // the loss of a record only if the process that has deleted its last file had read the copy before it vanished, and if its last such
-// read for that file was at most tasks.LookLife before the deletion.
+// read for that file was at most tasks.ProbeValidity before the deletion.
 
 // looks knows which deletions of files are excused. Any goroutine may use it.
 type looks struct {
@@ -61,7 +61,7 @@ func (l *looks) noteDeletion(by *process, batches []byte) {
 	defer l.mu.Unlock()
 	isInTime := false
 	for _, value := range recordsOf(batches) {
-		isInTime = isInTime || time.Since(l.seenAt[sighting{by, value}]) <= tasks.LookLife
+		isInTime = isInTime || time.Since(l.seenAt[sighting{by, value}]) <= tasks.ProbeValidity
 	}
 	for _, value := range recordsOf(batches) {
 		if _, wasSeen := l.seenAt[sighting{by, value}]; wasSeen && isInTime {

@@ -3,7 +3,7 @@ package nodes
 // lostRecords are the findings of the census, and of the readers that may come before it.
 var lostRecords = []string{"a last copy is gone", "the log start is too high", "a wrong record is served", "an acknowledged record is lost"}
 
-var ignoreLook = change("tiered/tasks/offload.go", "t.o.Bucket.Look(ctx, s); err != nil {", "t.o.Bucket.Look(ctx, s); false && err != nil {")
+var ignoreLook = change("tiered/tasks/offload.go", "t.o.Bucket.Probe(ctx, s); err != nil {", "t.o.Bucket.Probe(ctx, s); false && err != nil {")
 
 var lastCopyMutations = []tieredMutation{
 	{"a copy of the cluster owns the store", "copy-of-cluster", lostRecords,

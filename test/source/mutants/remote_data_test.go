@@ -35,7 +35,7 @@ var remoteData = []mutation{{
 	old:  "notYet(tiered.DeleteStarted, view, segments)",
 	new:  "notYet(tiered.DeleteStarted, view, nil)",
 	pkg:  "internal/tiered/tasks",
-	test: "TestLeaderDiesAtEachStepOfADeletion",
+	test: "TestADeletionSurvivesALeaderCrashAtEachStep",
 }, {
 	name: "local segments go while the deletion of their copies is on its way",
 	file: "tiered/tasks/switch_on.go",
@@ -136,7 +136,7 @@ var remoteData = []mutation{{
 	test: "TestLocalRetentionNeedsAFreshLookAtItsOwnRecords",
 }, {
 	name: "a look misses records that are cut short",
-	file: "tiered/layout/look.go",
+	file: "tiered/layout/probe.go",
 	old:  "_, err = records.Fill",
 	new:  "_, _ = records.Fill",
 	pkg:  "internal/tiered/tasks",
@@ -144,7 +144,7 @@ var remoteData = []mutation{{
 }, {
 	name: "the copy that replaces a lost one is deleted as needless",
 	file: "tiered/tasks/spare.go",
-	old:  "t.lookAtOthers(ctx, f, s)",
+	old:  "t.probeOthers(ctx, f, s)",
 	new:  "ctx.Err()",
 	pkg:  "internal/tiered/tasks",
 	test: "TestCopyThatReplacesALostOneIsNotTakenForNeedless",

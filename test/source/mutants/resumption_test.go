@@ -102,7 +102,7 @@ var resumption = []mutation{{
 }, {
 	name: "a broker that leads nothing saves rebuilt settings unchecked",
 	file: "tiered/backup/generation_writer.go",
-	old:  "w.compared != nil && !sight.isRebuiltSince(w.last)",
+	old:  "w.compared != nil && !observed.isRebuiltSince(w.last)",
 	new:  "true",
 	pkg:  "internal/tiered/backup",
 	test: "TestSettingsThatVanishWithTheMetadataAreALoss",

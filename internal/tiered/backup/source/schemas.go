@@ -24,8 +24,8 @@ func usedSchemaIDs(image *metadata.Image) map[string]int32 {
 	return used
 }
 
-// lookAtSchemas adds the schema registry's topic to s, if this broker leads that topic.
-func (b Broker) lookAtSchemas(image *metadata.Image, s *backup.Sight) error {
+// observeSchemas adds the schema registry's topic to s, if this broker leads that topic.
+func (b Broker) observeSchemas(image *metadata.Image, s *backup.Observation) error {
 	topic := image.Topic(s.SchemasTopic)
 	leads := topic != nil && len(topic.Partitions) > 0 && topic.Partitions[0].Leader == b.ID
 	if !leads || config.IsTiered(image.Config(metadata.TopicConfig, topic.Name)) {

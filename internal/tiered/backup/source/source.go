@@ -33,9 +33,9 @@ type Broker struct {
 // Observe returns the current state of the broker. It reads the metadata first, so the group
 // offsets are at least as new as the settings. In particular, a topic whose restore is marked as
 // finished is saved with its restored offsets.
-func (b Broker) Look(ctx context.Context) *backup.Sight {
+func (b Broker) Observe(ctx context.Context) *backup.Observation {
 	image := b.Image()
-	s := &backup.Sight{
+	s := &backup.Observation{
 		File: backup.File{
 			ClusterID:      image.ClusterID(),
 			Broker:         b.ID,
@@ -68,15 +68,15 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 		}
 	}
 	if len(tieredTopics) > 0 {
-		s.Shards, s.Lacks = b.shards(ctx, image, tieredTopics, s.At)
+		s.Shards, s.ReadErr = b.shards(ctx, image, tieredTopics, s.At)
 	}
 	if topic := image.Topic(ident.ShareStateTopic); topic != nil && len(tieredTopics) > 0 {
 		s.ShareStateTopic = backup.ID(topic.ID)
 		s.Logs = b.appendLogs(s.Logs, topic, s.At)
 	}
-	err := b.lookAtSchemas(image, s)
+	err := b.observeSchemas(image, s)
 	if err != nil {
-		s.Lacks = fmt.Errorf("the schemas of topic %s cannot be read: %w", s.SchemasTopic, err)
+		s.ReadErr = fmt.Errorf("the schemas of topic %s cannot be read: %w", s.SchemasTopic, err)
 	}
 	return s
 }

@@ -9,9 +9,9 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// passingPatience is how long transient failures go unreported. It exceeds the time that the
+// transientPeriod is how long transient failures go unreported. It exceeds the time that the
 // cluster needs to replace a killed broker.
-const passingPatience = 30 * time.Second
+const transientPeriod = 30 * time.Second
 
 // clusterError is a failure of the catalog, the controllers or the leadership, and not of the store or the disk.
 type clusterError struct{ error }
@@ -26,10 +26,10 @@ func ofCluster(err error) error {
 	return clusterError{err}
 }
 
-// isPassing reports whether a step's failure is expected to end soon, and is therefore not yet
+// isTransient reports whether a step's failure is expected to end soon, and is therefore not yet
 // logged or counted. Every broker restart and topic deletion causes such failures.
-func isPassing(jobs *pool[tiered.Partition], id tiered.Partition, err error) bool {
+func isTransient(jobs *pool[tiered.Partition], id tiered.Partition, err error) bool {
 	isOrdinary := errors.As(err, &clusterError{}) || errors.Is(err, log.ErrClosed) ||
 		errors.Is(err, owner.ErrNotYet) || errors.Is(err, owner.ErrClusterUnknown)
-	return isOrdinary && jobs.failingFor(id) < passingPatience || errors.Is(err, owner.ErrWaiting)
+	return isOrdinary && jobs.failingFor(id) < transientPeriod || errors.Is(err, owner.ErrWaiting)
 }

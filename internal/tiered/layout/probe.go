@@ -8,14 +8,14 @@ import (
 	"gregor/internal/tiered"
 )
 
-// lookAttempts is how often the store must return wrong bytes before a copy counts as damaged.
-const lookAttempts = 3
+// probeAttempts is how often the store must return wrong bytes before a copy counts as damaged.
+const probeAttempts = 3
 
-// Look checks cheaply that a segment can be read now. With three requests it reads the manifest,
+// Probe checks cheaply that a segment can be read now. With three requests it reads the manifest,
 // the end of the indexes and the last block of records, so it detects missing, truncated and
 // archived objects. Only Verify detects damage elsewhere.
-func (b *Bucket) Look(ctx context.Context, s tiered.Segment) (err error) {
-	for range lookAttempts {
+func (b *Bucket) Probe(ctx context.Context, s tiered.Segment) (err error) {
+	for range probeAttempts {
 		err = b.readEnds(ctx, s)
 		if !errors.Is(err, ErrCorrupt) {
 			break
