@@ -7,7 +7,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Partition names a partition. A topic of the same name with another id is another topic.
+// Partition identifies a tiered partition. It includes the topic id, because a recreated topic must
+// not inherit the segments of its predecessor.
 type Partition struct {
 	Topic   string
 	TopicID metadata.UUID

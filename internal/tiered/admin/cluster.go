@@ -34,7 +34,7 @@ type Cluster struct {
 	kept map[metadata.UUID]bool // ids of the topics that FindKept has found
 }
 
-// Topic is a topic of a Cluster.
+// Topic contains the id and the partition leaders of a topic.
 type Topic struct {
 	ID      metadata.UUID
 	Leaders []int32 // leader of each partition, or -1

@@ -16,7 +16,8 @@ import (
 
 const (
 	fetchBytes = 8 << 20
-	// batchBytes stays well below the default of max.message.bytes.
+	// batchBytes is the size at which a produced batch is considered full. It is well below the
+	// default of max.message.bytes.
 	batchBytes = 256 << 10
 )
 

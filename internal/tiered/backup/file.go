@@ -75,7 +75,8 @@ type Topic struct {
 	Deleted   time.Time         `json:"deleted,omitzero"` // when the broker noticed the topic's deletion
 }
 
-// InheritedKeys are the settings that decide which records are kept, and how safely. A new cluster may have other defaults for them.
+// InheritedKeys returns the topic settings that control retention and durability. Their inherited
+// values are saved, because a new cluster may have different defaults.
 func InheritedKeys() []string {
 	return []string{"cleanup.policy", "retention.ms", "retention.bytes", "min.insync.replicas"}
 }

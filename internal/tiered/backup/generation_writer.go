@@ -170,7 +170,7 @@ func (w *Writer) addGeneration(ctx context.Context) error {
 		w.last.Generation = w.number
 		return nil
 	}
-	// A write that fails may have been stored, so its number is used up.
+	// A failed write may still have been stored, so never reuse its generation number.
 	w.number++
 	w.untilThin--
 	w.fingerprint = ""

@@ -25,7 +25,7 @@ func hashOf(id metadata.UUID) uint32 {
 	return uint32(mixed >> 32)
 }
 
-// find returns a copy of the entry with an id.
+// find returns a copy of the entry with the given id.
 func (x *idIndex) find(root *node, id metadata.UUID) (entry, bool) {
 	if root == nil {
 		*x = idIndex{}

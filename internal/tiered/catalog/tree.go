@@ -123,7 +123,8 @@ func (e *entry) unfinished() int {
 	return 1
 }
 
-// fanOut is the most entries or children that a node has. A full leaf fills one of the allocator's size classes.
+// fanOut is the maximum number of entries or children in a node. It is chosen so that a full leaf
+// fills a size class of Go's allocator.
 const fanOut = 56
 
 // node is a node of a B+ tree whose versions share nodes. A node may be changed only in the generation that made it. Taking a view

@@ -65,7 +65,7 @@ type deletedSegment struct {
 	added int64
 }
 
-// never is the offset of a record that does not exist.
+// never marks a catalog offset as absent. It is the largest offset, so min ignores it.
 const never = math.MaxInt64
 
 func (n *Needs) of(p tiered.Partition) *partitionNeeds {

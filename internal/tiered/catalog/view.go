@@ -59,7 +59,7 @@ func (v View) Total(state tiered.State) (segments int, bytes int64) {
 // At returns the segment at index i, in the order of first offsets.
 func (v View) At(i int) tiered.Segment { return v.root.at(i).segment(v.partition) }
 
-// Get returns the segment with a first offset and an id.
+// Get returns the segment with the given first offset and id.
 func (v View) Get(first int64, id metadata.UUID) (tiered.Segment, bool) {
 	if v.root == nil {
 		return tiered.Segment{}, false

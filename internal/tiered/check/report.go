@@ -43,7 +43,7 @@ func (r *Report) OrphansMayFillAGap() bool {
 	})
 }
 
-// objectsPerSegment counts the records, the indexes and the manifest.
+// objectsPerSegment is the number of objects in a complete segment: records, indexes and manifest.
 const objectsPerSegment = 3
 
 // Fault is a segment that cannot be read.

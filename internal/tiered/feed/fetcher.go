@@ -36,7 +36,8 @@ type fetcher struct {
 	done   chan struct{}
 }
 
-// cursor is the fetcher's progress with one partition. It passes the phases in order, and begins again after an error.
+// cursor tracks a fetcher's progress in one partition. It moves through the phases in order, and
+// returns to the first phase after an error.
 type cursor struct {
 	leadership
 	shard   *shard

@@ -41,7 +41,7 @@ func (l leadership) offset(ctx context.Context, leader kmsg.Requestor, timestamp
 	return request.ListOffset(ctx, request.WithTimeout(leader, requestTimeout), l.topicPartition(), l.epoch, timestamp)
 }
 
-// from returns the part of a Fetch that asks for the records from an offset on.
+// from returns the entry of a Fetch request that reads this partition, starting at offset.
 func (l leadership) from(offset int64) kmsg.FetchRequestTopicPartition {
 	return request.FetchFrom(l.partition, l.epoch, offset, fetchPartitionBytes)
 }

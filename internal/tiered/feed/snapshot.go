@@ -38,7 +38,8 @@ const (
 	// snapshots were built without such records.
 	snapshotVersion = 1
 	frameHeadBytes  = 8
-	// saveAfterRecords is the least number of records for which a running broker writes a snapshot.
+	// saveAfterRecords is the minimum number of new records before a running broker writes a
+	// snapshot.
 	saveAfterRecords = 1000
 )
 

@@ -19,7 +19,8 @@ import (
 // batchBytes is the size at which a batch is considered full.
 const batchBytes = 64 << 10
 
-// errLeaderChanged ends a wait for an offset that the new leader may never reach.
+// errLeaderChanged is returned if the leader changes during a wait for an offset, which the new
+// leader may never reach.
 var errLeaderChanged = errors.New("the leader has changed")
 
 // Add records that the copy of a segment begins, and returns once the record is committed and

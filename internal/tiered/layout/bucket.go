@@ -13,9 +13,10 @@ import (
 // DefaultChunkSize is the size that the plugin's manual advises.
 const DefaultChunkSize = 4 << 20
 
-// Errors of a Bucket, besides those of its store.
+// A Bucket returns these errors in addition to the errors of its store.
 var (
-	// ErrCorrupt means that the store has returned other bytes than were stored. The next request may return the right ones.
+	// ErrCorrupt means that downloaded data failed a check. The corruption may have happened in
+	// transit, so a retry can succeed.
 	ErrCorrupt = errors.New("the remote segment is damaged")
 	// ErrNoKey means that the key pair needed to encrypt or decrypt a segment is not configured.
 	ErrNoKey = errors.New("the key pair for the remote segment is missing")

@@ -12,7 +12,7 @@ import (
 // maxChunkListBytes is the plugin's limit for the list of chunk sizes, before it is compressed.
 const maxChunkListBytes = 10 << 20
 
-// chunkIndex says where each chunk of the records is in their object.
+// chunkIndex maps chunks to their byte positions in the .log object.
 type chunkIndex struct {
 	chunkSize int64 // bytes in each chunk except the last, before compression and encryption
 	fileSize  int64 // total bytes of records

@@ -89,7 +89,8 @@ func (b *Bucket) newDataKey(m *Manifest) (*sealer, error) {
 	return newSealer(dataKey, m.aad)
 }
 
-// dataKeyOf returns the sealer of a stored segment; nil if it is not encrypted.
+// dataKeyOf decrypts a segment's data key, and returns a sealer for that key. It returns nil if the
+// segment is not encrypted.
 func (b *Bucket) dataKeyOf(m *Manifest, key string) (*sealer, error) {
 	if m.KeyID == "" {
 		return nil, nil

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/tiered"
 )
 
-// Kind says which of the three objects of a segment a key names. It is the end of the key.
+// Kind is the key suffix that distinguishes the three objects of a segment.
 type Kind string
 
 // The objects of a segment.

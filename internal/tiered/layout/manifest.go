@@ -43,7 +43,7 @@ func (i Index) String() string {
 	return [...]string{"offset index", "time index", "producer snapshot", "list of leader epochs", "transaction index"}[i]
 }
 
-// In returns the field that holds the index.
+// In returns a pointer to the field of all that stores index i.
 func (i Index) In(all *log.SegmentIndexes) *[]byte {
 	return [...]*[]byte{&all.Offsets, &all.Times, &all.Producers, &all.Epochs, &all.Transactions}[i]
 }

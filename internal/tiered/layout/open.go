@@ -77,7 +77,8 @@ func (b *Bucket) Open(ctx context.Context, s tiered.Segment, wanted ...Index) (*
 	return o, indexes, nil
 }
 
-// HasChecksums reports whether the segment has a trailer. Then every byte that Records yields is the one that was uploaded.
+// HasChecksums reports whether the segment has gregor's checksum trailer. If so, every byte read
+// through Records is verified.
 func (o *Opened) HasChecksums() bool { return o.trailer != nil }
 
 // Committed returns the producer ids whose transactions are open at the end of the segment and were

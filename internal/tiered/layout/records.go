@@ -121,7 +121,7 @@ func (r *Range) read(p []byte) error {
 	return nil
 }
 
-// decodeChunk reads the chunk that has the range's position.
+// decodeChunk downloads, decrypts and decompresses the chunk that contains r.position.
 func (r *Range) decodeChunk() error {
 	chunks := &r.o.chunks
 	key := r.o.keys.Log

@@ -15,7 +15,8 @@ const BlockSize = 256 << 10
 
 const (
 	trailerMagic = "gregor\x00\x01"
-	// maxTrailerBytes is far more than the checksums of the largest segment take.
+	// maxTrailerBytes limits the size of a trailer. It far exceeds the checksums of the largest
+	// segment.
 	maxTrailerBytes = 1 << 20
 	// These limits keep the lists of producer ids and leader epochs within maxTrailerBytes.
 	maxCommitted   = 100_000

@@ -83,7 +83,7 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 			return claim, began, err
 		}
 		if changes == changesPerDecision && claim.Version != replaced {
-			return claim, began, ErrWaiting // many brokers start at once
+			return claim, began, ErrWaiting // other starting brokers keep changing the claim
 		}
 		if changes == changesPerDecision {
 			return claim, began, fmt.Errorf("%w: %s in %s was written, but the store does not show that", ErrNotYet, g.Prefix+ClaimName, g.Store)

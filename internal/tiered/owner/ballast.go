@@ -15,7 +15,8 @@ import (
 
 const (
 	ballastName = Folder + "ballast"
-	// ballastBytes is room for the claim of about a thousand brokers.
+	// ballastBytes is the ballast's size. It frees enough space for a claim that lists about a
+	// thousand brokers.
 	ballastBytes = 256 << 10
 )
 

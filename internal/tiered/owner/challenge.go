@@ -22,7 +22,7 @@ const (
 	Stuck                // a writer is running, but has not replaced the token
 )
 
-// The errors for the answers Stuck and Silent.
+// These errors correspond to the answers Stuck and Silent.
 var (
 	ErrStuck  = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's", ident.RemoteLogTopic)
 	ErrSilent = errors.New("no broker answers as a writer in the store, so this cluster may be a copy. " +

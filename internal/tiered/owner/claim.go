@@ -26,8 +26,11 @@ const ClustersFolder = Folder + "clusters/"
 
 // A restore writes these marker objects into the folder of the new cluster.
 const (
-	RestoredName = "restored"  // the cluster has taken the prefix over, so it may lack topics that were never deleted
-	ReadOnlyName = "read-only" // the cluster must not claim the prefix
+	// RestoredName marks a cluster that took the prefix over. A topic that is missing from its
+	// backup was not necessarily deleted.
+	RestoredName = "restored"
+	// ReadOnlyName marks a cluster that must not claim the prefix.
+	ReadOnlyName = "read-only"
 )
 
 const (
@@ -37,7 +40,7 @@ const (
 	maxLease = time.Minute
 )
 
-// Errors of claims.
+// These errors explain why the claim does not allow a process to write.
 var (
 	ErrNotOwner   = errors.New("another cluster owns this place in the store")
 	ErrUnreadable = errors.New("the object that names the owner cannot be read")
@@ -155,7 +158,8 @@ func (c Claim) withStopped(which func(Process) bool) Claim {
 	return c
 }
 
-// answered admits the applicants that are registered in this cluster, and removes the others.
+// answered returns the claim with all applications decided: registered applicants become writers,
+// and the other applicants are removed.
 func (c Claim) answered(registered func(Process) bool) Claim {
 	for _, p := range c.applicants {
 		if registered(p) {

@@ -59,7 +59,8 @@ func (f Files) overlaps(other Files) bool {
 	return slices.ContainsFunc(f.origins(), func(o vfs.Origin) bool { return slices.ContainsFunc(other.origins(), o.Same) })
 }
 
-// checkFiles returns nil if this broker was a writer on the same files, and with the same address or in the same place.
+// checkFiles returns nil if the claim lists a former writer with this broker's id and files, and
+// with either the same address or a common entry in Places.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
 	// A downgraded broker of this cluster already uses the store, but cannot admit applicants.
 	// checkOlderRelease verifies that this broker is really running.

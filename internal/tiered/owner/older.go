@@ -166,7 +166,7 @@ func (e *Evidence) checkSilence(w *olderWatch, failedReadings int) error {
 	}
 	wait := e.BackupInterval*3/2 + time.Second
 	for _, broker := range slices.Sorted(maps.Keys(w.backups)) {
-		// One change may be the last request of a broker that has stopped.
+		// Tolerate one change, which may be the delayed last write of a stopped broker.
 		if w.changes[broker] > 1 {
 			return fmt.Errorf("%w: a broker with the id %d that does not run in this cluster keeps writing its backup in %s; "+
 				"if it has stopped for good, restart this one", ErrBehind, broker, e.Bucket.Store())

@@ -25,7 +25,7 @@ func (s *silence) noteReading(began time.Time, err error) {
 		s.lastRead = time.Time{}
 		return
 	}
-	s.extra = max(s.extra, 3*took) // an answer takes three requests
+	s.extra = max(s.extra, 3*took) // a writer needs three requests to answer
 	if !s.lastRead.IsZero() {
 		s.counted += min(time.Since(s.lastRead), DefaultLease)
 	}

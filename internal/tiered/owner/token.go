@@ -103,7 +103,8 @@ func (g *Guard) moveTokens(ctx context.Context) {
 	}
 }
 
-// move writes the result of change with a new token, if this process is still a writer and change returns true.
+// move reads the claim, applies change, and writes the result with a new token. It does nothing if
+// this process is no longer a writer, or if change returns false.
 func (g *Guard) move(ctx context.Context, d *draft, change func(Claim) (Claim, bool)) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

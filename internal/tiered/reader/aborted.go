@@ -73,7 +73,8 @@ func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]
 	return txns, nil, nil
 }
 
-// searchLater extends a search until it has decided all transactions that begin below end, or has reached the local segments.
+// searchLater searches later remote segments for abort markers. It stops when all transactions that
+// begin below end have ended, or at the local log start.
 func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pending, error) {
 	// Read the local start before taking the view. A segment is in the catalog before it is deleted
 	// locally, so the view then covers all offsets below localStart.

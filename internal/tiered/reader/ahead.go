@@ -11,7 +11,8 @@ const (
 	// consumer has read sequentially. So reading a few records is cheap, and a steady consumer soon
 	// reaches the full window.
 	aheadFactor = 8
-	// maxSegmentsAhead bounds the window if segments are tiny.
+	// maxSegmentsAhead limits the number of segments that read-ahead covers, in case segments are
+	// tiny.
 	maxSegmentsAhead = 64
 )
 
@@ -30,7 +31,8 @@ func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	if window < min(run/2, aheadFactor*streamed) || window <= 0 || r.closed {
 		return
 	}
-	// Segments are opened twice as far ahead, because that takes two requests, one after the other.
+	// Open segments twice as far ahead as their records are downloaded, because opening takes two
+	// sequential requests.
 	openWindow := 2 * window
 	described := rd.segment.Segment
 	for range maxSegmentsAhead {

@@ -94,7 +94,8 @@ func (d delay) Notify(ready func()) (stop func() bool) {
 	return time.AfterFunc(time.Duration(d), ready).Stop
 }
 
-// jobs are the jobs of a Reader. Only jobs that a read needs are queued; read-ahead begins at once or not at all.
+// jobs tracks the queued and running jobs of a Reader. Only jobs that a read needs are queued.
+// Read-ahead jobs start immediately or not at all.
 type jobs struct {
 	opens, downloads     queue
 	opening, downloading int         // numbers of running jobs

@@ -17,7 +17,7 @@ const (
 	maxReadBytes = 8 << 20
 	// smallReadBytes limits a read while unsent responses have exhausted their memory budget.
 	smallReadBytes = 256 << 10
-	// maxThrottle is the longest that a read waits before it looks at the quota again, which may have been raised.
+	// maxThrottle limits one throttling delay, so that a waiting read soon notices a raised quota.
 	maxThrottle = time.Second
 )
 

@@ -19,10 +19,12 @@ type timeSearch struct {
 	epoch         int32
 }
 
-// OffsetForTimestamp returns the first remote record, at or above the log start, with a timestamp at or after the given one. The
-// offset is -1 if there is none below the local start. It fails if the record may be in a segment that cannot be read.
+// OffsetForTimestamp returns the offset, timestamp and leader epoch of the first remote record at
+// or after timestamp. It searches from the log start to the local start, and returns offset -1 if
+// no record matches. It fails if the record may be in an unreadable segment.
 //
-// If ctx has ended, only the catalog is asked. That is enough for a time after all remote records.
+// If ctx has already ended, it consults only the catalog, which is enough for a timestamp after all
+// remote records.
 func (r *Reader) OffsetForTimestamp(ctx context.Context, l tiered.Log, timestamp int64) (offset, found int64, epoch int32, err error) {
 	search := &timeSearch{timestamp: timestamp, offset: -1, found: -1, epoch: -1}
 	for {

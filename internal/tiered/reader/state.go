@@ -86,8 +86,8 @@ func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) i
 	}
 }
 
-// lastGapEnd returns the offset after the last local record that no finished segment has, and that was not deleted on purpose; 0 if
-// there is none.
+// lastGapEnd returns the offset after the last local record that has no finished copy, or 0. It
+// ignores records whose copies were deleted on purpose.
 func lastGapEnd(view catalog.View, l tiered.Log) int64 {
 	lineage := catalog.LineageOf(l)
 	covered := max(l.LocalStartOffset(), view.DeletedEnd(lineage))
@@ -119,7 +119,8 @@ func (r *Reader) loadState(ctx context.Context, s tiered.Segment) (log.RemoteSta
 	}
 	end := s.Last + 1
 	epochs = slices.DeleteFunc(epochs, func(e logfile.EpochStart) bool { return e.Start >= end })
-	// With other epochs the replica would not recognize its own remote segments.
+	// The stored epochs must match the catalog's entry. Otherwise the replica would treat its
+	// remote segments as another lineage.
 	if lineage := (catalog.Lineage{Epochs: epochs, End: end}); !lineage.Has(s) {
 		return log.RemoteState{}, opened.BadIndex(errors.New("its leader epochs are not those of the segment"))
 	}

@@ -35,7 +35,8 @@ type cursor struct {
 // stream tracks one consumer of a partition. Reads do not identify their client, so a consumer is
 // recognized by its offset.
 type stream struct {
-	// The last read began at from and ended at to. A read may be repeated, or begin within the last one.
+	// from and to are the start and the end of the previous read. Both are kept, because the next
+	// read may repeat or overlap that read.
 	from, to cursor
 	used     time.Time
 	period   int64 // the last period in which the stream was counted as active

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// largeBatchBytes is the size from which the length of a batch is compared with the index before the batch is downloaded.
+// largeBatchBytes is the size above which a batch's length is checked against the index, so that a
+// corrupt length does not cause a huge download.
 const largeBatchBytes = 2 * maxRunBytes
 
 // errNotCached stops a walk at bytes that are not in the cache.
@@ -65,7 +66,8 @@ func (c *contents) placeBefore(s tiered.Segment, offset int64) place {
 	return place{position: position, next: -1}
 }
 
-// offsetAfter returns the first offset that can be read without the bytes before a position.
+// offsetAfter returns the first offset that is still readable if the bytes before position are
+// damaged.
 func (c *contents) offsetAfter(s tiered.Segment, position int64) int64 {
 	if offset, _, ok := c.offsets.After(position); ok {
 		return offset + 1
@@ -192,7 +194,8 @@ func (w *walk) use(end int64) bool {
 	return true
 }
 
-// from returns the bytes from a position to the end of its page, which must be in use.
+// from returns the bytes from position to the end of their page. The walk must hold a reference to
+// that page.
 func (w *walk) from(position int64) []byte {
 	return w.pages[position/pageSize-w.pages[0].index].data.bytes[position%pageSize:]
 }

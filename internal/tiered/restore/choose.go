@@ -24,7 +24,7 @@ type candidate struct {
 	modified time.Time                     // modification time of the topic's newest object
 }
 
-// candidatesOf returns the topics of the backup and of the listing, by name.
+// candidatesOf returns all topics in the backup or in the listing, sorted by name.
 func candidatesOf(b *backup.Backup, listed *inventory.Inventory) []*candidate {
 	byID := map[metadata.UUID]*candidate{}
 	for id, saved := range b.Topics {

@@ -60,7 +60,8 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 	return before, err
 }
 
-// writerTimeout is longer than a broker takes to notice a new claim, and to become its first writer.
+// writerTimeout limits awaitWriter. It exceeds the time that a broker needs to notice a new claim
+// and become its first writer.
 const writerTimeout = 9 * owner.DefaultLease
 
 // awaitWriter waits until the claim lists a broker as a writer. Until then the claim identifies no

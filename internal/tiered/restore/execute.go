@@ -253,7 +253,7 @@ func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 	})
 }
 
-// backupTimeout is longer than the default interval of the backup.
+// backupTimeout limits awaitBackup. It exceeds the default interval between backups.
 const backupTimeout = 45 * time.Second
 
 // awaitBackup waits until the new cluster's backup includes every partition whose restore omitted

@@ -100,7 +100,7 @@ func (r *restorer) hasNewerSegments(c *candidate) bool {
 	return false
 }
 
-// deletionAdvice says how to get rid of the topics of a drill.
+// deletionAdvice tells the user how to remove the topics of a read-only restore.
 const deletionAdvice = "If this was only a drill with --read-only, delete what that has restored with gregor topics --delete, and restore again. " +
 	"If the cluster has a trash, also remove them from there with gregor trash empty. " +
 	"That leaves the store as it is, but loses all records that were produced to those topics in this cluster."
@@ -132,7 +132,8 @@ func (l leftovers) outdatedSentence() string {
 	return "The store has newer segments of " + words.SomeNamed("topic", l.outdated, shownTopics) + " than this cluster."
 }
 
-// checkLeftovers adds the leftovers to the plan of a restore.
+// checkLeftovers adds an obstacle or a note to the plan if the cluster has used stored topics
+// without owning the prefix.
 func (r *restorer) checkLeftovers(ctx context.Context, plan *Plan, all []*candidate) error {
 	o, err := r.place().ownership(ctx)
 	if err != nil || o.Ours {

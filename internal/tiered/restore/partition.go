@@ -64,7 +64,8 @@ func (s partitionSource) isGivenUp(segment tiered.Segment) bool {
 	if isDisowned || s.saved == nil || len(segment.Epochs) == 0 {
 		return isDisowned
 	}
-	// The first part of a segment may belong to the log although the rest does not.
+	// Test only the first record, because a segment's beginning may belong to the log even if its
+	// end does not.
 	wasLeftOut := resume.LastEpoch(segment) < s.restoredEpoch && s.saved.HasGoneOnWithout(segment, segment.First)
 	return wasLeftOut || s.saved.HasSkipped(segment.Epochs[0].Epoch)
 }

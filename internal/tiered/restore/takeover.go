@@ -165,7 +165,8 @@ func (p place) challenge(ctx context.Context) (owner.Answer, error) {
 	return inventory.RetryValue(ctx, func() (owner.Answer, error) { return owner.Challenge(ctx, p.store, p.prefix) })
 }
 
-// awaitSilence returns when the owner has missed its next backup, and an error as soon as it writes one.
+// awaitSilence waits until the owner's next backup is overdue. It returns ErrOwnerRuns as soon as
+// the owner writes a backup.
 func (p place) awaitSilence(ctx context.Context, before Ownership) error {
 	if before.Silence > longestSilence {
 		return fmt.Errorf("cluster %s owns the prefix, and writes its backups so rarely that it takes %s to see whether it still runs. "+

@@ -114,7 +114,8 @@ func localStartIn(history, local catalog.Lineage) int64 {
 	return 0
 }
 
-// firstCopied returns the first offset of a history that a finished segment has, or else its end.
+// firstCopied returns the first offset of history that is in a finished segment, or history.End if
+// there is none.
 func firstCopied(view catalog.View, history catalog.Lineage) int64 {
 	for s := range view.From(history, history.Start) {
 		return max(s.First, history.Start)

@@ -71,7 +71,7 @@ func (a *attempt) isStored(ctx context.Context, s tiered.Segment) bool {
 	return inventory.Retry(ctx, func() error { return a.o.Bucket.Probe(ctx, s) }) == nil
 }
 
-// laterEpochs reads [layout.Opened.LaterEpochs].
+// laterEpochs downloads the leader epochs that followed s in the log from which s was copied.
 func (a *attempt) laterEpochs(ctx context.Context, s tiered.Segment) (epochs []int32, err error) {
 	err = inventory.Retry(ctx, func() error {
 		opened, _, err := a.o.Bucket.Open(ctx, s)

@@ -69,7 +69,8 @@ func noticesOf(view catalog.View) []tiered.Segment {
 	return notices
 }
 
-// openNotices returns the notices whose deletions may still arrive.
+// openNotices returns the notices that are not yet closed. The deletions that they announce may
+// still reach the catalog.
 func openNotices(view catalog.View) []tiered.Segment {
 	return slices.DeleteFunc(noticesOf(view), func(s tiered.Segment) bool { return s.State != tiered.CopyStarted })
 }

@@ -196,7 +196,8 @@ func startAfterDeletions(f facts) int64 {
 	return max(start, min(gap.end, f.view.DeletedEnd(f.lineage)))
 }
 
-// firstGap returns the first offsets from an offset on that are neither local nor in a finished segment of the lineage.
+// firstGap returns the first range at or above from that is neither local nor in a finished segment
+// of the lineage.
 func firstGap(f facts, from int64) offsets {
 	if from >= f.localStart {
 		return offsets{}

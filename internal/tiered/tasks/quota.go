@@ -39,7 +39,7 @@ type quotaWait struct {
 	length time.Duration
 }
 
-// take waits until a segment may be copied, and counts it.
+// take waits until the quota allows a copy, and then charges size bytes.
 func (q *copyQuota) take(ctx context.Context, size int64) error {
 	if err := q.waiting.Lock(ctx); err != nil {
 		return err
@@ -61,7 +61,8 @@ func (q *copyQuota) take(ctx context.Context, size int64) error {
 // exhaust the quota.
 func (q *copyQuota) refund(size int64) { q.unused.Add(size) }
 
-// tryTake counts a segment and returns 0, or returns how long the quota is still exceeded.
+// tryTake charges size bytes and returns 0 if the quota allows a copy. Otherwise it returns how
+// long to wait.
 func (q *copyQuota) tryTake(size int64, now time.Time) time.Duration {
 	q.used -= float64(q.unused.Swap(0))
 	limit := float64(q.limit())
@@ -88,7 +89,7 @@ func (q *copyQuota) noteWait(length time.Duration) {
 	q.waits = append(q.waits, quotaWait{at: time.Now(), length: length})
 }
 
-// forgetOldWaits keeps the waits of the last minute. mu is held.
+// forgetOldWaits drops the waits that are older than a minute. The caller holds mu.
 func (q *copyQuota) forgetOldWaits() {
 	for len(q.waits) > 0 && time.Since(q.waits[0].at) > time.Minute {
 		q.waits = q.waits[1:]

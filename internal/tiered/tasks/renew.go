@@ -20,7 +20,8 @@ import (
 // later. Two brokers that both believe they are the leader therefore cannot each delete the copy
 // that the other relies on.
 
-// renewal is one pass over the copies of the local records.
+// renewal is the state of one pass that probes the copies of all local records, and replaces lost
+// copies.
 type renewal struct {
 	view catalog.View     // the catalog at the start of the renewal
 	left []tiered.Segment // the segments of view that remain to be probed
