@@ -7,8 +7,6 @@
 // records also fetches the metadata log. One real observer stores and applies the log. A step ends when that one has the result, which
 // is then checked; that may add 25 ms to its time. The gate runs the same steps with a tiny cluster, and compares no times.
 //
-//	measure_test.go  the sizes, the goals, the order of the steps, and their figures
-//	steps_test.go    what each step does and checks
-//	cluster_test.go  the controllers, the way to the active one, and the real observer
-//	broker_test.go   a simulated broker
+// To add a step, write its action and its check in steps_test.go. Then give it a goal and a place
+// in the sequence in measure_test.go.
 package controller

@@ -10,9 +10,7 @@
 //
 // The gate does the same with all things at once, and compares only the allocations.
 //
-//	growth_test.go   the benchmark, the gate's test, and what is allowed to grow
-//	held_test.go     the things that a broker holds
-//	records_test.go, groups_test.go, admin_test.go, web_test.go   the requests
-//	broker_test.go   the broker and its client; disk_test.go: its disk
-//	cost_test.go     the processor time and the allocations of a request
+// To cover a new API, add its request to the requests for records, groups, administration or the
+// web. To cover a new kind of broker state, add it to held_test.go. The costs that are allowed to
+// grow are listed in growth_test.go.
 package growth

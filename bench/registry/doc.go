@@ -2,6 +2,7 @@
 //
 //	make bench-registry
 //
-//	load_test.go  the time and the memory of a start with many schemas
-//	rate_test.go  lookups by id beside a bare HTTP handler, and registrations
+// It measures the time and memory of a start with many schemas, the rate of registrations, and the
+// rate of lookups by id, which it compares with a bare HTTP handler. To add a measurement, write a
+// test that fails if its goal is missed.
 package registry

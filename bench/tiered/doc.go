@@ -5,10 +5,14 @@
 // The goals are for gregor on SeaweedFS, which shares the processors with the broker and the load. The part for S3 of Aiven's plugin is
 // not on Maven Central, so Apache Kafka runs on a directory, and beside it gregor on a directory.
 //
-//	setup_test.go     brokers, stores and topics
-//	table_test.go     the figures and their goals
-//	produce_test.go   producing with tiering and without
-//	read_test.go      one consumer beside a plain download; the memory for 100 partitions
-//	segments_test.go  a start with a million remote segments
-//	replace_test.go   what a new replica copies
+// The cases measure:
+//
+//   - producing with and without tiering;
+//   - one consumer of remote records, compared with a plain download;
+//   - the memory needed to read 100 partitions;
+//   - a start with a million remote segments;
+//   - how much data a new replica copies.
+//
+// Each case is a subtest of TestCompare, and the make variable CASES selects them. A new case adds
+// its figures and goals to the table.
 package tiered

@@ -12,7 +12,8 @@ func (a artifacts) addDesktop(s *source, platform string) error {
 	if system != "darwin" && system != "windows" || arch == "" {
 		return fmt.Errorf("give darwin/ARCH or windows/ARCH, not %q", platform)
 	}
-	// The profile was recorded on Linux, and would add minutes to each of these builds.
+	// Build without profile-guided optimization: the profile was recorded on Linux, and would add
+	// minutes to each of these builds.
 	gregor, err := compileGregor(system, arch, "off")
 	if err != nil {
 		return err

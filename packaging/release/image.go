@@ -27,7 +27,7 @@ func (s *source) image(arch string, gregor, shell program) ([]byte, error) {
 	licenses.data = append(licenses.data, rootsNotice...)
 	home := slices.Concat(s.programs(gregor), s.files.only("LICENSE"), tree{licenses})
 	samples := s.files.only("config")
-	for _, f := range samples { // links, so that mounted files can take their place
+	for _, f := range samples { // use links, so that mounted files can replace them
 		home = append(home, link(f.path, "/usr/share/gregor/"+f.path))
 	}
 	root, err := slices.Concat(home.under("opt/kafka"), samples.under("usr/share/gregor"), system(shell), startScripts()).tarGz(s.time)
@@ -75,7 +75,7 @@ func (s *source) imageConfig() v1.Config {
 	}
 }
 
-// system is what the image has in place of a distribution.
+// system returns the base files of the image, which contains no Linux distribution.
 func system(shell program) tree {
 	t := tree{
 		{path: "usr/bin/sh", mode: 0o755, data: shell.data},
@@ -98,7 +98,8 @@ func system(shell program) tree {
 	return t
 }
 
-// startScripts are the steps that users' scripts call. Testcontainers for Go calls them at the paths of Confluent's image.
+// startScripts returns the startup scripts that users' own scripts call. Testcontainers for Go
+// expects them at the paths of Confluent's image.
 func startScripts() tree {
 	var t tree
 	for _, step := range []string{"run", "launch"} {
@@ -113,7 +114,8 @@ func startScripts() tree {
 const rootsNotice = "==== /etc/ssl/certs/ca-certificates.crt\n\nMozilla's root certificates, from golang.org/x/crypto/x509roots/fallback.\n" +
 	"Mozilla publishes them under the Mozilla Public License 2.0: https://mozilla.org/MPL/2.0/\n"
 
-// rootCertificates are Mozilla's, for identity providers. Those with restrictions are left out, because a file cannot express these.
+// rootCertificates returns Mozilla's root certificates, which are needed to reach identity
+// providers. It omits roots with constraints, because a PEM file cannot express constraints.
 func rootCertificates() (text []byte) {
 	for root := range bundle.Roots() {
 		if root.Constraint == nil {

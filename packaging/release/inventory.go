@@ -15,12 +15,12 @@ import (
 	cdx "github.com/CycloneDX/cyclonedx-go"
 )
 
-// module is foreign code in a program.
+// module is a third-party Go module that is linked into a program.
 type module struct{ path, version, dir string }
 
 const standardLibrary = "stdlib"
 
-// modules lists what the linker has put into the programs.
+// modules returns the modules that are linked into the programs.
 func modules(programs []program) ([]module, error) {
 	goroot, err := output(nil, goCommand(), "env", "GOROOT")
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 
 const linuxFiles = "packaging/linux/"
 
-// linuxPackage builds a deb or an rpm. It has home, the tree of the tar.gz, in /usr/lib/gregor.
+// linuxPackage builds a deb or an rpm that installs home, the contents of the tar.gz, in
+// /usr/lib/gregor.
 func (s *source) linuxPackage(format, arch string, home tree) ([]byte, error) {
 	staging, err := os.MkdirTemp("", "gregor-release-")
 	if err != nil {
@@ -67,7 +68,9 @@ func (s *source) contents(home tree, staging string) (all files.Contents, _ erro
 		}
 	}
 	for _, f := range home.only("bin") {
-		if !isConfluents(f.path) { // Confluent's package may own those in /usr/bin, so postinstall links only the free ones
+		// Confluent's package may own the names without .sh in /usr/bin. The postinstall script
+		// links these names only if they are free.
+		if !isConfluents(f.path) {
 			add(files.TypeSymlink, "../lib/gregor/bin/gregor", "/usr/"+f.path, 0o777)
 		}
 	}
@@ -78,7 +81,7 @@ func (s *source) contents(home tree, staging string) (all files.Contents, _ erro
 	add(files.TypeFile, "LICENSE", "/usr/share/doc/gregor/copyright", 0o644)
 	add(files.TypeDir, "", "/etc/gregor", 0o755)
 	for _, name := range []string{"server.properties", "zookeeper.properties"} {
-		add(files.TypeConfigNoReplace, linuxFiles+name, "/etc/gregor/"+name, 0o640).Group = "gregor" // passwords go there
+		add(files.TypeConfigNoReplace, linuxFiles+name, "/etc/gregor/"+name, 0o640).Group = "gregor" // may contain passwords
 	}
 	data := add(files.TypeDir, "", "/var/lib/gregor", 0o750)
 	data.Owner, data.Group = "gregor", "gregor"

@@ -29,7 +29,7 @@ func main() {
 	}
 }
 
-// artifacts are the files of a release: a function for each name.
+// artifacts maps the name of each file of a release to the function that builds it.
 type artifacts map[string]func() ([]byte, error)
 
 func run(out, profile string, archs, desktops []string) error {
@@ -77,7 +77,7 @@ func (a artifacts) add(s *source, arch, profile string) error {
 	return nil
 }
 
-// write writes the files, and last their checksums.
+// write writes the artifacts to dir, followed by their checksums.
 func (a artifacts) write(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err

@@ -15,8 +15,10 @@ import (
 // source is the clone in the working directory.
 type source struct {
 	versions
-	time  time.Time // of the commit; every file in a package has it
-	files tree      // only those that git knows, so that no local file gets into a release
+	// time is the commit time, which becomes the modification time of every packaged file.
+	time time.Time
+	// files contains only files that git tracks, so that no local file gets into a release.
+	files tree
 }
 
 func readSource() (*source, error) {
@@ -84,13 +86,14 @@ func compile(system, arch, module string, command func(out string) []string) (pr
 	return program{data, module}, err
 }
 
-// home is the tree of an archive: the programs, the samples, the manual and the licenses.
+// home returns the contents of an archive: the programs, the samples, the manual and the licenses.
 func (s *source) home(gregor program, programs tree) (tree, error) {
 	licenses, err := thirdPartyLicenses(gregor)
 	return slices.Concat(programs, s.files.only("config", "docs", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md"), tree{licenses}), err
 }
 
-// programs is bin/: gregor, and links to it for each of Kafka's scripts, with and without .sh.
+// programs returns the contents of bin/: gregor, and links to it for each of Kafka's scripts, with
+// and without .sh.
 func (s *source) programs(gregor program) tree {
 	t := tree{{path: "bin/gregor", mode: 0o755, data: gregor.data}}
 	for _, script := range s.files.only("bin") {
@@ -101,14 +104,15 @@ func (s *source) programs(gregor program) tree {
 	return t
 }
 
-// isConfluents is true of the names without .sh, which Confluent's tools have, such as bin/kafka-topics.
+// isConfluents reports whether path names a tool without .sh, as Confluent's packages do, such as
+// bin/kafka-topics.
 func isConfluents(path string) bool {
 	return (strings.HasPrefix(path, "bin/kafka-") || strings.HasPrefix(path, "bin/zookeeper-")) && !strings.HasSuffix(path, ".sh")
 }
 
 func goCommand() string { return cmp.Or(os.Getenv("GO"), "go") }
 
-// output runs a command with more variables, and returns what it prints.
+// output runs a command with additional environment variables, and returns its output.
 func output(env []string, command ...string) (string, error) {
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env, cmd.Stderr = append(os.Environ(), env...), os.Stderr

@@ -19,7 +19,7 @@ type file struct {
 	path   string // relative, with slashes
 	mode   int64
 	data   []byte
-	target string // of a link
+	target string // the link target, if the file is a link
 	dir    bool
 	uid    int
 }

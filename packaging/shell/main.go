@@ -1,9 +1,13 @@
 // Command shell is sh and bash in the container image, and under other names a few utilities. Testcontainers starts Kafka's image with
 // a shell script, and the health checks of compose files are shell commands. It is not part of the gregor binary.
 //
-//	main.go    the command line
-//	run.go     scripts, their processes, and signals
-//	prompt.go  commands from standard input
+// The shell runs a script file, the text after -c, or commands from standard input. When a script
+// receives SIGTERM, the shell interrupts its child processes and waits for them, so that a broker
+// stops cleanly with its container.
+//
+// To add a utility, list it in [utility.All]. To run the tests:
+//
+//	go -C packaging test ./shell/...
 package main
 
 import (
@@ -36,7 +40,7 @@ func main() {
 	}
 }
 
-// sh is `sh [options] [FILE | -c TEXT [NAME]] [arguments]`.
+// sh implements `sh [options] [FILE | -c TEXT [NAME]] [arguments]`.
 func sh(args []string) error {
 	options, inline, args := splitOptions(args)
 	if len(args) == 0 {
@@ -58,7 +62,8 @@ func sh(args []string) error {
 	return runScript(name, text, append(append(options, "--"), args...))
 }
 
-// splitOptions separates the options that `set` also has from -c and the other words.
+// splitOptions splits args into the options that `set` also accepts and the remaining words. inline
+// reports whether -c was given.
 func splitOptions(args []string) (options []string, inline bool, rest []string) {
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		letters := args[0][1:]

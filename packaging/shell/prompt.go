@@ -23,7 +23,7 @@ func prompt(options []string) error {
 	if !term.IsTerminal(0) {
 		return readCommands(runner, func(string) {})
 	}
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // Ctrl-C is for the command that runs
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // Ctrl-C must end the running command, not the shell
 	for {
 		err := readCommands(runner, func(text string) { fmt.Fprint(os.Stderr, text) })
 		if _, typo := errors.AsType[syntax.ParseError](err); !typo {
@@ -36,7 +36,8 @@ func prompt(options []string) error {
 func readCommands(runner *interp.Runner, show func(string)) (status error) {
 	parser := syntax.NewParser()
 	show("$ ")
-	for statements, err := range parser.InteractiveSeq(io.MultiReader(os.Stdin, strings.NewReader("\n"))) { // the last line may have no end
+	// The added newline terminates a last line that lacks one.
+	for statements, err := range parser.InteractiveSeq(io.MultiReader(os.Stdin, strings.NewReader("\n"))) {
 		if err != nil {
 			return err
 		}

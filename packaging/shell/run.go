@@ -45,7 +45,7 @@ func runScript(name, text string, params []string) error {
 
 // processes starts the programs of a script.
 type processes struct {
-	last    syntax.Pos   // of the command that replaces the shell, if there is one
+	last    syntax.Pos   // the position of the exec that replaces the shell, if any
 	running sync.RWMutex // held for reading while a program runs
 }
 
@@ -60,11 +60,13 @@ func (p *processes) run(ctx context.Context, args []string) error {
 	}
 	p.running.RLock()
 	defer p.running.RUnlock()
-	const killAfter = 24 * time.Hour // the container's runtime decides that
+	const killAfter = 24 * time.Hour // the container runtime decides when to kill
 	return interp.DefaultExecHandler(killAfter)(ctx, args)
 }
 
-// finalExec finds an exec at the end of a script. The interpreter runs background jobs in its own process, so it stays if there may be any.
+// finalExec returns the position of an exec that ends the script. It returns no position if the
+// script may have background jobs: they run inside the interpreter's process, which therefore must
+// not be replaced.
 func finalExec(script *syntax.File) (at syntax.Pos) {
 	if n := len(script.Stmts); n > 0 {
 		if call, ok := script.Stmts[n-1].Cmd.(*syntax.CallExpr); ok && len(call.Args) > 1 && call.Args[0].Lit() == "exec" {
@@ -80,7 +82,8 @@ func finalExec(script *syntax.File) (at syntax.Pos) {
 	return at
 }
 
-// replaceShell returns only if the program must be started in the usual way, which also reports errors.
+// replaceShell replaces the shell's process with a program. If it cannot, it returns, and the
+// caller starts the program as a child, which also reports any error.
 func replaceShell(h interp.HandlerContext, args []string) {
 	path, err := interp.LookPathDir(h.Dir, h.Env, args[0])
 	if err != nil || h.Stdin != os.Stdin || h.Stdout != os.Stdout || h.Stderr != os.Stderr || os.Chdir(h.Dir) != nil {
@@ -96,7 +99,8 @@ func replaceShell(h interp.HandlerContext, args []string) {
 	_ = syscall.Exec(path, args, env)
 }
 
-// open adds bash's /dev/tcp/HOST/PORT, with which health checks try a port.
+// open opens a file for a redirection. It supports bash's /dev/tcp/HOST/PORT, which health checks
+// use to probe a port.
 func open(ctx context.Context, path string, flag int, mode os.FileMode) (io.ReadWriteCloser, error) {
 	address, ok := strings.CutPrefix(path, "/dev/tcp/")
 	if !ok {

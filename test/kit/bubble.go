@@ -25,11 +25,11 @@ func Bubble(t *testing.T, test func(*testing.T)) {
 // bubbles is shared by parallel tests, because the number of processors belongs to the process.
 var bubbles oneProcessor
 
-// oneProcessor limits the process to one processor while anybody has entered it.
+// oneProcessor sets GOMAXPROCS to 1 while any caller is between enter and leave.
 type oneProcessor struct {
 	mu      sync.Mutex
 	entered int
-	before  int // the number of processors before the first one entered
+	before  int // the value of GOMAXPROCS to restore
 }
 
 func (p *oneProcessor) enter() {

@@ -12,13 +12,14 @@ import (
 
 // Authority signs certificates. Its files are removed when the test ends.
 type Authority struct {
-	File string // its certificate, as a trust store of type PEM
+	File string // the path of the authority's certificate, a PEM trust store
 
 	t    testing.TB
 	pair *issue.Pair
 }
 
-// NewAuthority makes an authority that is valid from two days ago until in an hour.
+// NewAuthority creates a certificate authority that is valid from two days ago until an hour from
+// now.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	pair, err := issue.Authority("Test CA", time.Now().Add(-48*time.Hour), time.Now().Add(time.Hour))
@@ -36,7 +37,7 @@ func (a *Authority) Issue(commonName string, until time.Time) string {
 	return a.IssueFor(commonName, until, "localhost", "127.0.0.1")
 }
 
-// IssueFor is Issue for other host names or addresses.
+// IssueFor is like Issue, but issues the certificate for the given host names or addresses.
 func (a *Authority) IssueFor(commonName string, until time.Time, hosts ...string) string {
 	a.t.Helper()
 	pair, err := issue.Host(a.pair, pkix.Name{CommonName: commonName, Organization: []string{"Example"}}, hosts, a.pair.Cert.NotBefore, until)

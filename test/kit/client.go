@@ -27,7 +27,8 @@ func Client(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 		// The leader of a new topic may not know it yet. By default a record fails after five tries, which here take about 150 ms.
 		kgo.UnknownTopicRetries(-1),
 	}, options...)
-	if again := append([]kgo.Opt{kgo.Dialer(dialAgain)}, options...); kgo.ValidateOpts(again...) == nil { // not beside DialTLSConfig
+	// Use dialAgain unless it conflicts with the caller's options, as it does with DialTLSConfig.
+	if again := append([]kgo.Opt{kgo.Dialer(dialAgain)}, options...); kgo.ValidateOpts(again...) == nil {
 		options = again
 	}
 	c, err := kgo.NewClient(options...)
@@ -38,8 +39,8 @@ func Client(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// dialAgain makes a refused connection look like a broken one, which franz-go tries again. Otherwise it gives up whenever it picks the
-// same stopped broker twice in a row.
+// dialAgain makes a refused connection look like a broken connection, which franz-go retries.
+// Otherwise franz-go gives up whenever it picks the same stopped broker twice in a row.
 func dialAgain(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, address)
 	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) {
@@ -48,7 +49,7 @@ func dialAgain(ctx context.Context, network, address string) (net.Conn, error) {
 	return conn, err
 }
 
-// CreateTopic creates a topic with configurations key, value, key, value, ...
+// CreateTopic creates a topic. config contains alternating keys and values.
 func CreateTopic(t testing.TB, addr, topic string, partitions int, config ...string) {
 	t.Helper()
 	configs := map[string]*string{}
@@ -69,8 +70,8 @@ func Produce(t testing.TB, c *kgo.Client, records ...*kgo.Record) {
 	}
 }
 
-// ReadPartition reads a partition from its start until a record at offset end-1 or beyond has come, or, if end is -1, up to
-// where the log ends now.
+// ReadPartition reads a partition from its start until it has received a record at offset end-1 or
+// later. If end is -1, it reads to the current log end.
 func ReadPartition(t testing.TB, addr, topic string, partition int32, end int64, options ...kgo.Opt) []*kgo.Record {
 	t.Helper()
 	ctx := Context(t)
@@ -109,7 +110,8 @@ var Codecs = map[string]kgo.CompressionCodec{
 	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
-// Whole tells what a cluster of so many brokers lacks: a broker, a leader, a replica that is in sync; nil if nothing.
+// Whole returns an error unless the cluster has the given number of brokers, every partition has a
+// leader, and all replicas are in sync.
 func Whole(ctx context.Context, admin *kadm.Client, brokers int) error {
 	m, err := admin.Metadata(ctx)
 	if err != nil {

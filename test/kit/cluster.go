@@ -8,27 +8,32 @@ import (
 	"testing"
 )
 
-// ClusterOptions says how a cluster runs.
+// ClusterOptions configures a cluster.
 type ClusterOptions struct {
-	Nodes int      // 0: three
-	Dirs  int      // log directories of each node: DIR/0, DIR/1, ...; 0: one, DIR itself
+	Nodes int // the number of nodes; 0 means three
+	// Dirs is the number of log directories per node, named DIR/0, DIR/1 and so on. If it is 0, DIR
+	// itself is the only log directory.
+	Dirs  int
 	Extra []string // key=value lines of every node's configuration
-	// Own returns the lines that only one node has. It is called in the order of the nodes, and may be nil.
+	// Own, if not nil, returns additional configuration lines for one node. It is called in the
+	// order of the node ids.
 	Own func(id int32) []string
-	// ZooKeeper is zookeeper.connect: the metadata is there, and no node has a listener of controllers.
+	// ZooKeeper is the value of zookeeper.connect. If it is set, ZooKeeper stores the metadata, and
+	// no node has a controller listener.
 	ZooKeeper string
-	Binary    string // another version of ours; empty: [Binary]
-	Apache    bool   // Apache Kafka's nodes, with Options.Fast
+	Binary    string // the gregor program to run; defaults to [Binary]
+	Apache    bool   // run Apache Kafka instead, with Options.Fast
 }
 
-// Cluster is nodes 1 to n, of ours or of Apache Kafka's, each broker and controller, as processes.
+// Cluster is a set of gregor or Apache Kafka processes with the node ids 1 to n. Each node is both
+// broker and controller.
 type Cluster struct {
 	Nodes       []*Server // Nodes[0] is node 1
 	Controllers []string  // the addresses of the controllers' listeners; none on ZooKeeper
 }
 
-// StartCluster starts a cluster that ends with the test, and returns when every node serves. Suites that may run against
-// Apache Kafka skip where they use it.
+// StartCluster starts a cluster that stops with the test, and returns when every node serves. In a
+// suite that runs against Apache Kafka, tests that need such a cluster are skipped.
 func StartCluster(t testing.TB, o ClusterOptions) *Cluster {
 	t.Helper()
 	if o.Nodes == 0 {
@@ -104,7 +109,7 @@ func StartCluster(t testing.TB, o ClusterOptions) *Cluster {
 	return c
 }
 
-// onZooKeeper is how node id runs on ZooKeeper.
+// onZooKeeper returns the options for a node of a cluster that runs on ZooKeeper.
 func (o ClusterOptions) onZooKeeper(dir string, port, id int) Options {
 	return Options{Ours: true, Dir: dir, Port: port, Extra: []string{
 		fmt.Sprintf("node.id=%d", id),

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Conn is one connection in Kafka's protocol. It sends requests in exactly the version that the test says, which no client
-// library does.
+// Conn is a connection that speaks Kafka's protocol. Unlike a client library, it sends each request
+// in exactly the version that the test chooses.
 type Conn struct {
 	T        testing.TB
 	Net      net.Conn
@@ -34,7 +34,7 @@ func Dial(t testing.TB, addr string) *Conn {
 	return Over(t, conn)
 }
 
-// Over speaks over a connection that the test has made, such as one with TLS. It is closed when the test ends.
+// Over wraps an existing connection, such as a TLS connection, and closes it when the test ends.
 func Over(t testing.TB, conn net.Conn) *Conn {
 	t.Cleanup(func() { conn.Close() })
 	return &Conn{T: t, Net: conn, In: wire.NewFrameReader(conn, new(wire.Pool), nil), ClientID: "test"}
@@ -87,7 +87,8 @@ func (c *Conn) Receive(req kmsg.Request, corr int32) kmsg.Response {
 // ErrClosed says that the server has closed the connection instead of answering.
 var ErrClosed = errors.New("the server has closed the connection")
 
-// TryReceive does the same as Receive, but returns an error instead of ending the test, which other goroutines may not do.
+// TryReceive is like Receive, but returns an error instead of failing the test, so any goroutine
+// may call it.
 func (c *Conn) TryReceive(req kmsg.Request, corr int32) (kmsg.Response, error) {
 	frame, err := c.ReadFrame()
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -109,21 +110,22 @@ func (c *Conn) TryReceive(req kmsg.Request, corr int32) (kmsg.Response, error) {
 	return resp, resp.ReadFrom(body)
 }
 
-// Ask sends a request in a version, and reads its response.
+// Ask sends a request in the given version, and returns its response.
 func (c *Conn) Ask(version int16, req kmsg.Request) kmsg.Response {
 	c.T.Helper()
 	req.SetVersion(version)
 	return Do[kmsg.Response](c, req)
 }
 
-// Do sends a request in the version that it has, and reads its response.
+// Do sends a request in the version that is already set on it, and returns its response.
 func Do[R kmsg.Response](c *Conn, req kmsg.Request) R {
 	c.T.Helper()
 	c.Send(req)
 	return c.Receive(req, c.Corr).(R)
 }
 
-// Silent tells whether the server neither answers nor closes the connection for so long. An answer can still be received.
+// Silent reports whether the server neither responds nor closes the connection within d. It does
+// not consume a response.
 func (c *Conn) Silent(d time.Duration) bool {
 	_ = c.Net.SetReadDeadline(time.Now().Add(d))
 	return errors.Is(c.In.Wait(), os.ErrDeadlineExceeded)
@@ -142,7 +144,7 @@ func (c *Conn) Ended() {
 	}
 }
 
-// Frame puts their length in front of some bytes.
+// Frame returns b with a four-byte length prefix.
 func Frame(b ...byte) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...)
 }

@@ -1,12 +1,14 @@
-// Package kit has what the tests of all packages share. A test that needs one of these things takes it from here.
+// Package kit provides the helpers that the tests of all packages share.
 //
 // The kit starts brokers and clusters as processes (Apache Kafka's with GREGOR_TARGET=apache), runs
-// the tools, produces and consumes records, sends raw requests, and makes certificates. The logs
+// the tools, produces and consumes records, sends raw requests, and issues certificates. The logs
 // of the processes are kept if the test fails.
 //
-// A test must pass on a busy machine. So it waits with [Eventually], or on the simulated clock of
-// a [Bubble], and takes its seeds, sizes and limits on times from [Seed], [Size] and [AtMost],
-// which differ between the gate and the soak.
+// Tests run in two modes. The gate is the repeatable run that every change must pass. The soak
+// (`make soak`) uses random seeds and larger sizes, and enforces time limits. A test gets these
+// values from [Seed], [Size] and [AtMost]. It must pass on a busy machine, so it waits with
+// [Eventually], or on the simulated clock of a [Bubble].
 //
-// The kit starts no node inside the test's process, because the tests of the node's parts import it. Package gregor does that.
+// To start a node inside the test's process, use package gregor. The kit cannot do that, because
+// the tests of the node's components import the kit.
 package kit

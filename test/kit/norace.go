@@ -2,5 +2,5 @@
 
 package kit
 
-// Race tells whether the race detector watches.
+// Race reports whether the race detector is enabled.
 const Race = false

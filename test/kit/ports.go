@@ -14,8 +14,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Ports lie below those that the system gives to clients, so that no connection takes one while the broker that has it is
-// being restarted. Each test program has a range of its own, because several run at once.
+// Test ports lie below the ephemeral range, so that no outgoing connection takes the port of a
+// broker that is restarting. Each test program claims its own range, because several run at once.
 const (
 	firstPort  = 20000
 	portRanges = 60
@@ -47,22 +47,23 @@ var ownRange = sync.OnceValues(func() (int, error) {
 	return 0, fmt.Errorf("every range of ports is taken: %w", err)
 })
 
-// claim is the lock of the range, held until Main ends.
+// claim is the file lock on this process's port range. It is held until Main ends.
 var claim io.Closer
 
-// reserved has the ports of the tests that are running. Nobody listens on the port of a broker that is being restarted, but a test
-// that runs beside it must not get that port.
+// reserved contains the ports that running tests have been given. It keeps a parallel test from
+// getting the port of a restarting broker, on which nothing listens for a moment.
 var reserved sync.Map
 
-// FreePort returns a port that nobody listens on, and that the next is free on as well.
+// FreePort returns a port such that both port and port+1 are free.
 func FreePort(t testing.TB) int {
 	t.Helper()
 	base, err := ownRange()
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A long run comes round to ports that its first brokers have given back. Only the second round takes a reserved port: one
-	// test may use the whole range, one port after the other.
+	// A long run wraps around and reuses ports. The first pass over the range skips reserved ports.
+	// The second pass accepts them, because a single test may have reserved the whole range over
+	// time.
 	const round = rangeSize / 2
 	for try := range 2 * round {
 		port := base + int(nextPort.Add(1)-1)%round*2
@@ -87,7 +88,7 @@ func free(port int) bool {
 	return l.Close() == nil
 }
 
-// FreePorts returns the first of n ports in a row that nobody listens on.
+// FreePorts returns the first of n consecutive free ports.
 func FreePorts(t testing.TB, n int) int {
 	t.Helper()
 	first := FreePort(t)

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/base/health"
 )
 
-// ExpectProblems compares the problems that look reports, whatever their age. Each is written as its kind, and then its subject if it
-// has one.
+// ExpectProblems checks that look reports exactly the wanted problems, however recently they began.
+// Each problem is written as "KIND" or "KIND SUBJECT".
 func ExpectProblems(t testing.TB, look func(health.Report), want ...string) {
 	t.Helper()
 	if err := compareProblems(look, want); err != nil {

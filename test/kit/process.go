@@ -54,7 +54,7 @@ func AwaitMatch(t testing.TB, text func() string, pattern string) (match []strin
 	return match
 }
 
-// Process is a program that runs beside the test.
+// Process is a child process of the test.
 type Process struct {
 	Cmd *exec.Cmd
 	Out Buffer // standard output and standard error, unless the command sends them elsewhere
@@ -110,6 +110,6 @@ func (p *Process) Wait(t testing.TB) int {
 
 // Kill ends the process at once, as a crash does, and waits for it.
 func (p *Process) Kill() {
-	_ = p.Cmd.Process.Kill() // it may have ended already
+	_ = p.Cmd.Process.Kill() // the process may have exited already
 	<-p.done
 }

@@ -37,7 +37,8 @@ var built = sync.OnceValues(func() (string, error) {
 	return out, nil
 })
 
-// Binary is the gregor program: $GREGOR_BINARY (absolute, or below the repository), or one built from the sources as they are.
+// Binary returns the path of the gregor program. It uses $GREGOR_BINARY, which is absolute or
+// relative to the repository, or else builds the current sources.
 func Binary(t testing.TB) string {
 	t.Helper()
 	path, err := built()
@@ -71,7 +72,7 @@ func Tool(ctx context.Context, t testing.TB, stdin, name string, args ...string)
 	return reference.Result{Code: cmd.ProcessState.ExitCode(), Stdout: stdout.String(), Stderr: stderr.String()}
 }
 
-// MustTool is Tool for a call that must succeed. It returns the output.
+// MustTool is like Tool, but fails the test unless the tool succeeds. It returns the output.
 func MustTool(t testing.TB, name string, args ...string) string {
 	t.Helper()
 	r := Tool(t.Context(), t, "", name, args...)

@@ -2,5 +2,5 @@
 
 package kit
 
-// Race tells whether the race detector watches. It makes a test some seven times slower.
+// Race reports whether the race detector is enabled. It makes a test about seven times slower.
 const Race = true

@@ -18,16 +18,16 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// Options says how a broker runs.
+// Options configures a broker.
 type Options struct {
-	Dir    string      // its data; empty: a new temporary directory
-	Port   int         // empty: a free one
-	Extra  []string    // key=value lines of its configuration
-	Apache bool        // Apache Kafka, whatever GREGOR_TARGET says
-	Ours   bool        // ours, whatever GREGOR_TARGET says
-	Fast   bool        // Apache Kafka has the options of Java of its own scripts, for measuring
+	Dir    string      // the data directory; defaults to a new temporary directory
+	Port   int         // the client port; defaults to a free port
+	Extra  []string    // additional key=value configuration lines
+	Apache bool        // run Apache Kafka, regardless of GREGOR_TARGET
+	Ours   bool        // run gregor, regardless of GREGOR_TARGET
+	Fast   bool        // run Apache Kafka with its scripts' JVM options, for benchmarks
 	TLS    *tls.Config // how to connect to Port; nil: without TLS
-	Binary string      // another version of ours; empty: [Binary]
+	Binary string      // the gregor program to run; defaults to [Binary]
 	Env    []string    // added to the environment
 }
 
@@ -36,14 +36,14 @@ type Server struct {
 	Addr string // host:port
 	Dir  string // log.dirs
 	Port int
-	Log  func() string // what the process wrote
+	Log  func() string // returns the output of the process
 
 	options Options
 	apache  *reference.Node
 	process *Process // nil for Apache Kafka
 }
 
-// Apache says whether the suite runs against Apache Kafka.
+// Apache reports whether the suite runs against Apache Kafka.
 func Apache() bool { return os.Getenv("GREGOR_TARGET") == "apache" }
 
 // Start starts a broker that ends with the test, and returns when it serves.
@@ -124,7 +124,8 @@ func (s *Server) startOurs(t testing.TB) error {
 	return nil
 }
 
-// Ready waits until the broker answers a request; an end of the process is an error.
+// Ready waits until the broker answers a request. It returns an error if the process exits or the
+// time runs out.
 func (s *Server) Ready(within time.Duration) error {
 	deadline := time.Now().Add(within)
 	tick := time.NewTicker(2 * time.Millisecond)
@@ -178,7 +179,7 @@ func (s *Server) Restart(t testing.TB) {
 	}
 }
 
-// RestartAs is Restart with another version of the program, which may refuse to start.
+// RestartAs is like Restart, but runs the given program, and returns an error if it does not start.
 func (s *Server) RestartAs(t testing.TB, binary string) error {
 	s.options.Binary = binary
 	again, err := start(t, s.options)
@@ -208,8 +209,8 @@ func (s *Server) Kill() {
 	}
 }
 
-// Stop ends the process as a service manager does, and returns an error if it does not end cleanly: in the soak
-// within ten seconds.
+// Stop sends SIGTERM and waits for the process to exit. It returns an error if gregor does not exit
+// cleanly and in time. The limit in the soak is ten seconds.
 func (s *Server) Stop() error {
 	if s.apache != nil {
 		s.apache.Stop()
@@ -239,10 +240,11 @@ func (s *Server) Pid() int {
 	return s.process.Cmd.Process.Pid
 }
 
-// ResidentBytes is the memory that the process holds. Zero where the system does not tell.
+// ResidentBytes returns the resident memory of the process, or 0 if the system does not report it.
 func (s *Server) ResidentBytes() int64 { return ResidentBytes(s.Pid()) }
 
-// tail is the end of a log, without the fifty lines that a start has of the coordinators.
+// tail returns the last lines of a log. It omits the fifty "coordinator loaded" lines of each
+// start.
 func tail(text string, lines int) string {
 	all := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.Contains(line, "coordinator loaded") })
 	return strings.Join(all[max(0, len(all)-lines):], "\n")

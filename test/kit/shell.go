@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// OddName is the name of a file or a group with the characters that mean something to shells, lists, patterns, URLs and properties files.
+// OddName is a file or group name with characters that are special in shells, lists, patterns, URLs
+// and properties files.
 const OddName = "-Acme, Inc's \"größe\" $HOME ${HOME} `a` \\u *[a]? 5%s #1;&\nb "
 
 // Shell returns the process that runs a command as if it was pasted into sh. It skips the test on Windows.
@@ -19,7 +20,7 @@ func Shell(t testing.TB, command string) *exec.Cmd {
 	return exec.Command("sh", "-c", command)
 }
 
-// ShellWords returns the arguments that sh makes of a printed command.
+// ShellWords returns the arguments into which sh splits a command.
 func ShellWords(t testing.TB, command string) []string {
 	t.Helper()
 	cmd := Shell(t, `printf '%s\0' `+command)

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Soak tells whether the test is part of `make soak` (GREGOR_SOAK=1). The soak finds the packages to run by their calls of the
-// functions in this file.
+// Soak reports whether the test runs as part of `make soak` (GREGOR_SOAK=1). The soak runs the
+// packages that call a function of this file.
 func Soak() bool { return os.Getenv("GREGOR_SOAK") != "" }
 
 // SoakOnly skips a test that is long or that measures, unless it is part of the soak.
@@ -21,7 +21,8 @@ func SoakOnly(t testing.TB) {
 	}
 }
 
-// Size chooses between the size of a test in the gate and in the soak: a number of rounds, records or seeds, or a duration.
+// Size returns soak during `make soak`, and gate otherwise. Use it for a number of rounds, records
+// or seeds, or for a duration.
 func Size[T any](gate, soak T) T {
 	if Soak() {
 		return soak
@@ -29,7 +30,8 @@ func Size[T any](gate, soak T) T {
 	return gate
 }
 
-// Seed is where a test's random choices begin: $GREGOR_SEED, or 0. So the gate always makes the same choices.
+// Seed returns the seed for a test's random choices: $GREGOR_SEED, or 0, so that ordinary runs are
+// repeatable.
 func Seed() uint64 {
 	text := os.Getenv("GREGOR_SEED")
 	if text == "" {
@@ -59,8 +61,9 @@ func Seeds(n int, failedBefore ...uint64) iter.Seq[uint64] {
 	}
 }
 
-// AtMost checks in the soak that something took no longer than a limit. The gate only logs the time, because there it depends
-// on what else the machine does. Inside testing/synctest, where times are exact, compare them directly.
+// AtMost fails the test if took exceeds limit, but only in the soak. Other runs just log the time,
+// because it depends on the load of the machine. Inside testing/synctest, where times are exact,
+// compare them directly.
 func AtMost(t testing.TB, what string, took, limit time.Duration) {
 	t.Helper()
 	if Soak() && took > limit {

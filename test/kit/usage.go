@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// ResidentBytes is the memory that a process holds. Zero where the system does not tell.
+// ResidentBytes returns the resident memory of a process, or 0 if the system does not report it.
 func ResidentBytes(pid int) int64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if err != nil {
@@ -22,7 +22,8 @@ func ResidentBytes(pid int) int64 {
 	return pages * int64(os.Getpagesize())
 }
 
-// PeakBytes is the most memory that a process has held since its start or ResetPeak. Zero where the system does not tell.
+// PeakBytes returns the peak resident memory of a process since its start or the last ResetPeak, or
+// 0 if the system does not report it.
 func PeakBytes(pid int) int64 {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	_, rest, _ := strings.Cut(string(text), "VmHWM:")
@@ -31,16 +32,16 @@ func PeakBytes(pid int) int64 {
 	return kilobytes << 10
 }
 
-// ResetPeak lets PeakBytes begin again, where the system can do that.
+// ResetPeak resets the value that PeakBytes returns, if the system supports that.
 func ResetPeak(pid int) { _ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0) }
 
-// CPU is the processor time that a process has taken. Zero where the system does not tell.
+// CPU returns the processor time that a process has used, or 0 if the system does not report it.
 func CPU(pid int) time.Duration {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0
 	}
-	_, rest, _ := strings.Cut(string(text), ") ") // the name may hold blanks
+	_, rest, _ := strings.Cut(string(text), ") ") // the process name may contain spaces
 	fields := strings.Fields(rest)
 	if len(fields) < 13 {
 		return 0

@@ -9,17 +9,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Patience is how long a test waits for what must happen. It only ends a test that hangs, so it is far longer than anything
-// takes on a busy machine.
+// Patience is the timeout for anything that a test waits for. Its only purpose is to end a test
+// that hangs, so it is far longer than anything takes on a busy machine.
 const Patience = 60 * time.Second
 
-// The pause between two tries begins short, for conditions in memory, and grows, for those that start a process.
+// The pause between attempts starts short, which suits checks in memory, and grows, which suits
+// checks that start a process.
 const (
 	firstPause   = time.Millisecond
 	longestPause = 25 * time.Millisecond
 )
 
-// Context ends with the test, or when its patience does.
+// Context returns a context that ends with the test, or after [Patience].
 func Context(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), Patience)
@@ -40,7 +41,8 @@ func Poll(within time.Duration, try func() error) error {
 	}
 }
 
-// Eventually repeats try until it succeeds. When the patience is over, the test fails with the last error.
+// Eventually repeats try until it succeeds. After [Patience], it fails the test with the last
+// error.
 func Eventually(t testing.TB, try func() error) {
 	t.Helper()
 	if err := Poll(Patience, try); err != nil {
@@ -64,8 +66,8 @@ func Until(t testing.TB, what string, holds func() bool) {
 	}
 }
 
-// Retry is Eventually for errors that Kafka calls retriable, such as that of a coordinator that is still loading. Any other
-// error fails the test at once.
+// Retry is like Eventually, but retries only the errors that Kafka calls retriable, such as
+// COORDINATOR_LOAD_IN_PROGRESS. Any other error fails the test at once.
 func Retry(t testing.TB, try func() error) {
 	t.Helper()
 	var before error

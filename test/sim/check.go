@@ -10,28 +10,33 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// checker knows everything that was promised so far, and compares it with what the nodes do, after every step.
+// checker records everything that was committed or acknowledged, and checks these invariants after
+// every step:
 //
-//   - A batch of the metadata log that one node was handed is the one that every node is handed at that offset.
-//   - An epoch of the metadata log has one leader, which knows all that was committed before.
-//   - A leader epoch of a partition is led by one process, whose log has everything that was committed before.
-//   - The high watermark of a replica never goes back, and below it all replicas have the same batches.
-//   - Each member of the ISR, as the newest metadata says it, has what its leader calls committed.
-//   - What was acknowledged with acks=all is committed, and on at least min.insync.replicas nodes.
-//   - Two logs that have the same epoch at an offset have the same batches up to it.
-//   - At the end, what was acknowledged is there once, in the order of its producer.
+//   - All nodes receive the same batch at each offset of the metadata log.
+//   - An epoch of the metadata log has one leader, which has all earlier committed batches.
+//   - A leader epoch of a partition is led by one process, whose log has all earlier committed
+//     batches.
+//   - The high watermark of a replica never decreases, and below it all replicas have the same
+//     batches.
+//   - Each member of the ISR, according to the newest metadata, has all that its leader has
+//     committed.
+//   - A batch acknowledged with acks=all is committed, and is on at least min.insync.replicas
+//     nodes.
+//   - Two logs that have the same epoch at an offset have the same batches up to that offset.
+//   - At the end, each acknowledged batch is in the log once, in the order of its producer.
 type checker struct {
 	c *cluster
 
 	metadata map[int64]metadataBatch // by offset
-	frontier int64                   // next offset that nobody was handed yet
-	leaders  map[int32]int32         // of the metadata log, by epoch
-	image    *metadata.Image         // all that was committed
+	frontier int64                   // the first metadata offset that no node has received
+	leaders  map[int32]int32         // the leader of each epoch of the metadata log
+	image    *metadata.Image         // all committed metadata
 
 	partitions map[partitionKey]*partitionState
-	order      []*partitionState // those of image, by name
+	order      []*partitionState // the partitions of image, sorted by name
 	led        map[leadership]processKey
-	acks       []ack // given in this step
+	acks       []ack // the acknowledgements of the current step
 }
 
 type metadataBatch struct {
@@ -61,7 +66,7 @@ type partitionState struct {
 	topic     string
 	committed []batchInfo
 	acked     []ack
-	deleted   int64           // below it nobody cares any more
+	deleted   int64           // records below this offset were deleted, and are not checked
 	ends      map[int32]int64 // log ends of nodes that are down
 }
 
@@ -81,7 +86,8 @@ func (p *partitionState) end() int64 {
 	return p.committed[len(p.committed)-1].last + 1
 }
 
-// owns tells whether a log is of this partition. One whose id was lost with the power belongs to who has its name.
+// owns reports whether a log belongs to this partition. A log that lost its topic id in a power
+// failure is matched by name.
 func (p *partitionState) owns(l *log.Log) bool {
 	id := metadata.UUID(l.TopicID())
 	return id == p.key.topic || id.IsZero()
@@ -107,13 +113,13 @@ type ack struct {
 	leader   int32
 	base     int64
 	last     int64
-	epoch    int32 // of the leader that took it
+	epoch    int32 // the epoch of the leader that appended the batch
 	crc      uint32
 	producer int64
 	sequence int32
 }
 
-// view is what was seen of one process.
+// view is the state that the checker has observed in one process.
 type view struct {
 	metadata   int64 // last offset that its journal handed over
 	partitions map[partitionKey]*replicaView
@@ -122,7 +128,7 @@ type view struct {
 type replicaView struct {
 	log           *log.Log
 	highWatermark int64
-	checked       int64 // everything below was compared
+	checked       int64 // batches below this offset have been compared
 	leads         bool
 	epoch         int32
 }
@@ -138,7 +144,7 @@ func (k *checker) newView() *view {
 	return &view{metadata: -1, partitions: map[partitionKey]*replicaView{}}
 }
 
-// metadataCommitted is told of each batch that a journal hands to its controller.
+// metadataCommitted is called for each batch that a journal delivers to its controller.
 func (k *checker) metadataCommitted(p *process, b journal.Batch) {
 	w := k.c.w
 	h := fnv.New64a()
@@ -216,7 +222,8 @@ func (k *checker) controllerLeads(p *process, epoch int32, next int64) {
 		w.failf("nodes %d and %d both lead the metadata log in epoch %d", other, p.n.id, epoch)
 	}
 	k.leaders[epoch] = p.n.id
-	// It may have been deposed without knowing, so there may be more, but of later epochs.
+	// The leader may have been deposed without knowing it. So it may lack committed batches, but
+	// only batches of later epochs.
 	for at := next; at < k.frontier; at = k.metadata[at].last + 1 {
 		if b := k.metadata[at]; b.epoch <= epoch {
 			w.failf("node %d leads the metadata log in epoch %d from offset %d, but offset %d of epoch %d is committed", p.n.id, epoch, next, at, b.epoch)
@@ -225,7 +232,7 @@ func (k *checker) controllerLeads(p *process, epoch int32, next int64) {
 	}
 }
 
-// after looks at a process that has just done something.
+// after checks the invariants after a process has taken a step.
 func (k *checker) after(p *process) {
 	if p.dirs == nil {
 		return
@@ -273,8 +280,9 @@ func (k *checker) look(p *process, s *partitionState) {
 	}
 	v.highWatermark = hw
 	if regaining {
-		// The high watermark's file was on disk, the records were not: what is there may be a mixture of old and new ones,
-		// and is until a leader has cut it off. It is looked at once the node is in sync.
+		// The high watermark reached the disk, but the records did not. The log may mix old and new
+		// records until it is truncated to match a leader, so it is checked only once the node is
+		// in sync.
 		return
 	}
 	k.compare(p, s, v, hw, leads)
@@ -298,7 +306,8 @@ func (k *checker) leadsNow(p *process, s *partitionState, l *log.Log, epoch int3
 		w.failf("%s-%d is led in epoch %d by node %d (run %d) and by node %d (run %d)", s.topic, s.key.index, epoch, other.node, other.run, me.node, me.run)
 	}
 	k.led[at] = me
-	// One that learns late of its leadership may lack what was committed by a later leader. Nobody follows it.
+	// A node that learns of its leadership late may lack batches that a later leader committed.
+	// That is harmless, because no replica follows it.
 	if t := k.image.TopicByID(s.key.topic); t == nil || t.Partitions[s.key.index].LeaderEpoch > epoch {
 		return
 	}
@@ -314,7 +323,8 @@ func (k *checker) leadsNow(p *process, s *partitionState, l *log.Log, epoch int3
 	k.same(p, s, list, l.StartOffset())
 }
 
-// compare checks what came below a replica's high watermark, and notes it as committed if that is news.
+// compare checks the batches that a replica's high watermark has passed, and records new batches as
+// committed.
 func (k *checker) compare(p *process, s *partitionState, v *replicaView, hw int64, leads bool) {
 	w := k.c.w
 	from := max(v.checked, v.log.StartOffset())
@@ -344,8 +354,9 @@ func (k *checker) compare(p *process, s *partitionState, v *replicaView, hw int6
 // same compares batches with the committed ones.
 func (k *checker) same(p *process, s *partitionState, list []batchInfo, from int64) {
 	for _, b := range list {
-		// A leader that has deleted where an epoch ends cannot tell a follower more than where its log starts. What the
-		// follower has below that is deleted there, too, but comes back if it loses its log start in a crash.
+		// A leader that has deleted the end of an epoch can only report its log start offset to a
+		// follower. The follower deletes its own batches below that offset, but they reappear if a
+		// crash loses its log start offset.
 		if b.last < s.deleted {
 			from = max(from, b.last+1)
 			continue
@@ -363,7 +374,8 @@ func (k *checker) same(p *process, s *partitionState, list []batchInfo, from int
 	}
 }
 
-// isr checks that who is in the ISR, by the newest metadata, has what the leader of that epoch calls committed.
+// isr checks that each member of the ISR, according to the newest metadata, has all batches that
+// the leader of that epoch has committed.
 func (k *checker) isr(s *partitionState) {
 	t := k.image.TopicByID(s.key.topic)
 	if t == nil || int(s.key.index) >= len(t.Partitions) {
@@ -387,7 +399,7 @@ func (k *checker) isr(s *partitionState) {
 			if n.proc == nil || n.proc.reg == nil || !n.proc.reg.known(k.image) {
 				continue
 			}
-			n.lossy = false // who keeps it in an ISR from now on is wrong
+			n.lossy = false // from now on, missing records are no longer excused
 		}
 		if end, ok := k.logEnd(s, id); ok && end < hw {
 			k.c.w.failf("node %d is in the ISR of %s-%d with a log up to %d, but node %d, the leader, has committed up to %d", id, s.topic, s.key.index, end, mp.Leader, hw)
@@ -395,7 +407,7 @@ func (k *checker) isr(s *partitionState) {
 	}
 }
 
-// logEnd is where a node's copy of a partition ends, up or down.
+// logEnd returns the log end offset of a node's replica, even if the node is down.
 func (k *checker) logEnd(s *partitionState, id int32) (int64, bool) {
 	p := k.c.nodes[id-1].proc
 	if p == nil || p.dirs == nil {
@@ -409,11 +421,11 @@ func (k *checker) logEnd(s *partitionState, id int32) (int64, bool) {
 	return l.EndOffset(), true
 }
 
-// gone notes where the logs of a process end.
+// gone records the log end offsets of a process that is ending.
 func (k *checker) gone(p *process) {
 	for _, s := range k.order {
 		if p.dirs == nil {
-			continue // it died while it read its logs: they are as they were
+			continue // the process died while loading its logs, so they are unchanged
 		}
 		delete(s.ends, p.n.id)
 		if end, ok := k.logEnd(s, p.n.id); ok {
@@ -442,7 +454,7 @@ func (k *checker) ackedNow(a ack) {
 	}
 	least := k.c.o.MinISR
 	if k.c.o.Power == powerLost {
-		least = min(least, 1) // one may have lost it since it told the leader
+		least = min(least, 1) // a replica may have lost the batch after confirming it
 	}
 	if copies < least {
 		w.failf("node %d acknowledges offset %d of %s-%d, which %d nodes have", a.leader, a.base, s.topic, s.key.index, copies)
@@ -469,7 +481,8 @@ func (k *checker) prefixes() {
 				k.c.w.failf("node %d: %v", n.id, err)
 				return
 			}
-			list = slices.DeleteFunc(list, func(b batchInfo) bool { return b.last < s.deleted }) // see same
+			// The method same explains why deleted batches may differ.
+			list = slices.DeleteFunc(list, func(b batchInfo) bool { return b.last < s.deleted })
 			logs, of = append(logs, list), append(of, n.id)
 		}
 		for i := range logs {
@@ -536,7 +549,7 @@ func infoOf(b record.Batch) batchInfo {
 	return batchInfo{b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), b.CRC(), b.ProducerID(), b.BaseSequence()}
 }
 
-// final looks at a cluster that had time to recover from everything.
+// final runs the last checks, after the cluster has had time to recover from all faults.
 func (k *checker) final() {
 	k.prefixes()
 	for _, s := range k.order {
@@ -592,8 +605,9 @@ func (k *checker) finalPartition(s *partitionState) {
 		}
 	}
 	if s.deleted > 0 {
-		// A replica that started behind what was deleted knows nothing of producers that wrote only before: it takes a
-		// repetition, or what comes behind something that was lost, for the first they write (as with Apache Kafka).
+		// A replica that started after the deleted records has no state for producers that wrote
+		// only before that point. Like Apache Kafka, it accepts a duplicate, or a batch after a
+		// gap, as such a producer's first batch.
 		return
 	}
 	next := map[int64]int32{}

@@ -18,22 +18,22 @@ import (
 // producer writes to one partition: with acks=all as an idempotent producer does, or else with acks=1 and no sequence.
 type producer struct {
 	c      *cluster
-	id     int32 // of the client in the network; also the producer id
+	id     int32 // the client's network id, and also its producer id
 	topic  string
 	index  int32
 	acks   int16
-	window int // batches under way
+	window int // the maximum number of batches in flight
 	pause  time.Duration
 
 	sequence int32
-	batches  int // made so far
+	batches  int // the number of batches created so far
 	open     []*sending
 	sent     int   // batches acknowledged
-	highest  int32 // sequence of these
+	highest  int32 // the highest acknowledged sequence number
 	ended    bool
 }
 
-// sending is a batch until it is acknowledged.
+// sending is a batch that has not been acknowledged yet.
 type sending struct {
 	batch    []byte
 	number   int
@@ -44,8 +44,9 @@ type sending struct {
 func (p *producer) start() { p.c.w.after(p.c.w.between(0, p.pause), p.tick) }
 
 func (p *producer) tick() {
-	// A broker remembers five batches of a producer, so no batch is sent while the fifth before it is open.
-	// Its first batch goes alone: of a producer that it does not know a broker takes any sequence.
+	// A broker remembers five batches per producer, so a batch waits until the fifth batch before
+	// it is acknowledged. The first batch is sent alone, because a broker accepts any sequence
+	// number from an unknown producer.
 	window := p.window
 	if p.sent == 0 {
 		window = 1
@@ -82,7 +83,7 @@ func (p *producer) send(s *sending) {
 		p.c.w.after(200*time.Millisecond, func() { p.send(s) })
 		return
 	}
-	batch := slices.Clone(s.batch) // the leader patches it
+	batch := slices.Clone(s.batch) // the leader modifies the batch in place
 	call(p.c.net, p.id, leader, "produce", requestTimeout, func(at *process, reply func(error)) {
 		at.produce(p.topic, p.index, batch, p.acks, reply)
 	}, func(answer error, err error) {
@@ -104,7 +105,7 @@ func (p *producer) send(s *sending) {
 	})
 }
 
-// produce is what a broker does with a produce request.
+// produce handles a produce request as a broker does.
 func (p *process) produce(topic string, index int32, batch []byte, acks int16, reply func(error)) {
 	if p.reg.fenced {
 		reply(replica.ErrUnknownPartition) // the listener is not open yet
@@ -145,7 +146,8 @@ func (p *process) produce(topic string, index int32, batch []byte, acks int16, r
 	}
 }
 
-// leaderOf asks any node that is up who leads, and in which epoch; the answer may be old.
+// leaderOf returns a partition's leader and epoch according to some running node. The result may be
+// stale.
 func (c *cluster) leaderOf(topic string, index int32) (leader, epoch int32) {
 	n := c.nodes[c.w.rnd.IntN(len(c.nodes))]
 	if n.proc == nil || n.paused {
@@ -211,7 +213,7 @@ func (r *consumer) request() *kmsg.FetchRequest {
 	return body
 }
 
-// take checks the records of a response, and goes on after them.
+// take checks the records of a response, and advances the consumer past them.
 func (r *consumer) take(resp *kmsg.FetchResponse, leader int32) {
 	if len(resp.Topics) == 0 {
 		return

@@ -11,33 +11,37 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// Options says what kind of world a seed makes. RandomOptions draws one.
+// Options configures a simulation. RandomOptions derives options from a seed.
 type Options struct {
 	Nodes     int
-	Loss      float64       // of messages
-	Slow      float64       // of messages: those that take long
-	SlowBy    time.Duration // how long those take at most
-	Duplicate float64       // of messages between voters
-	SlowSteps float64       // of the steps of a process: those that take up to 20 ms
-	SlowAwait float64       // of the produce requests: those that stand still between the append and the wait for its commit
-	Skew      bool          // clocks differ, and run at different speeds
-	Late      float64       // of messages: those that come when nobody waits for them any more
+	Loss      float64       // the fraction of messages that are lost
+	Slow      float64       // the fraction of messages that are slow
+	SlowBy    time.Duration // the maximum delay of a slow message
+	Duplicate float64       // the fraction of messages between voters that arrive twice
+	SlowSteps float64       // the fraction of a process's steps that take up to 20 ms
+	// SlowAwait is the fraction of produce requests that stall between the append and the wait for
+	// its commit.
+	SlowAwait float64
+	Skew      bool    // clocks differ, and run at different speeds
+	Late      float64 // the fraction of messages that arrive after their timeout
 	Power     power
 	MinISR    int           // min.insync.replicas
-	Replicas  int           // of a partition
-	Faults    time.Duration // how long there are faults
-	Every     time.Duration // between two of them, on average
+	Replicas  int           // the replication factor
+	Faults    time.Duration // how long faults are injected
+	Every     time.Duration // the average time between faults
 	Kinds     []fault
 	Trace     io.Writer
 
-	MetadataFuse bool // only writes to the metadata log burn a fuse; otherwise most of them are to partitions
+	// MetadataFuse restricts crashes in the middle of a write to the metadata log. Without it, most
+	// of these crashes hit writes to partitions.
+	MetadataFuse bool
 }
 
 // power says what is lost when a process ends.
 type power int
 
 const (
-	powerStays   power = iota // nothing: what was written stays
+	powerStays   power = iota // no machine loses power, so all writes survive
 	powerFlushed              // machines lose power; topics are flushed before acknowledging
 	powerLost                 // machines lose power or their disks, one at a time, until all replicas are in sync again
 )

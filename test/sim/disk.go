@@ -14,20 +14,20 @@ import (
 // disk is a file system that a node can lose power on in the middle of any operation that changes it.
 type disk struct {
 	mem   *vfstest.Mem
-	fuse  int // changes until the node dies; 0: it does not
+	fuse  int // the number of changes until the node crashes; 0 means never
 	dead  bool
-	kill  bool // die as a process does, not as a machine: what was written stays
-	quiet bool // the checkers are looking: the fuse does not burn
-	count int  // of changes
+	kill  bool // only the process crashes, so unsynced writes survive
+	quiet bool // set while the checker uses the disk; suspends the fuse
+	count int  // the number of changes so far
 
-	fuseDir string // only changes in this directory burn the fuse; empty: all do
-	diedAt  string // the file at whose change the fuse burnt down
+	fuseDir string // if set, only changes in this directory count toward fuse
+	diedAt  string // the file that was being changed when the node crashed
 }
 
-// died is the panic that unwinds whatever the node was doing when its disk's fuse burnt down.
+// died is the panic value that unwinds a node's stack when disk.fuse reaches zero.
 type died struct{ d *disk }
 
-// newDisk is an empty disk, but for the directories that somebody made for us long ago.
+// newDisk returns a disk that contains only the directories that an operator would have created.
 func newDisk(now func() time.Time) *disk {
 	mem := vfstest.NewMem(now)
 	for _, dir := range []string{dataDir, metaDir} {
@@ -38,12 +38,13 @@ func newDisk(now func() time.Time) *disk {
 	return &disk{mem: mem}
 }
 
-// after is the disk as the next process finds it.
+// after returns the disk as the next process finds it.
 func (d *disk) after(power bool, rnd *rand.Rand) *disk {
 	mem := d.mem
 	switch {
 	case power && strings.HasPrefix(d.diedAt, metaDir):
-		// The metadata log tells a torn write from damage by whole sectors. No disk tears them, as Crash does.
+		// The metadata log relies on atomic sector writes to distinguish a torn write from damage.
+		// Crash tears sectors, which real disks do not, so use CrashSectors.
 		mem = mem.CrashSectors(rnd)
 	case power:
 		mem = mem.Crash(rnd)

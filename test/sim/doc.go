@@ -1,12 +1,15 @@
-// Package sim runs whole clusters of real controllers, brokers and replicas on a simulated network, clock and disk, in one
-// goroutine and from one seed.
+// Package sim runs whole clusters of real controllers, brokers and replicas on a simulated network,
+// clock and disk, in one goroutine and from one seed.
 //
-// What runs is the code of production: the Raft engine and the controller in their stepped form, the replica manager with
-// its leaders, followers and fetchers, the sessions and long polls of package fetch, and logs on a file system in memory that
-// forgets, on a loss of power, what was not synced.
-// What is simulated is what lies between them: time, messages, requests and disks. The clients are models.
+// It runs production code: the Raft engine and the controller, driven step by step; the replica
+// manager with its leaders, followers and fetchers; the sessions and long polls of package fetch;
+// and the logs. Time, messages, requests and disks are simulated, and the clients are models. A
+// power failure discards unsynced data. A disk can have a fuse: a countdown of changes after which
+// its node crashes.
 //
-// Everything that happens comes from the queue of [World], in the order of time; whatever could go one way or the other is
-// drawn from the seed: delays, losses, the order in which the parts of a process take their steps, faults. So a seed that
-// fails fails again. checker (check.go) lists what must hold.
+// All events come from the queue of [World], in time order. The seed determines every choice:
+// delays, losses, faults, and the order in which the components of a process take their steps. So a
+// failing seed always fails again. The checker in check.go lists the invariants.
+//
+//	make sim-replicas
 package sim

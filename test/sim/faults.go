@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fault is a kind of bad luck.
+// fault is a kind of disturbance that the simulation injects.
 type fault int
 
 const (
@@ -15,7 +15,7 @@ const (
 	faultFuse                   // a process or a machine dies in the middle of writing
 	faultPower                  // a machine loses power
 	faultPause                  // a process stands still
-	faultIsolate                // a node hears and is heard of nobody
+	faultIsolate                // a node is cut off in both directions
 	faultOneWay                 // messages of one node to another are lost
 	faultSplit                  // the nodes are in two parts
 	faultAllDown                // everything ends at once
@@ -57,7 +57,7 @@ func (c *cluster) fault(kind fault) {
 		n.end(false)
 		w.after(back, n.start)
 	case faultPower:
-		if w.chance(0.5) { // the process first: the next one builds on what is only in memory
+		if w.chance(0.5) { // kill only the process, so that its successor builds on unsynced data
 			n.end(false)
 			n.start()
 			w.after(w.between(0, 300*time.Millisecond), func() {
@@ -80,8 +80,10 @@ func (c *cluster) fault(kind fault) {
 			n.start()
 		})
 	case faultAllDown:
-		power := c.o.Power == powerFlushed && w.chance(0.5) // else what was not synced stays in memory, and goes with a later loss of power
-		if c.o.Power == powerLost && c.mayLosePower() {     // one of them loses records, or its disk
+		// Without a power failure, unsynced data stays in memory, where a later power failure can
+		// still destroy it.
+		power := c.o.Power == powerFlushed && w.chance(0.5)
+		if c.o.Power == powerLost && c.mayLosePower() { // one node loses records, or its disk
 			n.end(true)
 			if w.chance(0.5) {
 				n.newDisk()
@@ -150,9 +152,10 @@ func (c *cluster) fault(kind fault) {
 	}
 }
 
-// end ends the process of a node. Where records are not flushed, only one machine may lose power until everybody has
-// everything again: that is what min.insync.replicas=2 promises. Processes may end at any time. Then no replica is known
-// to be complete, and the controller must find the most complete one.
+// end ends the process of a node. If records are not flushed, only one machine may lose power until
+// all replicas are in sync again, which is all that min.insync.replicas=2 tolerates. Processes may
+// end at any time. So it can happen that no replica is known to be complete, and the controller
+// must find the most complete replica.
 func (n *node) end(power bool) { n.down(power && n.c.mayLosePower()) }
 
 // mayLosePower reports whether a machine may lose what is not on disk.
@@ -237,7 +240,7 @@ func (c *cluster) cutLink(from, to int32, back time.Duration) {
 	c.w.after(back, func() { delete(c.net.cut, [2]int32{from, to}) })
 }
 
-// cutOff parts some nodes from the others. Clients reach both sides.
+// cutOff partitions the network between the given nodes and the rest. Clients reach both sides.
 func (c *cluster) cutOff(part []*node, back time.Duration) {
 	in := map[int32]bool{}
 	for _, n := range part {

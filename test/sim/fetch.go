@@ -14,12 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fetchServer gives package fetch what a broker's server gives it: requests, workers and timers.
+// fetchServer stands in for a broker's server: it provides package fetch with requests, workers and
+// timers.
 type fetchServer struct {
 	p        *process
 	service  *fetch.Service
-	requests int             // received so far
-	resumed  []*fetchRequest // whose long polls have ended in this step
+	requests int             // the number of requests received so far
+	resumed  []*fetchRequest // the requests whose long polls ended in this step
 }
 
 func newFetchServer(p *process) *fetchServer {
@@ -51,8 +52,8 @@ func (s *fetchServer) serve(req kmsg.Request, reply func(kmsg.Response)) *fetchR
 	return r
 }
 
-// runWorkers gives workers what the last step has left for them, in the order of the requests. Each worker takes its time,
-// in which further requests may arrive.
+// runWorkers schedules the work that the last step has left, in request order. Each worker runs
+// after a delay, during which more requests may arrive.
 func (s *fetchServer) runWorkers() {
 	resumed := s.resumed
 	s.resumed = nil
@@ -88,7 +89,7 @@ type fetchRequest struct {
 	number  int
 	reply   func(kmsg.Response)
 	task    fetch.Task
-	onClose func() // nil unless it waits
+	onClose func() // nil unless the request is waiting
 	ended   bool
 }
 
@@ -104,7 +105,8 @@ func (r *fetchRequest) Release()                            {}
 func (r *fetchRequest) AllowBlocking()                      {}
 func (r *fetchRequest) OnEnd(closed, _ func())              { r.onClose = closed }
 
-// Connection is the same for all requests, so the leader takes even the positions that come late.
+// Connection returns the same id for all requests, so the leader also accepts fetch positions that
+// arrive late.
 func (r *fetchRequest) Connection() uint64     { return 0 }
 func (r *fetchRequest) DropConn(reason string) { r.fail(reason) }
 

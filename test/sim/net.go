@@ -9,12 +9,12 @@ import (
 type network struct {
 	w      *World
 	nodes  map[int32]*node
-	cut    map[[2]int32]bool // from, to
-	loss   float64           // of a message
+	cut    map[[2]int32]bool // the broken links, as {from, to}
+	loss   float64           // the fraction of messages that are lost
 	delay  time.Duration     // most messages take up to this long
-	slow   float64           // how many take up to slowBy
+	slow   float64           // the fraction of messages that take up to slowBy
 	slowBy time.Duration
-	late   float64 // how many come when nobody waits for them any more
+	late   float64 // the fraction of messages that arrive after their timeout
 }
 
 var (
@@ -27,7 +27,7 @@ func (n *network) passes(from, to int32) bool {
 	return from == to || !n.cut[[2]int32{from, to}] && !n.w.chance(n.loss)
 }
 
-// takes is how long a message takes.
+// takes returns a random delay for a message.
 func (n *network) takes() time.Duration {
 	if n.w.chance(n.late) {
 		return n.w.between(requestTimeout/2, 3*requestTimeout)
@@ -38,7 +38,8 @@ func (n *network) takes() time.Duration {
 	return n.w.between(100*time.Microsecond, n.delay)
 }
 
-// send has do called at the receiver, in its own time, or never. Clients have ids that no node has.
+// send runs do at the receiver after a delay, unless the message is lost. Client ids are distinct
+// from node ids.
 func (n *network) send(from, to int32, what string, do func()) {
 	w := n.w
 	if !n.passes(from, to) {
@@ -65,8 +66,8 @@ func (n *network) send(from, to int32, what string, do func()) {
 	})
 }
 
-// call asks and answers once: with what the other side replies, or with an error when the time is over, or when nobody
-// listens there. serve runs at the receiver.
+// call simulates a request, for which serve runs at the receiver. The caller gets exactly one
+// result: the reply, or an error if the request times out or the receiver is down.
 func call[R any](n *network, from, to int32, what string, timeout time.Duration, serve func(p *process, reply func(R)), done func(R, error)) {
 	var none R
 	var back *process
@@ -99,7 +100,8 @@ func call[R any](n *network, from, to int32, what string, timeout time.Duration,
 	})
 }
 
-// sendBack is send of an answer, whose receiver answer looks after.
+// sendBack is like send, but carries a response. The callback itself must deliver it to the right
+// process.
 func (n *network) sendBack(from, to int32, what string, do func()) {
 	if !n.passes(from, to) {
 		n.w.note(from, "lost answer "+what, int64(to))

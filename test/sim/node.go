@@ -31,20 +31,22 @@ type node struct {
 	disk   *disk
 	proc   *process // nil while it is down
 	paused bool
-	parked []func()      // what happened to it meanwhile
-	ahead  time.Duration // its clock
+	parked []func()      // the events that are deferred while the node is paused
+	ahead  time.Duration // the offset of the node's clock
 	rate   float64       // how fast its clock runs
 
 	directory [16]byte // id of its metadata directory
-	disks     int      // it had so far
-	lossy     bool     // it may have lost records that it acknowledged to leaders, and they may not know yet
-	starts    int
+	disks     int      // the number of disks that the node has had
+	// lossy is set if the node may have lost records that it confirmed to leaders, and the leaders
+	// may not know that yet.
+	lossy  bool
+	starts int
 }
 
 // process is one run of the program: a controller and a broker in one.
 type process struct {
 	n      *node
-	run    int // which process of its node
+	run    int // the ordinal of this process on its node
 	engine *raft.Stepped
 	ctrl   *controller.Controller
 	dirs   *logdirs.Dirs
@@ -52,11 +54,11 @@ type process struct {
 	reg    *registration
 	fetch  *replication
 	server *fetchServer
-	view   *view // what the checkers saw of it
+	view   *view // the checker's observations of this process
 
 	stepping bool
-	lossy    bool // it began on a disk that had lost records
-	asked    bool // for a part of a snapshot
+	lossy    bool // the process started on a disk that had lost records
+	asked    bool // a request for a part of a snapshot is in flight
 	failure  error
 }
 
@@ -71,7 +73,8 @@ func (n *node) now() time.Time {
 	return epoch.Add(n.ahead + time.Duration(float64(n.c.w.now)*n.rate))
 }
 
-// exec runs something in a process, if that still runs: at once, or when its pause is over.
+// exec runs do in the process, unless the process has ended. If the node is paused, do runs after
+// the pause.
 func (p *process) exec(what string, do func()) {
 	n := p.n
 	if n.proc != p {
@@ -97,7 +100,7 @@ func (p *process) exec(what string, do func()) {
 	p.poke()
 }
 
-// guard runs something that the disk's fuse may end, and reports whether it did not.
+// guard runs do, during which the disk may crash the node, and reports whether the node survived.
 func (n *node) guard(do func()) (lives bool) {
 	began := n.c.w.seq
 	defer func() {
@@ -124,7 +127,7 @@ func (n *node) guard(do func()) (lives bool) {
 	return true
 }
 
-// after has something run in the process when d has passed on its own clock.
+// after runs do in the process once d has passed on the node's clock.
 func (p *process) after(d time.Duration, what string, do func()) {
 	p.n.c.w.after(time.Duration(float64(d)/p.n.rate), func() { p.exec(what, do) })
 }
@@ -146,7 +149,8 @@ func (p *process) delay() time.Duration {
 	return w.between(0, 200*time.Microsecond)
 }
 
-// poke lets the parts that have goroutines take their steps, in an order of chance, until all are idle.
+// poke steps the components that have goroutines in production, in random order, until all are
+// idle.
 func (p *process) poke() {
 	if p.stepping {
 		return
@@ -201,14 +205,14 @@ func (p *process) step(part int) string {
 	return ""
 }
 
-// tick lets the controller see the time, as long as it leads.
+// tick delivers clock ticks to the controller for as long as it is the leader.
 func (p *process) tick() {
 	if next := p.ctrl.Tick(); next < time.Hour {
 		p.after(next, "tick", p.tick)
 	}
 }
 
-// start begins a process on what the disk has.
+// start starts a process on the node's current disk.
 func (n *node) start() {
 	if n.proc != nil {
 		return
@@ -301,7 +305,8 @@ func fetching(v *config.Values) fetcher.Config {
 	return f
 }
 
-// follow lets the replicas follow the metadata. It comes after the registration is part of it.
+// follow makes the replicas follow the metadata. It is called once the metadata contains the
+// broker's registration.
 func (p *process) follow() {
 	for _, publisher := range []metadata.Publisher{p.repl} {
 		if err := p.ctrl.AddPublisher(context.Background(), publisher); err != nil {
@@ -310,7 +315,8 @@ func (p *process) follow() {
 	}
 }
 
-// down ends the process of a node. Without power, what was not synced is lost, or some of it.
+// down ends the process of a node. If power is set, the machine also loses power, and with it some
+// or all unsynced data.
 func (n *node) down(power bool) {
 	if n.proc == nil {
 		return

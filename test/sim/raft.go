@@ -29,7 +29,8 @@ func (p *process) openJournal(logger *slog.Logger) (*raft.Stepped, error) {
 	return e, nil
 }
 
-// carry sends what the journal wants the other voters to know. A message may come late, twice or never.
+// carry sends the journal's outgoing messages to the other voters. A message may arrive late, twice
+// or never.
 func (p *process) carry() {
 	c := p.n.c
 	for _, m := range p.engine.Outgoing() {
@@ -84,7 +85,7 @@ func (c *cluster) voters() []journal.Voter {
 	return list
 }
 
-// tap lets the checkers hear what a journal tells its controller.
+// tap lets the checker observe a journal's notifications to its controller.
 type tap struct {
 	*raft.Stepped
 	p *process

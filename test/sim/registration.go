@@ -21,8 +21,8 @@ const (
 	requestTimeout = 2 * time.Second
 )
 
-// registration keeps a broker in the cluster, as that of package node does: register, wait until the metadata here has
-// it, follow the metadata, and send heartbeats.
+// registration models how a real broker joins the cluster: it registers, waits until its local
+// metadata contains the registration, follows the metadata, and sends heartbeats.
 type registration struct {
 	p           *process
 	incarnation metadata.UUID
@@ -81,7 +81,7 @@ func (r *registration) register() {
 	})
 }
 
-// known reports whether this process is the one that the metadata has.
+// known reports whether image contains the registration of this process.
 func (r *registration) known(image *metadata.Image) bool {
 	b := image.Broker(r.p.n.id)
 	return b != nil && b.Epoch == r.epoch
@@ -127,7 +127,7 @@ func (r *registration) beat() {
 			case nil:
 				r.fenced = answer.IsFenced
 			case kerr.StaleBrokerEpoch, kerr.BrokerIDNotRegistered:
-				// A registration of the process before this one came late.
+				// A delayed registration of the node's previous process has arrived.
 				if !r.registering {
 					r.register()
 				}

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// socketTimeout is for how long a follower waits for a leader that says nothing.
+// socketTimeout is how long a follower waits for a leader's response.
 const socketTimeout = 3 * time.Second
 
 // replication drives the fetchers of a process, as their goroutines do.
@@ -80,13 +80,13 @@ type remote struct {
 	r     *replication
 	from  *process
 	node  *node
-	to    *process      // nil: nobody listened
+	to    *process      // the leader's process; nil if the leader was down
 	there time.Duration // when the last request arrives
 	back  time.Duration // when the last response arrives
 	slots []*slot       // requests that were not answered, in their order
 }
 
-// slot is the place of an answer among the others.
+// slot reserves a response's position in the order of a connection.
 type slot struct {
 	resp  kmsg.Response
 	send  func(kmsg.Response)
@@ -103,7 +103,7 @@ func (c *remote) answer(s *slot, resp kmsg.Response) {
 	}
 }
 
-// failLater breaks the connection after a while, in the time of the process that made it.
+// failLater breaks the connection after d, in the process that opened the connection.
 func (c *remote) failLater(d time.Duration, err error) {
 	c.from.after(d, "connection breaks", func() { c.r.broken(c, err) })
 }
@@ -145,7 +145,7 @@ func (c *remote) send(req kmsg.Request) {
 	})
 }
 
-// sendBack carries a response to who asked.
+// sendBack delivers a response to the follower.
 func (c *remote) sendBack(resp kmsg.Response, req kmsg.Request, answered *bool) {
 	w, net := c.from.n.c.w, c.from.n.c.net
 	b := resp.AppendTo(nil)
@@ -167,7 +167,7 @@ func (c *remote) sendBack(resp kmsg.Response, req kmsg.Request, answered *bool) 
 			if err := c.from.repl.TakeFetched(c.node.id, resp); err != nil {
 				c.r.broken(c, err)
 			}
-			// The memory is used again: nobody may still look at it.
+			// Overwrite the buffer, as its reuse would, to expose code that still refers to it.
 			for i := range b {
 				b[i] = 0xdd
 			}

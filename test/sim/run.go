@@ -8,8 +8,8 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// RandomOptions draws what a world is like. Few worlds have every kind of fault: some bugs show only where others do not
-// get in their way.
+// RandomOptions derives options from a seed. Few seeds enable every kind of fault, because some
+// faults mask the bugs that other faults expose.
 func RandomOptions(seed uint64) Options {
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	o := Options{
@@ -62,11 +62,11 @@ func RandomOptions(seed uint64) Options {
 // Result is how a run went.
 type Result struct {
 	Err    error
-	Hash   uint64 // of everything that happened
+	Hash   uint64 // a hash of all events
 	Events int
-	Acked  int // batches
-	Epochs int // of the metadata log
-	Terms  int // leader epochs of partitions
+	Acked  int // the number of acknowledged batches
+	Epochs int // the number of epochs of the metadata log
+	Terms  int // the number of leader epochs of partitions
 }
 
 func (r Result) String() string {
@@ -74,8 +74,8 @@ func (r Result) String() string {
 }
 
 const (
-	healTime = 25 * time.Second // in which everything must recover
-	drain    = 10 * time.Second // of it: in which producers still write
+	healTime = 25 * time.Second // the time in which the cluster must recover
+	drain    = 10 * time.Second // the part of healTime in which producers still write
 )
 
 // Run simulates one world. The same seed and options always give the same result. crypto/rand must be seeded by the

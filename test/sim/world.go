@@ -10,16 +10,17 @@ import (
 	"time"
 )
 
-// World is time, chance and the queue of what is to happen. Everything runs on the caller's goroutine.
+// World holds the simulated clock, the random source and the event queue. Everything runs on the
+// caller's goroutine.
 type World struct {
 	rnd   *rand.Rand
-	now   time.Duration // since the start
+	now   time.Duration // the simulated time since the start
 	queue events
 	seq   uint64
-	hash  uint64 // of everything that happened, in order
+	hash  uint64 // a hash of all events, in order
 	steps int
-	log   io.Writer // nil: the trace is hashed only
-	err   error     // what a checker found
+	log   io.Writer // receives the trace; if nil, the trace is only hashed
+	err   error     // the first violation found
 }
 
 // epoch is the time of day at which every simulation starts.
@@ -51,13 +52,13 @@ func (e *events) Pop() any {
 	return last
 }
 
-// after has do called when d has passed.
+// after schedules do to run when d has passed.
 func (w *World) after(d time.Duration, do func()) {
 	w.seq++
 	heap.Push(&w.queue, event{w.now + max(d, 0), w.seq, do})
 }
 
-// forget takes back what was queued since seq.
+// forget cancels the events that were queued since seq.
 func (w *World) forget(seq uint64) {
 	w.queue = slices.DeleteFunc(w.queue, func(e event) bool { return e.seq > seq })
 	heap.Init(&w.queue)
@@ -74,7 +75,8 @@ func (w *World) run(end time.Duration) {
 	w.now = max(w.now, end)
 }
 
-// failf notes what is wrong. The first finding ends the run: what comes after it only confuses.
+// failf records a violation. The first violation ends the run, because later ones would only be its
+// consequences.
 func (w *World) failf(format string, args ...any) {
 	if w.err == nil {
 		w.err = fmt.Errorf(format, args...)
@@ -82,7 +84,7 @@ func (w *World) failf(format string, args ...any) {
 	}
 }
 
-// note takes an event into the hash of the trace. It is cheap; the text is made for those who read along.
+// note adds an event to the hash of the trace. It formats the event only if tracing is enabled.
 func (w *World) note(node int32, what string, numbers ...int64) {
 	w.mix(uint64(w.now))
 	w.mix(uint64(node))
@@ -104,17 +106,17 @@ func (w *World) mix(v uint64) {
 	}
 }
 
-// tracef says something to those who read along.
+// tracef writes a line to the trace, if tracing is enabled.
 func (w *World) tracef(format string, args ...any) {
 	if w.log != nil {
 		fmt.Fprintf(w.log, "%12v    %s\n", w.now, fmt.Sprintf(format, args...))
 	}
 }
 
-// chance is true with a probability.
+// chance returns true with probability p.
 func (w *World) chance(p float64) bool { return w.rnd.Float64() < p }
 
-// between is a duration in [from, to).
+// between returns a random duration in [from, to).
 func (w *World) between(from, to time.Duration) time.Duration {
 	if to <= from {
 		return from

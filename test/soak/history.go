@@ -13,7 +13,7 @@ import (
 // history is the last run of each job. It outlasts the soak, so that several short soaks cover all jobs.
 type history struct {
 	path   string
-	commit string             // of the code that this soak tests
+	commit string             // the commit that this soak tests
 	last   map[string]lastRun // by the name of the job
 }
 
@@ -62,7 +62,8 @@ func (h *history) note(r result) error {
 	return os.Rename(h.path+".new", h.path)
 }
 
-// open returns the names of the jobs whose last run has failed, and of the others that have not run on this commit.
+// open returns the names of the jobs whose last run failed, and the names of the remaining jobs
+// that have not run on this commit.
 func (h *history) open(jobs []job) (failed, untried []string) {
 	for _, j := range jobs {
 		last, ran := h.last[j.name]

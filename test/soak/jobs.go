@@ -14,9 +14,11 @@ import (
 type job struct {
 	name    string
 	kind    string // in the first soak all kinds get the same share of the time
-	command string // for the shell
-	narrow  string // added to the command, with a pattern for %s, it runs only those tests; empty if it cannot
-	once    bool   // another seed would change nothing, so it runs at most once in a soak
+	command string // a shell command line
+	// narrow is a suffix for command that selects tests, with %s in place of their pattern. It is
+	// empty if the job cannot select tests.
+	narrow string
+	once   bool // another seed would change nothing, so it runs at most once in a soak
 }
 
 const (
@@ -83,12 +85,12 @@ func findJobs(root string) ([]job, error) {
 	return jobs, err
 }
 
-// hasNoTests tells whether a directory is one of those that builds and brokers write to, or is hidden.
+// hasNoTests reports whether a directory is hidden, or contains the output of builds or brokers.
 func hasNoTests(dir string) bool {
 	return slices.Contains([]string{"build", "data", "logs"}, dir) || dir != "." && strings.HasPrefix(dir, ".")
 }
 
-// jobsOf returns the jobs that one test file asks for.
+// jobsOf returns the jobs that the source of one test file gives rise to.
 func jobsOf(pkg string, source []byte) (jobs []job) {
 	if differsInSoak.Match(source) && !slices.Contains(onlyInSuites, pkg) {
 		jobs = append(jobs, job{name: "test " + pkg, kind: "tests", command: "go test ./" + pkg + " -count=1 -timeout 20m", narrow: narrowGo})

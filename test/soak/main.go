@@ -1,11 +1,14 @@
 // Command soak runs the checks that are random, long or timed, for a given time. `make soak` starts it in the root of the
 // repository. It goes on after a failure, and at the end lists each one with the command that replays it.
 //
-//	jobs.go      what there is to run
-//	schedule.go  in which order
-//	history.go   when each job ran last, and whether it passed
-//	run.go       runs the jobs until the time is up
-//	report.go    what has failed, and what has not had its turn
+// Each check is a job. The soak runs one job at a time, starting with the job that ran longest ago.
+// A history in the user's cache stores when each job last ran and whether it passed, so several
+// short soaks together cover all jobs. The final report also names the jobs that have not run on
+// this commit.
+//
+// A package becomes a job automatically if its tests contain a fuzz target, use rapid, or take a
+// seed, size or time limit from test/kit. A check with its own Makefile target needs an entry in
+// suites.
 package main
 
 import (

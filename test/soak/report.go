@@ -24,7 +24,7 @@ func report(out io.Writer, jobs []job, h *history, results []result) error {
 			continue
 		}
 		failed++
-		output, _ := os.ReadFile(r.log) // without it, the whole job is the replay
+		output, _ := os.ReadFile(r.log) // without the log, the whole job is replayed
 		fmt.Fprintf(out, "\nFAILED: %s (%v)\n  output: %s\n", r.job.name, r.err, r.log)
 		for _, command := range replays(r, string(output)) {
 			fmt.Fprintf(out, "  replay: %s\n", command)

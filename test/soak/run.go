@@ -23,8 +23,8 @@ type runner struct {
 // result is one run of a job.
 type result struct {
 	job     job
-	command string // with its seeds
-	log     string // the file with its output; only a failure keeps it
+	command string // the command line, including the seeds
+	log     string // the path of the output, which is kept only after a failure
 	err     error
 }
 
@@ -58,7 +58,7 @@ func (r runner) run(interrupted context.Context, jobs []job, duration time.Durat
 }
 
 func (r runner) runOne(j job) result {
-	seed := 1 + r.random.Uint64N(1<<40) // rapid takes 0 for no seed
+	seed := 1 + r.random.Uint64N(1<<40) // rapid treats 0 as no seed
 	done := result{
 		job:     j,
 		command: fmt.Sprintf("GREGOR_SOAK=1 GREGOR_SEED=%d RAPID_SEED=%d %s", seed, seed, j.command),

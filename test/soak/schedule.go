@@ -9,16 +9,16 @@ import (
 // schedule chooses the job that ran longest ago, in this soak or an earlier one. Among the jobs that have never run, the kind that
 // has had the least time goes next, so that a first short soak has some of each kind.
 type schedule struct {
-	jobs    []job // that may still run
+	jobs    []job // the jobs that may still run
 	history *history
-	spent   map[string]time.Duration // by kind
+	spent   map[string]time.Duration // the time used by each kind of job
 }
 
 func newSchedule(jobs []job, h *history) *schedule {
 	return &schedule{jobs: slices.Clone(jobs), history: h, spent: map[string]time.Duration{}}
 }
 
-// next returns false if nothing is left that is worth repeating.
+// next returns the job to run next, or false if no job is worth repeating.
 func (s *schedule) next() (job, bool) {
 	if len(s.jobs) == 0 {
 		return job{}, false

@@ -1,16 +1,13 @@
 // Package production has the cases in the shapes that production has. They test one rule: a request costs as much as what it
 // returns or changes, not as much as what the broker holds.
 //
-//	committed.go     read_committed fetches of old data
-//	backlog.go       cold reads beside producers
-//	clients.go       producers and consumers of many partitions
-//	transactions.go  transactions back to back
-//	compression.go   large compressed batches
-//	acls.go          requests beside many ACLs
-//	partitions.go    Metadata, shutdown and start with many partitions
-//	brokers.go       idle clusters
-//	newtopic.go      new topics at full load
-//	goals.go         their goals, and their table in docs/performance.md
+// The cases measure read_committed fetches of old data, cold reads while producers write, clients
+// of many partitions, back-to-back transactions, large compressed batches, requests with many ACLs,
+// idle clusters, and topic creation at full load. With many partitions they also measure Metadata
+// requests, shutdown and startup.
+//
+// The command in bench/cmd runs them. To add a case, return it from [Cases], and add its goal to
+// [Goals] and its row to [Page], which describes the table in docs/performance.md.
 //
 // Every case checks its answers. Its connections end with its context.
 //

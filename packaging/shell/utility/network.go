@@ -78,7 +78,8 @@ func nc(args []string) error {
 	return err
 }
 
-// wget asks a health check. It speaks HTTP/1.0 by itself, because net/http would double the size of the program.
+// wget requests a URL for a health check. It implements HTTP/1.0 itself, because net/http would
+// double the size of the program.
 func wget(args []string) error {
 	spider := slices.Contains(args, "--spider")
 	o, words, err := parse(slices.DeleteFunc(args, func(a string) bool { return a == "--spider" }), "qO:T:")

@@ -1,5 +1,6 @@
-// Package utility has the programs that start scripts and health checks of Kafka's containers use, with their usual options only.
-// Any other option is an error.
+// Package utility implements the Unix programs that are used by the startup scripts and health
+// checks of Kafka containers. Only their common options are supported, and any other option is an
+// error.
 package utility
 
 import (
@@ -20,7 +21,7 @@ func All() map[string]func(args []string) error {
 	}
 }
 
-// options are the given letters with their values.
+// options maps each option letter on the command line to its value.
 type options map[byte]string
 
 func (o options) has(letter byte) bool {

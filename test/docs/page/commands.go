@@ -28,7 +28,8 @@ const (
 var (
 	callsOurs  = regexp.MustCompile(beforeProgram + ourPrograms + `(?: |$)`)
 	callsOther = regexp.MustCompile(beforeProgram + `(?:` + otherPrograms + `)(?: |$)`)
-	// callsUnknown recognizes a program that is not listed by its option.
+	// callsUnknown matches a call of an unlisted program, which it recognizes by a following
+	// option.
 	callsUnknown = regexp.MustCompile(beforeProgram + `[a-z][\w-]* (?:[a-z]+ )?--?[a-zA-Z]`)
 	// hasTarget matches a call of one of our tools that says which cluster or files it is for.
 	hasTarget = regexp.MustCompile(`--(?:bootstrap-server|bootstrap-controller|zookeeper|config|dir|data|url|files)[ =][^- ]|\.properties\b|localhost:|` +
@@ -42,7 +43,8 @@ var (
 	hereDocument = regexp.MustCompile(`<< *['"]?(\w+)`)
 )
 
-// Commands returns the commands of a page in their order. A sentence that repeats a command of the page only refers to it.
+// Commands returns the commands of a page in order. Inline code that repeats a command of the page
+// counts as a reference, and is omitted.
 func Commands(markdown string) (all []Command) {
 	for _, c := range codeIn(markdown) {
 		if c.inline {
@@ -76,7 +78,8 @@ func (c code) inlineCommand() []Command {
 	return []Command{{Line: c.line, Text: text, Fragment: shortened || !complete, inline: true}}
 }
 
-// isShell tells a block of commands from one of settings or output. One command in it is enough.
+// isShell reports whether a block contains commands rather than settings or output. One command is
+// enough.
 func (c code) isShell() bool {
 	if c.language != "" {
 		return slices.Contains([]string{"sh", "bash", "shell", "console", "bat", "powershell"}, c.language)

@@ -12,11 +12,10 @@
 // The test fails if it leaves out a command that test/docs/exceptions.txt does not list. Each page has an installation of its own
 // in a temporary directory, so its kafka-server-stop.sh stops only its own servers.
 //
-//	markdown.go       finds the code in a page
-//	commands.go       tells commands from settings, output and fragments
-//	exceptions.go     reads the list of the commands that are not run
-//	page.go           goes through the commands of a page
-//	site.go           the installation, its files and its servers
-//	localize.go       replaces the ports, hosts and paths of the examples, and refuses what would leave the installation
-//	shell.go          runs one command; group_linux.go and group_other.go signal its processes
+// [Commands] finds the code in a page, and separates commands from settings, sample output and
+// fragments. Before a command runs, the installation, called a [Site], replaces the ports, hosts
+// and paths of the examples with its own. It refuses a command that would visibly reach outside the
+// installation.
+//
+// The tests of the pages are under test/docs, and `make e2e` runs them.
 package page

@@ -22,7 +22,7 @@ type Exception struct {
 	Reason   string
 }
 
-// Covers tells whether the exception applies to a command of a page.
+// Covers reports whether the exception applies to a command of a page.
 func (e Exception) Covers(page string, c Command) bool {
 	matches, _ := path.Match(e.Pages, page) // a malformed pattern covers nothing, and is reported as stale
 	return (matches || e.Pages == "*") && !c.Fragment && e.Commands.MatchString(c.Text)

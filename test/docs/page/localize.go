@@ -23,7 +23,7 @@ const (
 	kitPorts    = 20000 // the ports of kit.FreePort and of mock servers begin here
 )
 
-// examplePorts has the first port of each row that examples may use.
+// examplePorts contains the first port of each range that examples may use.
 var examplePorts = []int{2180, 8080, 9090, 19090}
 
 func isExamplePort(port int) bool {
@@ -63,10 +63,10 @@ func portsFree(offset int) bool {
 	return true
 }
 
-// Port returns the port that stands for one of the examples.
+// Port returns the port that this site uses in place of a port in the manual.
 func (s *Site) Port(example int) int { return example + s.portOffset }
 
-// Addr returns the address that stands for localhost with a port of the examples.
+// Addr is like Port, but returns an address on localhost.
 func (s *Site) Addr(example int) string { return fmt.Sprint("localhost:", s.Port(example)) }
 
 type replacement struct{ placeholder, value string }
@@ -102,7 +102,8 @@ func (s *Site) Localize(text string) string {
 	})
 }
 
-// defaultPorts has the tools that use a port which their command line does not show, and the option that shows it.
+// defaultPorts lists the tools that use a default port, and the option that makes the port explicit
+// so that it can be localized.
 var defaultPorts = []struct{ tool, unless, option string }{
 	{`gregor up\b`, `--port`, "--port 9092"},
 	{`gregor secure\b`, `--port|--add-client|--add-node|--renew`, "--port 9092"},
@@ -116,8 +117,8 @@ var (
 	address    = regexp.MustCompile(`(?:https?://(?:\S+@)?([\w.-]+)(?::(\d+))?)|(?:^|[\s=,@/'"])([a-z][\w.-]*|[\d.]{7,}):(\d{4,5})\b`)
 )
 
-// localCommand returns a command as the site runs it. The error catches an example that was left pointing at the real machine or
-// at another one. It is no sandbox: it does not look into files.
+// localCommand rewrites a command for this site. It returns an error if the command still refers to
+// something outside the site. This is not a sandbox: the contents of files are not checked.
 func (s *Site) localCommand(text string) (string, error) {
 	for _, r := range s.replacements {
 		text = strings.ReplaceAll(text, r.placeholder, r.value)

@@ -7,10 +7,10 @@ import (
 
 // code is a block of code, or a span of code in a sentence or a table.
 type code struct {
-	line     int // where it begins, from 1
+	line     int // the number of the first line, counted from 1
 	lines    []string
 	inline   bool
-	language string // of a fenced block
+	language string // the language tag of a fenced block
 }
 
 var span = regexp.MustCompile("`[^`]+`")
@@ -62,7 +62,7 @@ func unindent(lines []string, first string) (plain []string) {
 func spansIn(paragraph string, firstLine int) (found []code) {
 	for _, at := range span.FindAllStringIndex(paragraph, -1) {
 		text := strings.Join(strings.Fields(paragraph[at[0]+1:at[1]-1]), " ")
-		text = strings.ReplaceAll(text, `\|`, "|") // as tables must write it
+		text = strings.ReplaceAll(text, `\|`, "|") // Markdown tables escape the pipe character
 		line := firstLine + strings.Count(paragraph[:at[0]], "\n")
 		found = append(found, code{line: line, lines: []string{text}, inline: true})
 	}

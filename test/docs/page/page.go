@@ -8,16 +8,16 @@ import (
 	"testing"
 )
 
-// Page is a page of the manual whose commands a test goes through. Its methods name a command by a part of its text. They first run
-// the commands before that one, which must succeed.
+// Page is a page of the manual whose commands a test runs in order. Its methods select a command by
+// a substring. They first run all commands before the selected command, and these must succeed.
 type Page struct {
 	*Site
 	name string
 	left []Command
 }
 
-// Open installs gregor for a page, which is named by its path in the repository. If one of the programs that the page needs is
-// missing, the test is skipped, or with GREGOR_MANUAL=1, as in the gate, it fails.
+// Open installs gregor for the page at the given repository path. If a program in needs is missing,
+// the test is skipped. With GREGOR_MANUAL=1, which CI sets, the test fails instead.
 func Open(t *testing.T, name string, needs ...string) *Page {
 	t.Helper()
 	need(t, needs...)
@@ -77,7 +77,8 @@ func (p *Page) startNext() *Job {
 	return p.start(fmt.Sprintf("%s:%d", p.name, c.Line), c.Text)
 }
 
-// Start starts a command and does not wait for it: a server, a consumer, one that reads what is typed, or one that must fail.
+// Start starts a command without waiting for it. Use it for servers, consumers, interactive
+// commands, and commands that must fail.
 func (p *Page) Start(part string) *Job {
 	p.t.Helper()
 	p.Before(part)
@@ -102,7 +103,7 @@ func (p *Page) Block(part string) string {
 	return Block(p.t, p.name, part)
 }
 
-// Block is [Page.Block] for a page that the test does not go through.
+// Block is like [Page.Block], but reads a page that the test has not opened.
 func Block(t testing.TB, name, part string) string {
 	t.Helper()
 	for _, c := range codeIn(Read(t, name)) {

@@ -20,13 +20,13 @@ type Job struct {
 	input   io.WriteCloser
 }
 
-// Sh runs a command of the test's own, which must succeed and print each of the texts.
+// Sh runs a command that is not on the page. The command must succeed and print each of the texts.
 func (s *Site) Sh(command string, prints ...string) *Job {
 	s.t.Helper()
 	return s.Background(command).Exits(0).Prints(prints...)
 }
 
-// Background starts a command of the test's own, and does not wait for it.
+// Background starts a command that is not on the page, and does not wait for it.
 func (s *Site) Background(command string) *Job {
 	s.t.Helper()
 	return s.start("set-up", command)
@@ -84,7 +84,7 @@ func (j *Job) String() string {
 // Output returns what the command has written so far, to standard output and standard error.
 func (j *Job) Output() string { return j.process.Out.String() }
 
-// Running tells whether the command has not ended yet.
+// Running reports whether the command is still running.
 func (j *Job) Running() bool {
 	select {
 	case <-j.process.Done():
@@ -103,14 +103,14 @@ func (j *Job) Type(lines ...string) *Job {
 	return j
 }
 
-// Wait ends the command's input, waits for its end, and returns its exit code.
+// Wait closes the command's input, waits for the command to exit, and returns its exit code.
 func (j *Job) Wait() int {
 	j.site.t.Helper()
 	j.input.Close()
 	return j.process.Wait(j.site.t)
 }
 
-// Exits is Wait for a command that must end with this code.
+// Exits is like Wait, but fails the test unless the exit code is want.
 func (j *Job) Exits(want int) *Job {
 	j.site.t.Helper()
 	if got := j.Wait(); got != want {
@@ -141,7 +141,7 @@ func (j *Job) checkOutput(texts []string) error {
 	return nil
 }
 
-// Serves waits until a broker or controller has logged the end of its start.
+// Serves waits until a broker or controller has logged that it has started.
 func (j *Job) Serves() *Job {
 	j.site.t.Helper()
 	return j.Prints("[node] started")

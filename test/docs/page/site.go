@@ -42,7 +42,8 @@ func NewSite(t *testing.T) *Site {
 	for _, dir := range []string{"bin", "/home/reader", "/tmp/"} {
 		s.check(os.MkdirAll(s.Path(dir), 0o755))
 	}
-	// If this process wrote the file, a child of a parallel test could inherit it while it is open, and it could not be executed.
+	// Copy with cp. If this process wrote the file, a child of a parallel test could inherit the
+	// open descriptor, and executing the file would fail with ETXTBSY.
 	s.check(exec.Command("cp", kit.Binary(t), s.Path("bin/gregor")).Run())
 	t.Cleanup(s.KillAll)
 	s.Sh("gregor links")
@@ -62,7 +63,7 @@ func (s *Site) check(err error) {
 	}
 }
 
-// Path returns where a file of the examples really is.
+// Path translates a path in the manual to the path in this site.
 func (s *Site) Path(name string) string {
 	switch {
 	case strings.HasPrefix(name, s.Dir):
@@ -163,6 +164,6 @@ func (s *Site) KillAll() {
 
 func kill(pid int) {
 	if p, err := os.FindProcess(pid); err == nil {
-		_ = p.Kill() // it may have ended already
+		_ = p.Kill() // the process may have exited already
 	}
 }

@@ -1,9 +1,11 @@
 // Package signals tests that every tool ends at the first Ctrl-C or SIGTERM, and keeps its timeout, whatever its server does.
 //
-//	table_test.go    a command line for each tool
-//	peer_test.go     a server that refuses connections, freezes or dies
-//	run_test.go      a tool that runs beside the test
-//	ends_test.go     each tool with each such server
-//	cleanup_test.go  what a tool still does or reports when it ends
-//	process_test.go  real signals
+// A table contains a command line for each tool. The tests run each one against servers that refuse
+// connections, freeze or die. They also check what a tool cleans up or reports when it ends, and
+// send real signals to real processes.
+//
+//	go test ./test/e2e/signals
+//
+// A new tool needs an entry in rows, or in withoutServer if it connects to nothing.
+// TestEveryToolHasARow fails until it has one.
 package signals

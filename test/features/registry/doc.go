@@ -1,11 +1,16 @@
 // Package registry tests the schema registry in whole brokers.
 //
-//	cluster_test.go     three processes with the registry, and requests to them
-//	answers_test.go     Confluent's answers, each from another broker
-//	failover_test.go    concurrent registrations while brokers are killed
-//	topic_test.go       the topic of another registry, and compaction
-//	guard_test.go       what an operator may not do to the topic
-//	validation_test.go  records with and without a registered schema
-//	security_test.go    logins, ACLs and the audit log; security_kit_test.go: their brokers and clients
-//	tools_test.go       gregor schemas, and the console producer and consumer
+// The tests send requests to a cluster of three processes. They cover:
+//
+//   - Confluent's responses, with each request sent to a different broker;
+//   - concurrent registrations while brokers are killed;
+//   - a schemas topic that another registry wrote, and compaction;
+//   - the changes to that topic that an operator must not make;
+//   - the validation of records with and without a registered schema;
+//   - logins, ACLs and the audit log;
+//   - `gregor schemas`, and the console producer and consumer.
+//
+// Add a test here if it needs whole brokers, and to internal/registry otherwise. To run the tests:
+//
+//	go test ./test/features/registry
 package registry

@@ -1,5 +1,7 @@
-// Package corpus is the table of key stores, trust stores and keys in internal/auth/keystore/testdata, with Java's verdict for each.
-// That package compares its own verdicts with the table, and test/interop those of Apache Kafka.
+// Package corpus reads the table of key stores, trust stores and keys in
+// internal/auth/keystore/testdata. For each file the table has Java's verdict, which is the result
+// of loading it. Package keystore checks gregor against the table, and test/interop checks Apache
+// Kafka.
 package corpus
 
 import (
@@ -17,12 +19,13 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// Dir has the files.
+// Dir returns the directory that contains the files of the corpus.
 func Dir() string {
 	return filepath.Join(reference.Root(), "internal", "auth", "keystore", "testdata", "corpus")
 }
 
-// Case is a row of verdicts.tsv, whose head explains the columns. A verdict that is "=" there is written out here.
+// Case is a row of verdicts.tsv, whose header explains the columns. Verdicts that the file
+// abbreviates as "=" are expanded.
 type Case struct {
 	Path, Use, Type, Password, KeyPassword string
 	Java17, Java25, Ours                   string
@@ -61,7 +64,7 @@ func (c Case) String() string {
 // Usable reports whether a verdict has a key or a trusted certificate.
 func Usable(verdict string) bool { return verdict != "refused" && verdict != "nothing" }
 
-// Store is the case as settings.
+// Store returns the settings that load the file of this case.
 func (c Case) Store(t testing.TB) keystore.Store {
 	t.Helper()
 	prefix := "ssl.truststore."
@@ -99,7 +102,8 @@ func password(t testing.TB, column string) string {
 	return text
 }
 
-// Open reads a store for a use of the table. It returns the verdict, and the error or the warnings.
+// Open loads a store for the given purpose, a value of Case.Use. It returns the verdict, and the
+// error or the warnings.
 func Open(s keystore.Store, use string) (verdict, message string) {
 	var (
 		entries, warnings []string

@@ -1,4 +1,5 @@
-// Package problems checks what a part reports to package health. It is not in package kit, which the tests of package health use.
+// Package problems checks what a component reports to package health. It is separate from package
+// kit, which the tests of package health import.
 package problems
 
 import (
@@ -10,8 +11,9 @@ import (
 	"gregor/internal/base/health"
 )
 
-// Want fails unless a part has exactly these problems, in the order of their kinds and subjects. Each is given as "KIND SUBJECT", or
-// as "KIND SUBJECT: TEXT" with a text that its detail must contain. Problems within the patience of their kind do not count.
+// Want fails the test unless look reports exactly these problems, sorted by kind and subject. Each
+// is given as "KIND SUBJECT", or as "KIND SUBJECT: TEXT" with a text that its detail must contain.
+// Problems that are still within their grace period are ignored.
 func Want(t testing.TB, look func(health.Report), want ...string) {
 	t.Helper()
 	patience := map[health.Kind]time.Duration{}

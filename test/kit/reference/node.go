@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// Node is one running process of Apache's: Kafka's broker and controller in one, a broker on ZooKeeper, or ZooKeeper.
+// Node is a running Apache server: a combined Kafka broker and controller, a broker on ZooKeeper,
+// or ZooKeeper itself.
 type Node struct {
 	Addr string // host:port of the broker's listener
 	cmd  *exec.Cmd
@@ -26,13 +27,15 @@ type Node struct {
 
 // NodeOptions says how a node runs.
 type NodeOptions struct {
-	Dir       string   // properties file and process log
+	Dir       string   // the directory for the properties file and the process log
 	DataDir   string   // log.dirs; formatted when it holds no meta.properties
-	Port      int      // broker; the controller listens on the port after it
-	NodeID    int      // as in meta.properties when the directory is not new
-	ClusterID string   // for formatting; empty: a random one
-	Extra     []string // further key=value lines; the last of a key counts
-	Fast      bool     // Java's options are those of kafka-server-start, a heap of 1 GB among them, for measuring; else those that start fast and take little
+	Port      int      // the broker's port; the controller listens on Port+1
+	NodeID    int      // must match meta.properties if DataDir is already formatted
+	ClusterID string   // the id to format DataDir with; random by default
+	Extra     []string // additional key=value lines; the last value of a key wins
+	// Fast selects the JVM options of kafka-server-start, including a 1 GB heap, for benchmarks.
+	// The default options favor a quick start and little memory.
+	Fast bool
 }
 
 // StartNode starts a KRaft node and returns when its port answers.
@@ -139,7 +142,7 @@ func (n *Node) Stop() {
 	}
 }
 
-// Signal sends the process a signal, as SIGSTOP.
+// Signal sends the process a signal, such as SIGSTOP.
 func (n *Node) Signal(s syscall.Signal) error { return n.cmd.Process.Signal(s) }
 
 // Kill ends the node at once.

@@ -10,7 +10,8 @@ import (
 // PluginVersion is the release of Aiven's plugin for tiered storage.
 const PluginVersion = "1.0.0"
 
-// pluginPOM names the plugin with a directory as its store. Its logger is the broker's.
+// pluginPOM is the Maven project for the plugin and its file system backend. It leaves out slf4j,
+// which the broker provides.
 const pluginPOM = `<project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>gregor</groupId>

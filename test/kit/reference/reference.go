@@ -17,8 +17,9 @@ import (
 	"text/template"
 )
 
-// Version is the release that this project follows, VersionZooKeeper the last one that runs on ZooKeeper: its jars hold
-// ZooKeeper 3.8. VersionConnect is the last one whose file connectors Maven has.
+// These are the releases of Apache Kafka that the tests use. Version is the release that gregor
+// follows. VersionZooKeeper is the last release that runs on ZooKeeper, and includes ZooKeeper 3.8.
+// VersionConnect is the last release whose file connectors are available from Maven.
 const (
 	Version          = "4.4.0"
 	VersionZooKeeper = "3.9.2"
@@ -28,7 +29,7 @@ const (
 // ErrMissing is wrapped with the name of a program that is needed and is not installed.
 var ErrMissing = errors.New("not installed")
 
-// tools are the main classes behind the names of Apache Kafka's scripts, without "kafka-".
+// tools maps the names of Apache Kafka's scripts, without "kafka-", to their main classes.
 var tools = map[string]string{
 	"acls":                   "org.apache.kafka.tools.AclCommand",
 	"broker-api-versions":    "org.apache.kafka.tools.BrokerApiVersionsCommand",
@@ -110,8 +111,8 @@ func Home() (string, error) {
 // fetching keeps parallel tests from running Maven at once: its local repository has no locks.
 var fetching sync.Mutex
 
-// Fetch returns the release, with more of its artifacts ("kafka-streams") if they are named, downloading it by Maven if it is
-// not there yet. A download that was cut short is repeated.
+// Fetch returns a release, and downloads it with Maven if necessary. more names additional
+// artifacts, such as "kafka-streams". An interrupted download is repeated.
 func Fetch(ctx context.Context, version string, more ...string) (*Kafka, error) {
 	home, err := Home()
 	if err != nil {
@@ -148,7 +149,8 @@ func download(ctx context.Context, what, dir string, pom []byte, options ...stri
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
 	}
-	// The directory gets its name when it is complete, so that two downloads at once, or half of one, do no harm.
+	// Download into a temporary directory and rename it when it is complete, so that concurrent or
+	// interrupted downloads do no harm.
 	part, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".part-")
 	if err != nil {
 		return err
@@ -162,7 +164,8 @@ func download(ctx context.Context, what, dir string, pom []byte, options ...stri
 	if out, err := mvn.CombinedOutput(); err != nil {
 		return fmt.Errorf("download %s: %w\n%s", what, err, out)
 	}
-	// One logger: the one that writes to standard error and is set from the command line.
+	// Keep only the logger slf4j-simple, which writes to standard error and is configured on the
+	// command line.
 	for _, others := range []string{"*slf4j*log4j*", "*slf4j*reload4j*"} {
 		jars, err := filepath.Glob(filepath.Join(part, "libs", others))
 		if err != nil {
@@ -207,13 +210,15 @@ func (k *Kafka) Java(ctx context.Context, classes, main string, args ...string) 
 		"-cp", cp, main}, args...)...)
 }
 
-// fast are the options of Kafka's own scripts, which undo those of Java: a process that is measured has the second compiler
-// and the collector that it has at its users'.
+// fast contains the JVM options of Kafka's own scripts. They override the options of [Kafka.Java],
+// so that a benchmark uses the optimizing compiler and the garbage collector of a production
+// broker.
 var fast = []string{"-XX:TieredStopAtLevel=4", "-XX:-UseSerialGC", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
 	"-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true",
 	"-XX:+UsePerfData", "-XX:+BytecodeVerificationRemote"}
 
-// FastTool is Tool as Kafka's scripts start one, with their options of Java; heap is "256M" for most, "512M" for perf tests.
+// FastTool is like Tool, but uses the JVM options of Kafka's scripts. These set heap to "512M" for
+// perf tests and "256M" for most other tools.
 func (k *Kafka) FastTool(ctx context.Context, heap, name string, args ...string) (*exec.Cmd, error) {
 	main, ok := tools[strings.TrimPrefix(name, "kafka-")]
 	if !ok {

@@ -18,16 +18,16 @@ import (
 // concurrent use.
 type Runner struct {
 	kafka   *Kafka
-	ctx     context.Context // of the JVM's life
+	ctx     context.Context // bounds the lifetime of the JVM
 	classes string
 	options []string
 	cmd     *exec.Cmd
 	in      io.WriteCloser
 	out     io.Reader
-	stderr  bytes.Buffer // of the JVM itself; a tool's output comes back in its Result
+	stderr  bytes.Buffer // the JVM's own output; a tool's output is in its Result
 }
 
-// Result is what a tool left.
+// Result is the exit code and the output of a tool.
 type Result struct {
 	Code           int // exit code
 	Stdout, Stderr string
@@ -39,7 +39,7 @@ const (
 	endedTheJVM = -2
 )
 
-// ErrTimeout is returned with what was printed until then.
+// ErrTimeout reports that a tool ran too long. The accompanying Result contains its output so far.
 var ErrTimeout = errors.New("the tool did not end in time")
 
 // StartRunner starts the JVM, with options such as system properties.

@@ -15,18 +15,20 @@ import (
 
 // ZooKeeperOptions says how an Apache ZooKeeper server runs.
 type ZooKeeperOptions struct {
-	Dir      string   // configuration and process log
+	Dir      string   // the directory for the configuration and the process log
 	DataDir  string   // dataDir; empty: DIR/data
 	Port     int      // clientPort
 	Extra    []string // further key=value lines; a key given here replaces the default
 	Existing string   // a configuration file to run as it is; Dir is then only for the log
 
 	Properties []string // Java system properties, key=value
-	Heap       string   // as 256m; empty: $HEAP
-	Fast       bool     // Java's options are those of Kafka's scripts, for measuring; else those that start fast and take little
+	Heap       string   // the JVM heap size, such as 256m; defaults to $HEAP
+	// Fast selects the JVM options of Kafka's scripts, for benchmarks. The default options favor a
+	// quick start and little memory.
+	Fast bool
 }
 
-// command is the server's, with its options.
+// command returns the main class and the arguments that start the server.
 func (o ZooKeeperOptions) command(file string) (main string, args []string) {
 	var options []string
 	if o.Heap != "" {
@@ -42,8 +44,8 @@ func (o ZooKeeperOptions) command(file string) (main string, args []string) {
 	return all[0], all[1:]
 }
 
-// ZooKeeperDefaults are the lines of every server's configuration but those whose key is in extra. Ticks are short, so
-// that sessions may be.
+// ZooKeeperDefaults returns the default configuration lines, except for the keys that extra sets.
+// The short tickTime allows short session timeouts.
 func ZooKeeperDefaults(extra []string) []string {
 	return slices.DeleteFunc([]string{"tickTime=500", "maxClientCnxns=0", "admin.enableServer=false", "4lw.commands.whitelist=*"}, func(line string) bool {
 		key, _, _ := strings.Cut(line, "=")
@@ -73,14 +75,15 @@ func (k *Kafka) StartZooKeeper(ctx context.Context, o ZooKeeperOptions) (*Node, 
 	return n, nil
 }
 
-// serves waits until a ZooKeeper server has a tree to serve: its port answers before that.
+// serves waits until a ZooKeeper server serves requests, which is later than its port opens.
 func (n *Node) serves(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		// A server that is asked in a certain moment of its start never answers that connection.
+		// Give each attempt a timeout: a connection made at a certain moment of the server's
+		// startup is never answered.
 		ask, enough := context.WithTimeout(ctx, time.Second)
 		answer, err := FourLetterWord(ask, n.Addr, "srvr")
 		enough()
@@ -112,7 +115,8 @@ func FourLetterWord(ctx context.Context, addr, word string) (string, error) {
 	return string(answer), err
 }
 
-// Main classes: of the server, and of zookeeper-shell, which wants "-server", "HOST:PORT" before its command.
+// These are the main classes of the server and of zookeeper-shell. The shell expects "-server",
+// "HOST:PORT" before its command.
 const (
 	zooKeeperMain  = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 	ZooKeeperShell = "org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka"
@@ -133,7 +137,7 @@ func (o *ZooKeeperOptions) write(ensemble []string) (string, error) {
 	return file, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
 
-// Ensemble is Apache ZooKeeper servers 1 to n that replicate.
+// Ensemble is a replicated group of Apache ZooKeeper servers with the ids 1 to n.
 type Ensemble struct {
 	kafka   *Kafka
 	options []ZooKeeperOptions
@@ -179,7 +183,8 @@ func (k *Kafka) StartEnsemble(ctx context.Context, n int, o ZooKeeperOptions) (*
 	return e, nil
 }
 
-// Restart starts server Nodes[i], after a Kill of it, and does not wait: it serves when it has found the others.
+// Restart starts Nodes[i] again after it was killed. It does not wait for the server to join the
+// quorum.
 func (e *Ensemble) Restart(ctx context.Context, i int) (err error) {
 	main, args := e.options[i].command(e.files[i])
 	e.Nodes[i], err = e.kafka.launch(ctx, e.options[i].Dir, e.options[i].Port, main, args...)
@@ -205,12 +210,12 @@ func (e *Ensemble) Kill() {
 
 // BrokerOptions says how a broker on ZooKeeper runs.
 type BrokerOptions struct {
-	Dir       string // properties file and process log; log.dirs is DIR/data
+	Dir       string // holds the properties file and the process log; log.dirs is DIR/data
 	Port      int
 	ID        int
 	ZooKeeper string   // zookeeper.connect
 	Extra     []string // further key=value lines
-	Heap      string   // as 256m; empty: $HEAP
+	Heap      string   // the JVM heap size, such as 256m; defaults to $HEAP
 }
 
 // StartBroker starts a broker of a release that runs on ZooKeeper, and returns when its port answers.

@@ -17,14 +17,14 @@ import (
 	"gregor/test/kit"
 )
 
-// parts are the servers in the process. Each has two ports.
+// parts names the servers inside one SeaweedFS process. Each uses two ports.
 var parts = []string{"s3", "master", "volume", "filer"}
 
 // Server listens on the loopback address. It takes about 17 s to start, nearly all of them idle. So cases share one and use
 // different prefixes, and their test runs in parallel with others.
 type Server struct {
 	Endpoint             string // http://127.0.0.1:PORT
-	Bucket               string // it exists
+	Bucket               string // the bucket that Start has created
 	Region               string
 	AccessKey, SecretKey string
 	Process              *kit.Process
@@ -53,7 +53,8 @@ func Start(t testing.TB) *Server {
 	return s
 }
 
-// Env returns the variables that lead a broker or a tool to the server, and to nothing else.
+// Env returns the environment variables that make a broker or a tool use this server and no other
+// endpoint.
 func (s *Server) Env() []string {
 	return []string{
 		"AWS_ENDPOINT_URL_S3=" + s.Endpoint,

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// Any is the ZooKeeper that a suite of brokers runs on: ours, or what GREGOR_ZOOKEEPER says: "apache" is Apache's,
-// "ensemble" three of Apache's.
+// Any is the ZooKeeper service for a suite of broker tests. It is gregor's server by default, one
+// Apache server with GREGOR_ZOOKEEPER=apache, and three with GREGOR_ZOOKEEPER=ensemble.
 type Any struct {
 	Connect string // zookeeper.connect
 
@@ -19,7 +19,8 @@ type Any struct {
 	all *reference.Ensemble
 }
 
-// StartAny starts it with extra key=value lines in its configuration; it ends with the test.
+// StartAny starts the service with extra key=value configuration lines, and stops it when the test
+// ends.
 func StartAny(t testing.TB, extra ...string) *Any {
 	t.Helper()
 	switch which := os.Getenv("GREGOR_ZOOKEEPER"); which {
@@ -52,7 +53,7 @@ func (a *Any) Kill() {
 	a.all.Kill()
 }
 
-// Restart starts them again after Kill, and returns when they serve.
+// Restart starts the servers again after Kill, and returns when they serve.
 func (a *Any) Restart(t testing.TB) {
 	t.Helper()
 	if a.one != nil {

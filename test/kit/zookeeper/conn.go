@@ -11,28 +11,29 @@ import (
 	"gregor/test/kit"
 )
 
-// Conn is a connection with a session. It keeps no books: requests and replies are the caller's to match.
+// Conn is a connection with a session. The caller must match replies to requests.
 type Conn struct {
 	net.Conn
 	Session   int64
 	Password  []byte
-	TimeoutMs int32 // as negotiated
+	TimeoutMs int32 // the negotiated session timeout
 	ReadOnly  bool
 	xid       int32
 }
 
-// Hello is what a connection begins with.
+// Hello is the connect request, the first message of a connection.
 type Hello struct {
 	LastZxid  int64
 	TimeoutMs int32
-	Session   int64  // 0: a new one
+	Session   int64  // the session to resume; 0 creates a session
 	Password  []byte // nil: sixteen zeros
 }
 
 // ErrSessionExpired is the answer to a session that is no longer there.
 var ErrSessionExpired = errors.New("session expired")
 
-// Dial connects and begins or takes up a session. With ErrSessionExpired the connection is returned, too: the server ends it.
+// Dial connects, and creates or resumes a session. With ErrSessionExpired it also returns the
+// connection, which the server will close.
 func Dial(addr string, h Hello) (*Conn, error) {
 	raw, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -73,7 +74,7 @@ func (c *Conn) hello(h Hello) error {
 	return nil
 }
 
-// WriteFrame sends bytes behind their length.
+// WriteFrame sends b with a length prefix.
 func (c *Conn) WriteFrame(b []byte) error {
 	_, err := c.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...))
 	return err
@@ -133,7 +134,7 @@ func (c *Conn) Receive() (Message, error) {
 	return m, d.err
 }
 
-// Do sends a request and returns its reply; events before it are passed over.
+// Do sends a request and returns its reply. It discards watch events that arrive first.
 func (c *Conn) Do(r Request) (Message, error) {
 	xid, err := c.Send(r)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package zookeeper starts ZooKeeper servers for tests, ours or Apache's, and speaks their protocol byte by byte: with a
-// codec of its own, so that a mistake in the server's does not cancel itself out, and with a way to write down all that a
-// server says, so that two servers can be compared.
+// Package zookeeper starts gregor's or Apache's ZooKeeper server for tests, and provides a
+// low-level client. The client has its own codec, so that a bug in the server's codec cannot cancel
+// itself out. It can format all messages of a server as text, so that two servers can be compared.
 package zookeeper

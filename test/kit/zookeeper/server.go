@@ -19,16 +19,16 @@ import (
 
 // Options says how a server runs.
 type Options struct {
-	Apache bool     // Apache ZooKeeper in place of ours
-	Dir    string   // configuration, log and, in DIR/data, dataDir; empty: a new temporary directory
-	Data   string   // dataDir, where it is not DIR/data
-	Port   int      // 0: a free one
+	Apache bool     // run Apache ZooKeeper instead of gregor
+	Dir    string   // the directory for the configuration and the log; temporary by default
+	Data   string   // dataDir; defaults to DIR/data
+	Port   int      // the client port; defaults to a free port
 	Extra  []string // key=value lines of the configuration
-	Java   []string // system properties of Apache's, key=value
-	Binary string   // another version of ours; empty: the current one
-	Before []string // a command line that ours is started by
-	Heap   string   // of Apache's; empty: 256m
-	Fast   bool     // Apache's has the options of Kafka's scripts, for measuring
+	Java   []string // JVM system properties for Apache ZooKeeper, as key=value
+	Binary string   // the gregor program to run; defaults to the current version
+	Before []string // a wrapper command that precedes gregor's command line
+	Heap   string   // the heap size of Apache ZooKeeper; defaults to 256m
+	Fast   bool     // use the JVM options of Kafka's scripts, for benchmarks
 }
 
 // Server is a running ZooKeeper server.
@@ -38,8 +38,8 @@ type Server struct {
 
 	options Options
 	apache  *reference.Node
-	process *kit.Process // nil for Apache's
-	log     kit.Buffer   // of all starts
+	process *kit.Process // nil for Apache ZooKeeper
+	log     kit.Buffer   // the server's output, across restarts
 }
 
 // Start starts a server that ends with the test, and returns when it serves.
@@ -74,7 +74,7 @@ func (s *Server) Restart(t testing.TB) {
 	}
 }
 
-// RestartAs is Restart with another version of our program.
+// RestartAs is like Restart, but runs the given gregor program.
 func (s *Server) RestartAs(t testing.TB, binary string) {
 	t.Helper()
 	s.options.Binary = binary
@@ -112,7 +112,9 @@ func (s *Server) startOurs(t testing.TB) error {
 	line := append(append([]string{}, s.options.Before...), cmp.Or(s.options.Binary, kit.Binary(t)), "zookeeper-server-start", file)
 	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Stdout, cmd.Stderr = &s.log, &s.log
-	process, err := kit.TryStartProcess(cmd) // the test that restarts the server may end before the one that has started it
+	// Do not tie the process to t: the test that restarts the server may end before the test that
+	// first started it.
+	process, err := kit.TryStartProcess(cmd)
 	if err != nil {
 		return err
 	}
@@ -184,7 +186,7 @@ func (s *Server) Signal(sig syscall.Signal) {
 	_ = s.process.Cmd.Process.Signal(sig)
 }
 
-// Word is the answer to a four-letter word.
+// Word sends a four-letter command, and returns the response.
 func (s *Server) Word(t testing.TB, word string) string {
 	t.Helper()
 	answer, err := reference.FourLetterWord(t.Context(), s.Addr, word)
@@ -202,10 +204,10 @@ func (s *Server) Pid() int {
 	return s.process.Cmd.Process.Pid
 }
 
-// ResidentBytes is the memory that the process holds; zero where the system does not tell.
+// ResidentBytes returns the resident memory of the process, or 0 if the system does not report it.
 func (s *Server) ResidentBytes() int64 { return kit.ResidentBytes(s.Pid()) }
 
-// CPU is how long the process has worked; zero where the system does not tell.
+// CPU returns the processor time of the process, or 0 if the system does not report it.
 func (s *Server) CPU() time.Duration { return kit.CPU(s.Pid()) }
 
 // Log is what the process wrote.

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Names gives what differs from run to run a name that does not: sessions, times, and zxids by their distance from a
-// beginning.
+// Names replaces the values that differ between runs (session ids, timestamps and zxids) with
+// stable names, so that transcripts can be compared.
 type Names struct {
-	Base     int64            // zxids above it are told by their distance
+	Base     int64            // larger zxids are printed relative to Base
 	sessions map[int64]string // id -> name
 	times    map[int64]int64  // zxid -> the time of its transaction
 }
@@ -33,7 +33,8 @@ func (n *Names) zxid(z int64) string {
 	return fmt.Sprint(z)
 }
 
-// time tells whether a time is that of a transaction: the first one seen counts.
+// time describes whether ms is the timestamp of transaction zxid. The first timestamp seen for a
+// zxid is taken as correct.
 func (n *Names) time(ms, zxid int64) string {
 	if ms == 0 || zxid == 0 {
 		return fmt.Sprint(ms)
@@ -59,7 +60,8 @@ func (n *Names) stat(s Stat) string {
 		n.zxid(s.Mzxid), n.time(s.Mtime, s.Mzxid), n.zxid(s.Pzxid), s.Version, s.Cversion, s.Aversion, n.owner(s.EphemeralOwner), s.DataLength, s.NumChildren)
 }
 
-// owner of a node that nobody owns, a session's, a container's, or a time to live.
+// owner formats a node's ephemeralOwner, which encodes no owner, a session, a container or a time
+// to live.
 func (n *Names) owner(id int64) string {
 	switch {
 	case id == 0:
@@ -70,7 +72,7 @@ func (n *Names) owner(id int64) string {
 	return fmt.Sprintf("%#x", uint64(id))
 }
 
-// Text tells a message: what is not asked for (an event) or the reply to an operation.
+// Text formats a watch event, or the reply to the operation op.
 func (n *Names) Text(op int32, m Message) string {
 	if m.Xid == XidEvent {
 		d := decoder{b: m.Body}
@@ -104,7 +106,7 @@ func (n *Names) body(op int32, m Message) string {
 	return n.end(d, text)
 }
 
-// sorted, since Apache's server tells names in the order of a hash table.
+// sorted formats names in sorted order, because Apache's server returns them in hash table order.
 func sorted(names []string) string {
 	slices.Sort(names)
 	return fmt.Sprintf("%q", names)
@@ -172,7 +174,7 @@ func (n *Names) multi(d *decoder) string {
 	return b.String()
 }
 
-// Strings is a reply that is a list of names, sorted.
+// Strings decodes a reply that is a list of names, and sorts it.
 func Strings(body []byte) []string {
 	d := decoder{b: body}
 	all := d.strs()

@@ -89,11 +89,11 @@ const (
 
 var Open = []ACL{{PermAll, "world", "anyone"}}
 
-// Request is an operation: what goes out behind the header.
+// Request is an operation with its encoded body, which follows the request header.
 type Request struct {
 	Op   int32
 	Body []byte
-	Text string // for people
+	Text string // a readable description of the request
 }
 
 func request(op int32, body []byte, format string, args ...any) Request {
@@ -114,7 +114,7 @@ func (b *Builder) Bool(v bool) *Builder {
 	return b
 }
 
-// Bytes appends a buffer; nil is -1.
+// Bytes appends a buffer. A nil buffer is encoded as length -1.
 func (b *Builder) Bytes(v []byte) *Builder {
 	if v == nil {
 		return b.Int(-1)
@@ -142,7 +142,8 @@ func (b *Builder) ACLs(acl []ACL) *Builder {
 	return b
 }
 
-// Create is create, create2, createContainer or createTTL, whose node lives ttlMs.
+// Create builds a create, create2, createContainer or createTTL request. ttlMs applies to
+// createTTL.
 func Create(op int32, path string, data []byte, acl []ACL, flags int32, ttlMs int64) Request {
 	b := new(Builder).Str(path).Bytes(data).ACLs(acl).Int(flags)
 	if op == OpCreateTTL {
@@ -154,7 +155,7 @@ func Delete(path string, version int32) Request {
 	return request(OpDelete, *new(Builder).Str(path).Int(version), "%q version=%d", path, version)
 }
 
-// Read is exists, getData, getChildren or getChildren2.
+// Read builds an exists, getData, getChildren or getChildren2 request.
 func Read(op int32, path string, watch bool) Request {
 	return request(op, *new(Builder).Str(path).Bool(watch), "%q watch=%v", path, watch)
 }
@@ -194,12 +195,12 @@ func Reconfig(joining string) Request {
 // Bare is an operation without a body.
 func Bare(op int32) Request { return request(op, nil, "") }
 
-// Raw is any bytes as any operation.
+// Raw builds a request with an arbitrary op code and body.
 func Raw(op int32, body []byte) Request {
 	return Request{op, body, fmt.Sprintf("op %d %x", op, body)}
 }
 
-// Multi is multi or multiRead.
+// Multi builds a multi or multiRead request.
 func Multi(op int32, parts ...Request) Request {
 	var b Builder
 	text := ""
@@ -212,10 +213,10 @@ func Multi(op int32, parts ...Request) Request {
 	return request(op, b, "%s", text)
 }
 
-// errShort is the end of a message where a field should be.
+// errShort reports a truncated message.
 var errShort = errors.New("message ends inside a field")
 
-// decoder reads jute's encoding; the first error stays.
+// decoder reads jute, ZooKeeper's encoding. It keeps the first error that occurs.
 type decoder struct {
 	b   []byte
 	err error
@@ -253,7 +254,7 @@ func (d *decoder) strs() (all []string) {
 	return all
 }
 
-// Stat is a node's.
+// Stat is the metadata of a znode.
 type Stat struct {
 	Czxid, Mzxid, Ctime, Mtime  int64
 	Version, Cversion, Aversion int32

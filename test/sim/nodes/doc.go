@@ -118,47 +118,18 @@
 // The operator leaves out a few combinations against which no node can guard. Each has a comment where it is left out. The main
 // one is a voter that is restored from a backup and elects a leader with one that is behind, while the third is down.
 //
-// # Files
+// # Structure
 //
-//	world.go              a run, and how the operator waits and fails
-//	layouts.go            the shapes of clusters, their settings, and their first start
-//	machine.go            a computer with its disk, clock and properties file
-//	process.go            one run of a server
-//	network.go, conn.go   TCP in memory
-//	disk.go, files.go     the disk as a process sees it, and as the operator does; disk_faults.go: slow, hung and full disks
-//	history.go            what has happened
-//	client.go             requests; producer.go: the writers
-//	ledger.go             what was acknowledged, and which of it has lost its last copy
-//	checks.go             what must hold; checks_health.go: fencing, readiness and damage; checks_space.go: disk use
-//	availability.go       which partitions must take records, and whether they do
-//	application.go        a member of a group with transactions; application_checks.go: what must hold for them
-//	application_trash.go  the deletion and the restore of its topic
-//	operator.go           the operator's ordinary steps; voters.go: those for the quorum
-//	mistakes.go           the table of mistakes; mistakes_*.go, outages.go: one function for each
-//	advice.go, tools.go   following what the nodes advise, with gregor recover
+// A world is the run of one seed; start reading at world.go. Its layout is the shape of the
+// cluster. A machine has a disk, a clock and a properties file, and a process is one run of a
+// server on a machine. The ledger records which records were acknowledged, and which of them have
+// lost their last copy. The history records everything that has happened. The operator follows the
+// nodes' advice with the real `gregor recover`.
 //
-//	moves_world.go        a cluster in which replicas move, and what disturbs that
-//	moves_commands.go     how a command is run and disturbed; moves_tasks.go: gregor balance and gregor decommission
-//	moves_automatic.go    the automatic mode
-//	moves_checks.go       what must hold while they move, and afterwards
-//
-//	groups_world.go       a run with groups: its settings and its rounds
-//	groups_cluster.go     changes and faults of the cluster; groups_topics.go: its topics and their producer
-//	groups_group.go       an application, and how its members come and go; groups_member.go: what they have in common
-//	groups_classic.go, groups_consumer.go, groups_share.go, groups_streams.go: a member of each protocol
-//	groups_client.go      requests to coordinators
-//	groups_admin.go       resets and deletions; groups_refusals.go: requests that must change nothing
-//	groups_owners.go, groups_deliveries.go, groups_offsets.go: what must hold for partitions, records and offsets
-//
-//	tiered_world.go       a run with tiered storage: its settings, its topics and the table of troubles
-//	tiered_bucket.go      the store, its faults, and the trap for one request
-//	tiered_troubles.go    one function for each trouble
-//	tiered_checks.go      what must hold for records, disks and objects
-//
-//	lastcopy_world.go     a run in which stories overlap, and their table
-//	lastcopy_census.go    where each record is, and what excuses its loss; lastcopy_looks.go: which copies a broker has seen
-//	lastcopy_faults.go    the faults that last, and the full disk
-//	lastcopy_trash.go, lastcopy_protection.go, lastcopy_clone.go, lastcopy_bucket.go, lastcopy_moves.go, lastcopy_losses.go: the stories
+// The simulations of moves, groups, tiered storage and the last copy build on these parts. The
+// files of each share a prefix, and the file named "world" is the starting point. For tiered
+// storage and the last copy, that file contains the table to which new troubles or stories are
+// added.
 //
 // To add a mistake, write a function that makes it and then takes the way out, and give it a row in mistakes.go. Wrap each step
 // that may take a copy of a record in destroy, and blame the nodes that may refuse to start. A new kind of step must note its

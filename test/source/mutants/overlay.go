@@ -7,7 +7,8 @@ import (
 	"path/filepath"
 )
 
-// WriteOverlay writes sources into dir, and returns the file for the flag -overlay that puts each in the place of its path.
+// WriteOverlay writes sources into dir, and returns a file for `go build -overlay` that substitutes
+// them for the originals.
 func WriteOverlay(dir string, sources map[string]string) (string, error) {
 	replace := map[string]string{}
 	for path, source := range sources {

@@ -9,17 +9,18 @@ import (
 	"testing"
 )
 
-// Program is the program with a set of mutants. Tests may use it in parallel.
+// Program is a build of gregor that contains a set of mutants. Tests may use it in parallel.
 type Program struct {
 	root  string
-	dir   string // of the binaries
+	dir   string // the directory for the binaries
 	flags []string
 
 	mu    sync.Mutex
 	built map[string]string // the binary of each package
 }
 
-// NewProgram ends the test if a mutant does not fit. root is the directory of the module.
+// NewProgram prepares a program with all the mutants. It fails the test if a mutant no longer
+// matches the source. root is the directory of the module.
 func NewProgram(t *testing.T, root string, all []Mutant, buildFlags ...string) *Program {
 	t.Helper()
 	root, err := filepath.Abs(root)
@@ -38,7 +39,8 @@ func NewProgram(t *testing.T, root string, all []Mutant, buildFlags ...string) *
 	return &Program{root: root, dir: dir, flags: append([]string{"-overlay", overlay}, buildFlags...), built: map[string]string{}}
 }
 
-// Test runs the tests of a package, which is named below the module, with one mutant switched on. The flags are those of a test binary.
+// Test runs the tests of pkg, a path relative to the module, with one mutant enabled. flags are
+// passed to the test binary.
 func (p *Program) Test(t *testing.T, mutant, pkg string, flags ...string) (output string, passed bool) {
 	t.Helper()
 	binary := p.build(t, pkg, "test", "-c", "-vet=off")
@@ -46,7 +48,8 @@ func (p *Program) Test(t *testing.T, mutant, pkg string, flags ...string) (outpu
 	cmd.Dir = filepath.Join(p.root, pkg)
 	// A test that starts the program as a process must get the mutant too. The process inherits the switch.
 	cmd.Env = append(cmd.Environ(), switchVariable+"="+mutant, "GREGOR_BINARY="+p.build(t, "cmd/gregor", "build"))
-	// A rare mistake shows only with some seeds. So a mutant meets the seeds and sizes of the gate, also in the soak.
+	// Some mutants are caught only with certain seeds, so always use the default seeds and sizes,
+	// even in the soak.
 	cmd.Env = append(cmd.Env, "GREGOR_SOAK=", "GREGOR_SEED=", "RAPID_SEED=1")
 	// A property test would otherwise save the mutant's failure among the sources, where later runs read it.
 	cmd.Env = append(cmd.Env, "RAPID_NOFAILFILE=true")

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// switchVariable is the environment variable that names the mutant which a program plays.
+// switchVariable is the environment variable that names the mutant to enable.
 const switchVariable = "GREGOR_MUTANT"
 
 // source is a parsed file of Go.
@@ -32,7 +32,7 @@ func (s source) of(n ast.Node) string { return s.text[s.offset(n.Pos()):s.offset
 // switchedFile is a file of the program, and the switches that go into it.
 type switchedFile struct {
 	source
-	switches map[int]string // by offset
+	switches map[int]string // the code to insert, by byte offset
 }
 
 // WithSwitches returns the sources, by their paths, of one program that has all mutants, each behind a switch. It returns an error if a

@@ -107,7 +107,7 @@ func run(ctx context.Context, args []string) error {
 	return fmt.Errorf("cannot do %q", args)
 }
 
-// place is a directory and a port from the command line.
+// place parses the arguments DIR and PORT.
 func place(args []string) (dir string, port int, err error) {
 	if port, err = strconv.Atoi(args[1]); err != nil {
 		return "", 0, err

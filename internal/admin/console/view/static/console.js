@@ -1,4 +1,5 @@
-// Keeps the live sections up to date, and draws the wires of the picture. Everything else works without this script.
+// Updates the live sections of a page from server-sent events, and draws the lines ("wires") between
+// clients and brokers in the cluster diagram. Everything else works without this script.
 "use strict";
 
 function drawWires() {
@@ -23,7 +24,8 @@ function drawWires() {
   svg.replaceChildren(...paths);
 }
 
-// Changes only what differs, so that focus, scrolling and a screen reader keep their place.
+// Makes the children of shown equal to the children of wanted. Only nodes that differ are replaced,
+// which preserves the focus, the scroll position and the position of a screen reader.
 function patch(shown, wanted) {
   const children = [...wanted.childNodes];
   children.forEach((next, i) => {
@@ -49,7 +51,7 @@ function follow(pause, status) {
   };
   const connect = () => {
     stop();
-    // A browser has few connections to one host. Tabs in the background give theirs up.
+    // Browsers allow only a few connections per host, so a hidden tab does not keep one open.
     if (document.hidden || document.body.classList.contains("paused")) return say("Paused", "muted");
     events = new EventSource(location.pathname + location.search);
     events.onmessage = event => {
@@ -57,7 +59,7 @@ function follow(pause, status) {
       if (update.login) return location.assign("/login");
       for (const [id, html] of Object.entries(update.sections ?? {})) {
         const section = document.getElementById(id), parsed = document.createElement("template");
-        parsed.innerHTML = html; // escaped by the server, like the page
+        parsed.innerHTML = html; // the server has escaped this HTML, as it does for a full page
         if (section) patch(section, parsed.content);
       }
       if (update.problem) say("Not up to date: " + update.problem, "warn");
