@@ -9,7 +9,7 @@ type alarm struct {
 	clock  Clock
 	nowMs  func() int64 // reads the monotonic clock
 	ring   func()
-	at     int64 // when the alarm rings, by nowMs; 0 if it is not set
+	at     int64 // when the alarm rings, on the clock of nowMs; 0 if it is not set
 	cancel func()
 }
 

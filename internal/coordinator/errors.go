@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Code returns Kafka's error code for an error of this package.
+// Code maps an error of this package to the Kafka error that a client receives. Errors other than
+// ErrNotCoordinator and ErrLoading become COORDINATOR_NOT_AVAILABLE.
 func Code(err error) *kerr.Error {
 	switch {
 	case errors.Is(err, ErrNotCoordinator):

@@ -18,7 +18,8 @@ type Job struct {
 	Run func(ctx context.Context) (event any)
 }
 
-// MaxShortJobCost is the highest cost of a short job: a few milliseconds.
+// MaxShortJobCost is the highest Cost at which a job joins the queue for short jobs. It corresponds
+// to a few milliseconds of work.
 const MaxShortJobCost = 100_000
 
 // maxJobCost caps a job's cost, so that sums of costs cannot overflow. It corresponds to minutes of
@@ -132,7 +133,8 @@ func (h *jobHeap) Pop() any {
 	return job
 }
 
-// startJobs queues the jobs of a decision. Each result comes back through the inbox.
+// startJobs queues the jobs that the machine has requested. The result of each job is delivered to
+// the shard's inbox as an event.
 func (s *Shard[E, R]) startJobs(jobs []Job) {
 	ctx := s.machineContext
 	for _, job := range jobs {

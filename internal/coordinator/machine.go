@@ -77,7 +77,8 @@ type Reply[R any] struct {
 	Early bool
 }
 
-// Effects is the result of a decision: replies, and records that are appended in order, all or none.
+// Effects is the output of a machine for one event or timer: mainly records to append and replies
+// to send. The records are appended in order and, unless Divisible is set, atomically.
 type Effects[R any] struct {
 	Records []Record
 	Replies []Reply[R]
@@ -109,7 +110,7 @@ func (e *Effects[R]) Start(job Job) { e.Jobs = append(e.Jobs, job) }
 // Send passes body to Options.Outbox when everything decided so far is committed.
 func (e *Effects[R]) Send(body R) { e.Outgoing = append(e.Outgoing, body) }
 
-// Append adds a record.
+// Append adds r to the records that the shard appends to the log.
 func (e *Effects[R]) Append(r Record) { e.Records = append(e.Records, r) }
 
 // Reply answers a request when everything decided so far is committed.
@@ -148,8 +149,8 @@ type Machine[E, R any] interface {
 	Decide(token Token, event E, now clock.Time, out *Effects[R])
 	// Deadline returns the monotonic time of the earliest timer. ok is false if there is none.
 	Deadline() (at int64, ok bool)
-	// Tick makes one decision for a timer that is due. If further timers are due, Deadline must
-	// keep returning a time that has passed.
+	// Tick handles one timer that is due. If further timers are due, Deadline must keep returning a
+	// time in the past, so that the shard calls Tick again.
 	Tick(now clock.Time, out *Effects[R])
 }
 
@@ -158,7 +159,8 @@ var (
 	ErrNotCoordinator = errors.New("coordinator: not the coordinator of this partition")
 	// ErrLoading means that the partition is being loaded. The client should retry soon.
 	ErrLoading = errors.New("coordinator: loading")
-	// ErrAppend means that the decision could not be written. The shard loads its state again.
+	// ErrAppend means that the machine's records could not be appended to the log. The shard then
+	// reloads its state from the log.
 	ErrAppend = errors.New("coordinator: append failed")
 	// ErrTimeout means that the records were appended but not committed in time. They may be committed later.
 	ErrTimeout = errors.New("coordinator: not committed in time")

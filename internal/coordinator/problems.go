@@ -70,7 +70,8 @@ func (s *Shard[E, R]) noteSuccess(w shardOp) {
 	}
 }
 
-// publishProblems shows the machine's problems to other goroutines.
+// publishProblems stores the machine's current health problems where ReportProblems can read them
+// from another goroutine.
 func (s *Shard[E, R]) publishProblems() {
 	finder, ok := s.machine.(ProblemFinder)
 	if !ok {

@@ -2,9 +2,9 @@ package coordinator
 
 import "slices"
 
-// replies tracks the unanswered requests of a shard. A request is in waiting until the machine
-// decides its reply: a JoinGroup, for example, waits for other members. It is then in held until
-// its records are committed.
+// replies tracks the unanswered requests of a shard. A request stays in the waiting map until the
+// machine produces its reply: a JoinGroup, for example, waits for other members. The reply then
+// stays in the held list until its records are committed.
 type replies[R any] struct {
 	last            Token
 	waiting         map[Token]func(R, error)
@@ -50,7 +50,7 @@ func (p *replies[R]) take(t Token) func(R, error) {
 	return done
 }
 
-// answer answers a request now.
+// answer sends the reply to request t at once, without waiting for a commit.
 func (p *replies[R]) answer(t Token, body R) { p.take(t)(body, nil) }
 
 // fail answers a request now, with an error.
@@ -59,7 +59,7 @@ func (p *replies[R]) fail(t Token, err error) {
 	p.take(t)(none, err)
 }
 
-// hold answers a request when position is committed.
+// hold queues the reply to request t until the record at position is committed.
 func (p *replies[R]) hold(t Token, body R, position int64) {
 	p.held = append(p.held, heldReply[R]{done: p.take(t), body: body, position: position})
 	p.withoutDeadline++

@@ -25,7 +25,7 @@ type Options[E, R any] struct {
 	Clock  Clock // defaults to SystemClock
 	// WallClock returns the time for the timestamps of records. It defaults to Clock.Now.
 	WallClock func() time.Time
-	Logger    *slog.Logger // nil discards the log
+	Logger    *slog.Logger // if nil, nothing is logged
 }
 
 // Runtime runs one shard for each partition that this broker leads. It is safe for concurrent use.

@@ -295,8 +295,9 @@ const (
 	tickSliceMs = 2
 )
 
-// tick runs the timers that are due at now. It stops after tickSliceMs, or after as long as the events of this turn took if that is
-// longer: neither timers nor events can starve the others.
+// tick runs the timers that are due at now. Its time budget is tickSliceMs, or the time that the
+// event loop has just spent on events, whichever is longer. So timers and events cannot starve each
+// other.
 func (s *Shard[E, R]) tick(now clock.Time, out *Effects[R]) error {
 	var stopMs int64
 	for ticks := range maxTicks {

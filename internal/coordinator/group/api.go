@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ask submits a request about one group. fail makes the response for an error that did not come from the state
-// machine.
+// ask submits a request to the shard that coordinates the group, and passes the response to done.
+// If the shard returns an error, for example because it is loading, fail builds the error response.
 func ask[R kmsg.Response](s *Service, group string, e Event, done func(R), fail func(*kerr.Error) R) {
 	s.runtime.Submit(s.PartitionFor(group), e, func(r kmsg.Response, err error) {
 		if err != nil {
@@ -22,7 +22,8 @@ func ask[R kmsg.Response](s *Service, group string, e Event, done func(R), fail 
 	})
 }
 
-// JoinGroup waits until the member belongs to a generation (KIP-394 member ids, KIP-345 static members).
+// JoinGroup handles a JoinGroup request, including assigned member ids (KIP-394) and static members
+// (KIP-345). It calls done when the member has joined a generation or is refused.
 func (s *Service) JoinGroup(c Caller, req *kmsg.JoinGroupRequest, done func(*kmsg.JoinGroupResponse)) {
 	memberID := req.MemberID // do not keep the whole request while the member waits
 	refuse := func(err *kerr.Error) *kmsg.JoinGroupResponse {
@@ -72,7 +73,8 @@ func randomUUID() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", u[0:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
-// SyncGroup waits until the leader's assignment is committed.
+// SyncGroup handles a SyncGroup request. The member receives its assignment once the group leader
+// has sent it and its record is committed.
 func (s *Service) SyncGroup(c Caller, req *kmsg.SyncGroupRequest, done func(*kmsg.SyncGroupResponse)) {
 	refuse := func(err *kerr.Error) *kmsg.SyncGroupResponse {
 		r := kmsg.NewPtrSyncGroupResponse()
@@ -109,7 +111,7 @@ func (s *Service) Heartbeat(c Caller, req *kmsg.HeartbeatRequest, done func(*kms
 // leaveBatchFrom is the first version of LeaveGroup with a list of members.
 const leaveBatchFrom = 3
 
-// LeaveGroup removes members.
+// LeaveGroup handles a LeaveGroup request, which removes the listed members from their group.
 func (s *Service) LeaveGroup(c Caller, req *kmsg.LeaveGroupRequest, done func(*kmsg.LeaveGroupResponse)) {
 	refuse := func(err *kerr.Error) *kmsg.LeaveGroupResponse {
 		r := kmsg.NewPtrLeaveGroupResponse()
@@ -135,7 +137,8 @@ func (s *Service) LeaveGroup(c Caller, req *kmsg.LeaveGroupRequest, done func(*k
 	ask(s, req.Group, Event{Caller: c, Request: req}, reply, refuse)
 }
 
-// OffsetCommit stores offsets. The caller must pass only topics that exist, with name and id.
+// OffsetCommit handles an OffsetCommit request. Each topic in req must exist, and have both its
+// name and its id set.
 func (s *Service) OffsetCommit(c Caller, req *kmsg.OffsetCommitRequest, done func(*kmsg.OffsetCommitResponse)) {
 	ask(s, req.Group, Event{Caller: c, Request: req}, done, func(err *kerr.Error) *kmsg.OffsetCommitResponse {
 		return refuseCommit(req, err)

@@ -11,8 +11,9 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// answerConsumer decides a ConsumerGroupHeartbeat and replies. resolved is the result of the job
-// that the heartbeat waited for, or nil if it did not wait.
+// answerConsumer handles a ConsumerGroupHeartbeat and replies. resolved is the result of the
+// background job that matched the member's regular expression, or nil if the heartbeat did not wait
+// for a job.
 func (m *Machine) answerConsumer(h heldHeartbeat, resolved *resolution) {
 	r := Response(h.request, nil).(*kmsg.ConsumerGroupHeartbeatResponse)
 	r.ErrorCode, r.ErrorMessage = m.consumerHeartbeat(h.caller, h.request, resolved, r).fields()
@@ -52,7 +53,7 @@ func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRe
 	}
 	moved := m.advance(g, mb, b, changed)
 	if e := g.soft.expressions[mb.regex]; e != nil && e.scanning {
-		g.soft.movedMs = m.now // keep heartbeats frequent while the scan may find more topics
+		g.soft.movedMs = m.now // keep heartbeats frequent while the regex may still match more topics
 	}
 
 	r.MemberID = &b.member

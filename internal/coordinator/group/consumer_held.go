@@ -19,7 +19,8 @@ import (
 // the group, because they must keep their order when a static member is replaced. The jobs of a
 // group run one at a time. Other heartbeats that need no job are answered at once.
 
-// maxHeldHeartbeats limits the heartbeats of one group that wait. Further heartbeats are refused, and their clients retry.
+// maxHeldHeartbeats limits how many heartbeats of one group may wait for regular expressions to be
+// resolved. Further heartbeats are refused, and their clients retry.
 const maxHeldHeartbeats = 10_000
 
 // regexWork tracks a machine's unfinished work on regular expressions.
@@ -78,13 +79,15 @@ func (w *regexWork) countHeld(h *heldHeartbeat, by int) {
 	put(w.heldOf, name, n, n == 0)
 }
 
-// isHeld reports whether a heartbeat of a member waits.
+// isHeld reports whether a heartbeat of the member is queued, waiting for a regular expression to
+// be resolved.
 func (m *Machine) isHeld(group, member string) bool {
 	return m.regexWork.heldOf[memberName{group: group, member: member}] > 0
 }
 
-// resolveFirst starts the job of a group's first held heartbeat. If the heartbeat needs no job,
-// resolveFirst starts an empty job, so that each heartbeat is still a separate decision.
+// resolveFirst starts the job that resolves the regular expression of the first heartbeat in a
+// group's queue. If there is nothing to resolve, it starts an empty job, so that the event loop
+// still handles each queued heartbeat as a separate event.
 func (m *Machine) resolveFirst(group string) {
 	h := m.regexWork.held[group][0]
 	r := m.resolutionFor(h)
@@ -104,7 +107,9 @@ type resolution struct {
 	cluster   Cluster
 	long      bool // this is the long job that follows an unfinished short job
 	isNew     bool // no member subscribes to the expression yet
-	advances  bool // the job matches topics; false if they are current or a scan is running
+	// advances is set if the job must match topic names against the expression. It is false if the
+	// matches are up to date, or a background scan is already updating them.
+	advances bool
 
 	matching matching   // the job does nothing if matching.regex is empty
 	view     *regexView // the member's permissions for the matched topics

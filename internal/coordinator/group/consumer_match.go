@@ -11,8 +11,8 @@ import (
 // The functions of this file match regular expressions against topics. They run in jobs, outside
 // the event loop, so they must not modify shared data.
 
-// The work of a job is measured in the steps of package pattern. A job that reaches its limit
-// finishes the current topic name, and then ends.
+// The work of a job is measured in steps, the unit in which package pattern counts the cost of
+// matching. A job that reaches its step limit finishes the current topic name, and then ends.
 const (
 	shortJobSteps = 150_000 // enough for 10,000 topics and a usual expression
 	longJobSteps  = 2_000_000
@@ -27,7 +27,7 @@ const (
 type matching struct {
 	regex    string
 	accepted bool             // the expression has passed validation, or the group already stores it
-	program  *pattern.Program // nil: not compiled yet, or too large to keep
+	program  *pattern.Program // nil if not compiled yet, or too large to cache
 
 	found   *topicList // the matching topics; the pointer changes only when the names change
 	version int64      // the TopicsVersion of found; 0 until the first scan has finished
@@ -66,7 +66,8 @@ func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (mat
 		parsed, err := x.parse()
 		switch {
 		case err != nil && x.accepted:
-			// Apache Kafka has accepted syntax that Go does not have. The group keeps the topics that Kafka has found.
+			// The expression was stored by Apache Kafka, and uses syntax that Go does not support.
+			// The group keeps the topics that Kafka matched.
 			x.version = cluster.TopicsVersion
 			return x, nil
 		case err != nil:
@@ -191,8 +192,9 @@ type access struct {
 	version         int64 // Cluster.AccessVersion
 }
 
-// with returns a copy of the view that covers list. It calls sees only for names that the view has
-// not checked yet. ok is false if long is false and there are too many such names.
+// with returns a copy of the view with permissions for all topics in list. It calls the permission
+// check sees only for topics that the view has not checked yet. ok is false if there are too many
+// unchecked topics for a short job, unless long is set.
 func (v regexView) with(list *topicList, sees func(string) bool, long bool) (next *regexView, ok bool) {
 	if sees != nil && v.checked != list {
 		added := namesWithout(list.names, v.checked.names)

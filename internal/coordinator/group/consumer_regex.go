@@ -29,7 +29,8 @@ import (
 // checked. It still cannot enter B's assignment. Only B's own heartbeat changes that assignment,
 // and the heartbeat is held until B's view covers all stored topics.
 
-// expression is the soft state of a regular expression that members of a group subscribe to.
+// expression is the in-memory state of a regular expression that members of a group subscribe to.
+// It is rebuilt after a failover.
 type expression struct {
 	matching
 	scanning   bool // background jobs are matching topics; heartbeats do not wait for them
@@ -46,7 +47,8 @@ func (mb *epochMember) hiddenTopics() []string {
 	return mb.view.hidden
 }
 
-// regexFailure returns the answer to an expression that package pattern refuses.
+// regexFailure converts an error of package pattern, for an invalid or too costly expression, into
+// the error for the client.
 func regexFailure(regex string, err error) *failure {
 	if _, ok := errors.AsType[*pattern.LimitError](err); ok {
 		return fail(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%.200s` is too costly for the broker: %v.", regex, err)
@@ -157,8 +159,9 @@ func (s *scanned) apply(m *Machine) {
 	m.regexWork.scans.finished()
 }
 
-// dropUnusedRegexes forgets the regular expressions that no member has any more, and the topics that none of the remaining members may
-// describe. The caller raises the group epoch.
+// dropUnusedRegexes removes the regular expressions that no member subscribes to any more. From the
+// other expressions it removes the topics that no remaining subscriber may describe. The caller
+// must raise the group epoch.
 func (m *Machine) dropUnusedRegexes(g *epochGroup) {
 	var unused, restricted []string
 	for regex := range g.regexes {

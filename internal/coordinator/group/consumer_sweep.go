@@ -40,7 +40,8 @@ func (s *sweeper) remove(e *expression) {
 	s.expressions = slices.Delete(s.expressions, last, last+1)
 }
 
-// startSweep starts a sweep if one is due.
+// startSweep starts to match changed topics against all regular expressions of the shard, if such a
+// sweep is due.
 func (m *Machine) startSweep() {
 	s := &m.regexWork.sweeper
 	if s.running || s.version == m.cluster.TopicsVersion || m.now < s.notBeforeMs || len(s.expressions) < minSweepSize {
@@ -68,9 +69,9 @@ func (m *Machine) sweepFrom(first int) {
 	})
 }
 
-// catchUp matches the changed topics against a prefix of all, and returns the updated prefix. The
-// prefix is as long as a short job allows, and has at least one element. An expression that needs
-// more than sweepSteps is returned unchanged.
+// catchUp matches recently changed topics against the given expressions, in order, until the budget
+// of a short job is used up. It returns the new state of the expressions that it has reached, at
+// least one. An expression that needs more than sweepSteps is returned unchanged.
 func catchUp(ctx context.Context, all []matching, cluster *Cluster) (after []matching) {
 	steps := 0
 	for _, x := range all {
@@ -91,7 +92,8 @@ func catchUp(ctx context.Context, all []matching, cluster *Cluster) (after []mat
 	return after
 }
 
-// swept is the outcome of a job of a sweep.
+// swept is the result of a job that sweepFrom has started: the matches of some regular expressions
+// before and after catchUp.
 type swept struct {
 	first       int
 	expressions []*expression

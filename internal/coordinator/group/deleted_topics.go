@@ -21,7 +21,7 @@ import (
 // topicDeletion describes a deleted topic whose offsets are still being deleted.
 type topicDeletion struct {
 	position int64         // the machine's position when it learned of the deletion
-	trashed  metadata.UUID // the topic's id if it went to the trash, and otherwise zero
+	trashed  metadata.UUID // the topic's id if it can be restored from the trash, and otherwise zero
 }
 
 // topicsDeleted begins to delete the offsets of deleted topics.
@@ -88,8 +88,9 @@ func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 			return
 		}
 	}
-	// Old clients and old versions of Apache Kafka store offsets without a topic id, which
-	// sweepTrash cannot attribute to a topic. Park such an offset now, while the id of the deleted
+	// The offsets of a topic in the trash are kept under a name derived from the topic id. Normally
+	// sweepTrash moves them there, but it cannot move offsets that old clients or old versions of
+	// Apache Kafka stored without a topic id. Copy such an offset now, while the id of the deleted
 	// topic is known.
 	id := m.deletedTopics[p.topic].trashed
 	if latest != nil && latest.topicID == metadata.ZeroUUID && !id.IsZero() {

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// decideEpoch handles the requests that only epoch groups have.
+// decideEpoch handles the requests that are specific to consumer, share and streams groups.
 func (m *Machine) decideEpoch(t coordinator.Token, c Caller, request kmsg.Request) {
 	if req, ok := request.(*kmsg.ConsumerGroupHeartbeatRequest); ok {
 		h := heldHeartbeat{token: t, caller: c, request: req}
@@ -58,11 +58,12 @@ func (m *Machine) describeEpoch(request kmsg.Request) kmsg.Response {
 	panic("group: unexpected request")
 }
 
-// Response returns an empty response to a request of [Service.Ask], with an error unless err is nil.
+// Response returns an empty response for req, which must be a request that [Service.Ask] accepts.
+// If err is not nil, the response carries its error code.
 func Response(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	resp := req.ResponseKind()
 	if r, ok := resp.(*kmsg.StreamsGroupHeartbeatResponse); ok {
-		r.Status = []kmsg.StreamsGroupHeartbeatResponseStatus{} // null would mean "as before"
+		r.Status = []kmsg.StreamsGroupHeartbeatResponseStatus{} // null would mean that the status is unchanged
 	}
 	if err != nil {
 		reflect.ValueOf(resp).Elem().FieldByName("ErrorCode").SetInt(int64(err.Code))
@@ -76,8 +77,9 @@ func (s *Service) Enabled(kind Kind) bool {
 	return c != nil && c.Enabled[kind]
 }
 
-// Ask handles a request that changes one epoch group: a heartbeat, a topology description, or a change of a share group's offsets. No
-// string in it may be longer than [records.MaxKeyString].
+// Ask handles a request that changes one consumer, share or streams group: a heartbeat, a topology
+// description, or a change of a share group's offsets. No string in req may be longer than
+// [records.MaxKeyString].
 func (s *Service) Ask(c Caller, kind Kind, group string, req kmsg.Request, done func(kmsg.Response, Work)) {
 	if !s.Enabled(kind) {
 		done(Response(req, kerr.UnsupportedVersion), Work{})
@@ -105,7 +107,8 @@ func (s *Service) Finished(w Work, done func(*kerr.Error)) {
 	})
 }
 
-// Describe answers a request that describes one epoch group. done gets the response or an error.
+// Describe handles a request that describes one consumer, share or streams group. done receives the
+// response or an error.
 func (s *Service) Describe(kind Kind, group string, req kmsg.Request, done func(kmsg.Response, *kerr.Error)) {
 	switch {
 	case !s.Enabled(kind):

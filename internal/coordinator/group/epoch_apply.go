@@ -5,10 +5,10 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// write appends a record of an epoch group, and applies it at once instead of after the decision. A
-// heartbeat writes several records, and each record depends on the state after the previous record.
-// Apply later skips these records. A write cannot be undone, so the caller must have finished all
-// checks.
+// write appends a record of a consumer, share or streams group, and applies it to the group at
+// once. It cannot leave that to Apply, because a heartbeat writes several records, and each depends
+// on the state after the previous record. Apply later skips these records. A write cannot be
+// undone, so the caller must have finished all checks.
 func (m *Machine) write(r records.Record) {
 	m.out.Append(records.Encode(r))
 	m.applyEpoch(r, false)
@@ -30,9 +30,9 @@ func kindOf(r records.Record) Kind {
 	return Consumer
 }
 
-// applyEpoch applies a record of an epoch group, or its tombstone if deleted is set. After
-// compaction the records of a group can appear in any order, so no record may rely on an earlier
-// record.
+// applyEpoch applies a record of a consumer, share or streams group, or its tombstone if deleted is
+// set. After compaction the records of a group can appear in any order, so no record may rely on an
+// earlier record.
 func (m *Machine) applyEpoch(r records.Record, deleted bool) {
 	if !m.elected {
 		m.replaceClassicGroup(r, deleted)

@@ -32,7 +32,7 @@ type epochGroup struct {
 	members     map[string]*epochMember
 
 	regexes  map[string]*records.ConsumerRegex // the resolved expressions of a consumer group
-	shared   records.ShareTopics               // the stored ledger of a share group
+	shared   records.ShareTopics               // a share group's partitions that have state at the share coordinators
 	topology *records.StreamsTopology          // the topology of a streams group
 	configs  []records.KeyValue                // a streams group's assignment settings as of epoch
 
@@ -41,17 +41,19 @@ type epochGroup struct {
 	soft groupSoft
 }
 
-// groupSoft is the state of an epoch group that is lost in a failover. The next heartbeats rebuild
-// all of it, except for a Streams application's request to shut down.
+// groupSoft is the part of an epochGroup that is not stored, and so is lost in a failover. The next
+// heartbeats rebuild all of it, except for a Streams application's request to shut down.
 type groupSoft struct {
-	// retryMs is the earliest time to hand out more Work that creates topics or changes share
-	// state. Until then, earlier Work is still running or has just failed.
+	// retryMs is the earliest time at which the group may again ask the broker to create topics or
+	// to change share state (see Work). Until then, the previous attempt is still running or has
+	// just failed.
 	retryMs int64
 
 	// expressions is the state of each regular expression that a consumer group subscribes to.
 	expressions map[string]*expression
 
-	// ledgerFor records the inputs for which prepareState last found no work for a share group.
+	// ledgerFor records the versions of the topics and subscriptions at which prepareState last
+	// found no share state to initialize or delete. It spares later heartbeats that search.
 	ledgerFor inputs
 	// checkMs is when a share group next checks that its initialized partitions still have state.
 	checkMs int64
@@ -76,7 +78,7 @@ type epochMember struct {
 	id string
 	profile
 	current
-	profileHash uint64 // the member's term in the group's subscriptionsHash
+	profileHash uint64 // the member's contribution to the group's subscriptionsHash
 
 	// The remaining fields are lost in a failover, after which all timeouts start again.
 	session  timer

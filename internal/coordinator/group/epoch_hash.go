@@ -46,9 +46,9 @@ func (h hasher) addNumber(n int) hasher {
 	return h
 }
 
-// sum returns the hash after the mixing step of SplitMix64. FNV alone is almost linear in its last
-// byte, so changes to the partition counts of two topics could cancel out when the hashes are
-// added.
+// sum returns the final hash, scrambled with the mixing step of SplitMix64. FNV alone is almost
+// linear in its last byte, so changes to the partition counts of two topics could cancel out when
+// the hashes are added.
 func (h hasher) sum() uint64 {
 	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
 	h = (h ^ h>>27) * 0x94d049bb133111eb
@@ -93,7 +93,8 @@ func (s *topicsSummary) add(by int64, t *metadata.Topic, assignable func(*metada
 	s.partitions += by * int64(n)
 }
 
-// stateHash returns the hash for the present state of a group.
+// stateHash returns a hash of the assignor's current inputs: the group's subscriptions and topics.
+// The group needs a new epoch when this hash changes.
 func (m *Machine) stateHash(g *epochGroup) int64 {
 	m.updateSummary(g)
 	s := g.soft.summary

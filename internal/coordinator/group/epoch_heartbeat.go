@@ -51,8 +51,8 @@ func (b *memberHeartbeat) check() *failure {
 	return nil
 }
 
-// find returns the epoch group with the given id. It fails if the group is missing or has another
-// kind.
+// find returns the consumer, share or streams group with the given id. It fails if the group is
+// missing or is not of the given kind.
 func (m *Machine) find(id string, kind Kind) (*epochGroup, *failure) {
 	switch g := m.epochGroups[id]; {
 	case g != nil && g.kind == kind:
@@ -129,7 +129,8 @@ func (mb *epochMember) checkEpoch(b *memberHeartbeat) *failure {
 	return fail(kerr.FencedMemberEpoch, format, b.kind, "smaller", b.epoch, mb.epoch, "")
 }
 
-// sender returns the member of a heartbeat, or the static member that it replaces, or nil for a new member.
+// sender validates the sender of a heartbeat, and returns its entry in the group. For a joining
+// static member it returns the member being replaced. It returns nil for a new member.
 func (m *Machine) sender(g *epochGroup, b *memberHeartbeat) (*epochMember, *failure) {
 	if b.epoch != joinEpoch {
 		mb, f := g.identify(b.member, b.instance)
@@ -152,8 +153,8 @@ func (m *Machine) sender(g *epochGroup, b *memberHeartbeat) (*epochMember, *fail
 }
 
 // admit checks the sender of a heartbeat, adds it to the group if it is new, and stores its
-// profile. changed reports whether the group needs a new assignment. Callers must change nothing
-// before admit succeeds, and must not refuse the heartbeat afterwards.
+// subscription and other metadata. changed reports whether the group needs a new assignment.
+// Callers must change nothing before admit succeeds, and must not refuse the heartbeat afterwards.
 func (m *Machine) admit(g *epochGroup, b *memberHeartbeat) (mb *epochMember, changed bool, f *failure) {
 	mb, f = m.sender(g, b)
 	if f != nil {
@@ -196,7 +197,8 @@ func (p *profile) differsForAssignor(q *profile) bool {
 		p.process != q.process || !slices.Equal(p.tags, q.tags)
 }
 
-// handOver gives the tasks of a static member to its successor.
+// handOver replaces the static member old with a new member of the given id, which inherits its
+// target and current assignment.
 func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile records.Record) {
 	target, c := g.target[old.id], current{assigned: old.assigned}
 	m.eraseMember(g, old)

@@ -15,9 +15,11 @@ type epochIndex struct {
 	// owners maps each task to the members that hold it or are still revoking it, in any role. Keys
 	// always have the role Active.
 	owners map[assign.Task][]*epochMember
-	// releases counts the records with which a member gave up a task.
+	// releases rises whenever a member gives up a task, so that members that wait for tasks can
+	// detect when to try again.
 	releases int64
-	// settledAt counts the settled members by their epoch.
+	// settledAt counts, for each member epoch, the members that neither revoke tasks nor wait for
+	// tasks.
 	settledAt map[int32]int
 
 	names     counts // number of subscribers of each topic name
@@ -29,7 +31,9 @@ type epochIndex struct {
 
 	// reads counts the members, resolved regular expressions and subtopologies that name each topic.
 	reads counts
-	// readsVersion rises when reads gains or loses a topic, and with each record of the topology or of the share state. See inputs.
+	// readsVersion rises when the reads map gains or loses a topic, and whenever a topology or
+	// share state record is applied. Caches use it to detect that they are stale; see the type
+	// inputs.
 	readsVersion    int64
 	lastReadsChange readsChange
 
@@ -108,7 +112,7 @@ func (g *epochGroup) setRegex(r *records.ConsumerRegex, deleted bool) {
 	g.subscriptionsHash += hashRegex(r.Regex, after) - hashRegex(r.Regex, before)
 }
 
-// setCurrent applies the record with the tasks that a member has.
+// setCurrent applies the record of a member's current assignment.
 func (g *epochGroup) setCurrent(id string, deleted bool, c current) {
 	if deleted && g.members[id] == nil {
 		return

@@ -27,8 +27,8 @@ func (m *Machine) setDeadline(g *epochGroup, mb *epochMember, reason string) {
 	m.timers.schedule(&mb.deadline, m.now+int64(mb.rebalanceTimeoutMs), func() { m.timeOut(g, mb, &mb.deadline, reason) })
 }
 
-// heldGraceMs is the step by which a member's timeout is extended while its heartbeat waits for a
-// job.
+// heldGraceMs is how much a member's timeout is extended each time it expires while the member's
+// heartbeat waits for a regular expression to be resolved.
 const heldGraceMs = 1000
 
 // timeOut removes a member whose timer has fired. If the coordinator itself is holding a heartbeat
@@ -41,7 +41,7 @@ func (m *Machine) timeOut(g *epochGroup, mb *epochMember, t *timer, reason strin
 	m.remove(g, reason, mb)
 }
 
-// leaveEpochGroup handles a heartbeat with a negative epoch.
+// leaveEpochGroup handles a heartbeat with a negative epoch, by which a member leaves its group.
 func (m *Machine) leaveEpochGroup(g *epochGroup, b *memberHeartbeat) *failure {
 	mb, f := g.identify(b.member, b.instance)
 	switch {

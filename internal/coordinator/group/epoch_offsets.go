@@ -10,7 +10,7 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// epochCommit contains the fields of an OffsetCommit or TxnOffsetCommit that an epoch group checks.
+// epochCommit contains the fields of an OffsetCommit or TxnOffsetCommit that mayCommitIn checks.
 type epochCommit struct {
 	member     string
 	epoch      int32
@@ -18,7 +18,8 @@ type epochCommit struct {
 	partitions iter.Seq2[string, int32] // yields each topic and partition of the request
 }
 
-// mayCommitIn checks whether the sender of c may commit offsets in an epoch group.
+// mayCommitIn checks whether the sender of c may commit offsets in g, a group that uses member
+// epochs instead of generations.
 func (m *Machine) mayCommitIn(g *epochGroup, c epochCommit) *kerr.Error {
 	mb := g.members[c.member]
 	switch {
@@ -98,8 +99,8 @@ func (m *Machine) mayCommitTransactionIn(g *epochGroup, req *kmsg.TxnOffsetCommi
 	return err
 }
 
-// mayFetch checks the member id and epoch of an OffsetFetch. Only members of epoch groups send
-// these fields.
+// mayFetch checks the member id and epoch of an OffsetFetch. Only members of consumer and streams
+// groups send these fields.
 func (m *Machine) mayFetch(req *kmsg.OffsetFetchRequestGroup) *kerr.Error {
 	g := m.epochGroups[req.Group]
 	if g == nil || g.kind == Share || req.MemberID == nil && req.MemberEpoch < 0 {
@@ -128,8 +129,8 @@ func (m *Machine) reads(g *group) func(topic string) bool {
 }
 
 // offsetsOf returns the entry of m.groups that represents a group's offsets, or nil if the group
-// does not exist. An epoch group gets such an entry with its first offset. Until then offsetsOf
-// returns a temporary, empty entry.
+// does not exist. A group in m.epochGroups gets such an entry with its first offset. Until then
+// offsetsOf returns a temporary, empty entry.
 func (m *Machine) offsetsOf(id string) *group {
 	if m.groups[id] == nil && m.epochGroups[id] != nil {
 		return &group{id: id, live: newLive(m.wallMs)}

@@ -80,7 +80,7 @@ func (m *Machine) targetOf(g *epochGroup, mb *epochMember) assign.Tasks {
 		return target
 	}
 	if g.kind == Streams {
-		if plan := m.planOf(g); isReady(plan) { // checkTasks refuses tasks that are not in the plan
+		if plan := m.planOf(g); isReady(plan) { // checkTasks would refuse tasks that no longer exist
 			target, _ = target.Split(func(t assign.Task) bool { return t.Partition < plan.Tasks[t.Set] })
 		}
 		return target

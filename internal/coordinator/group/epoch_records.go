@@ -116,7 +116,8 @@ func (c *current) partitions(ts assign.Tasks) []records.Partitions {
 	})
 }
 
-// readTasks is the reverse of tasks, with one list for each role. It fills c.since, unless that is nil.
+// readTasks converts stored tasks, given as one list for each role, to assign.Tasks. Unless c.since
+// is nil, it also fills c.since with the epochs in which the tasks were assigned.
 func (c *current) readTasks(byRole ...[]records.Tasks) (ts assign.Tasks) {
 	for role, list := range byRole {
 		for _, r := range list {
@@ -168,10 +169,10 @@ func tooLarge(what string) *failure {
 	return fail(kerr.InvalidRequest, "The %s is larger than max.message.bytes of %s. Make it smaller, or raise the limit.", what, ident.OffsetsTopic)
 }
 
-// divideIfLarge marks the current decision as divisible if its records exceed one batch, as the
-// assignment of a very large group can. That is safe because an epoch record is written after the
-// records that it covers. A coordinator that loads only the first batches finds the old epoch, and
-// decides the rest again.
+// divideIfLarge allows the pending records to be split over several batches if they exceed one
+// batch, as the assignment of a very large group can. That is safe because an epoch record is
+// written after the records that it covers. A coordinator that loads only the first batches finds
+// the old epoch, and repeats the rest of the work.
 func (m *Machine) divideIfLarge() {
 	size := 0
 	for i := range m.out.Records {

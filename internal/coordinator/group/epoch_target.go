@@ -10,7 +10,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// targetSoft is the part of groupSoft that belongs to the group epoch and the target assignment.
+// targetSoft is the in-memory state that a group uses to decide when to raise its epoch and compute
+// a new target assignment.
 type targetSoft struct {
 	summary    topicsSummary
 	summaryFor inputs // the versions from which summary was computed
@@ -26,8 +27,8 @@ func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	m.planOf(g) // refreshes g.soft.plan, which epochRecord reads
 	hash := m.stateHash(g)
 	configs := m.assignmentConfigs(g)
-	// A failover can keep only the first records of handOver, and so leave a static member without
-	// a target. The hash does not detect that case.
+	// handOver replaces a static member with several records. If a failover loses the last of these
+	// records, the new member has no target assignment. The hash does not detect that case.
 	incomplete := g.targetEpoch >= g.epoch && len(g.target) < len(g.members)
 	if changed || incomplete || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
 		m.write(g.epochRecord(max(g.epoch, g.targetEpoch)+1, hash, configs))
@@ -44,8 +45,9 @@ const maxInlineCost = 10_000
 // memberCost is what each member adds to the cost of an assignment.
 const memberCost = 30
 
-// updateTarget starts to compute the assignment of the group epoch, at most once in each assignment interval (KIP-1263). The caller has
-// just called updateEpoch.
+// updateTarget starts to compute a new target assignment if the target is behind the group epoch,
+// at most once in each assignment interval (KIP-1263). The caller must have just called
+// updateEpoch.
 func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
 	if g.targetEpoch >= g.epoch || g.soft.assigning || m.now < g.soft.delayUntilMs {
 		return
@@ -98,7 +100,8 @@ type nextTarget struct {
 	tasks   []assign.Tasks // tasks[i] is the target of members[i]
 }
 
-// tasksPerWork is the number of stored tasks that count as one unit of stepWork.
+// tasksPerWork is the number of stored tasks that count as one unit of the budget stepWork, which
+// limits how much of an assignment is stored at a time.
 const tasksPerWork = 4
 
 // apply stores the target of each member, and finally the target epoch. A large assignment takes

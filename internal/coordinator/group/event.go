@@ -10,7 +10,8 @@ import (
 type Event struct {
 	Caller  Caller
 	Request kmsg.Request
-	// NewMemberID is the id for a JoinGroup request without one. It is random, so it must come from outside.
+	// NewMemberID is used for a JoinGroup request that has no member id. The caller generates it,
+	// because it is random and the machine must be deterministic.
 	NewMemberID string
 	// Guard is the verification token of a TxnOffsetCommit. See
 	// coordinator.Log.AppendTransactional.
@@ -18,11 +19,12 @@ type Event struct {
 	// DeletedTopics lists topics whose offsets must be deleted. Request must be nil for this field
 	// and the following fields to take effect.
 	DeletedTopics []string
-	// Trashed maps each of DeletedTopics that went to the trash to its topic id.
+	// Trashed maps the names in DeletedTopics that can be restored from the trash to their topic
+	// ids.
 	Trashed map[string]metadata.UUID
 	// Finished reports the result of Work that the machine has handed out.
 	Finished *Work
-	// Result is the result of a job.
+	// Result is the result of a background computation that Machine.startJob has started.
 	Result outcome
 	// Summarize asks for a Summary of each group.
 	Summarize bool

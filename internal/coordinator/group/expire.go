@@ -4,7 +4,8 @@ package group
 // offsets.retention.check.interval.ms.
 func (m *Machine) scheduleExpiry(at int64) { m.timers.schedule(&m.expiry, at, m.expire) }
 
-// expire deletes expired offsets, and empty groups without offsets. A round may take several decisions.
+// expire deletes expired offsets, and empty groups without offsets. If there are many groups, it
+// works in steps, with other events in between.
 func (m *Machine) expire() {
 	visit := func(id string) int {
 		g, e := m.offsetsOf(id), m.epochGroups[id]

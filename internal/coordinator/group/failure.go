@@ -26,7 +26,7 @@ func fail(err *kerr.Error, format string, args ...any) *failure {
 
 func invalid(text string) *failure { return fail(kerr.InvalidRequest, "%s", text) }
 
-// fields returns the error code and message of a response.
+// fields returns the error code and message to put into a response. A nil f means success.
 func (f *failure) fields() (int16, *string) {
 	if f == nil {
 		return 0, nil

@@ -122,7 +122,8 @@ func (s *slot) seen(stable bool) *offset {
 	return s.visible
 }
 
-// fetchPartition answers for one partition. The offset is -1 if there is none.
+// fetchPartition returns the OffsetFetch result for one partition. Its offset is -1 if the group
+// has not committed any.
 func (m *offsetFetch) fetchPartition(p place, s *slot, id [16]byte) kmsg.OffsetFetchResponseGroupTopicPartition {
 	r := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	none := ""

@@ -2,7 +2,8 @@ package group
 
 import "slices"
 
-// group is a classic or simple group: its stored metadata and its current state.
+// group is a classic group, or a group that has only offsets. It combines the stored metadata with
+// the current in-memory state.
 type group struct {
 	id     string
 	stored *stored // nil: the group only has offsets and never had members (a simple group)
@@ -94,7 +95,7 @@ func liveFrom(s *stored) *live {
 	return l
 }
 
-// become changes the state.
+// become moves the group to the state next. It panics if that transition is not allowed.
 func (l *live) become(next State, now int64) {
 	if !l.state.mayBecome(next) {
 		panic("group: " + l.state.String() + " cannot become " + next.String())
@@ -186,7 +187,8 @@ func (l *live) supports(protocolType string, ps []protocol) bool {
 	})
 }
 
-// usesConsumerProtocol reports whether the metadata of members are subscriptions of consumers.
+// usesConsumerProtocol reports whether the members are consumers, whose protocol metadata contains
+// their subscriptions.
 func (l *live) usesConsumerProtocol() bool { return l.protocolType == consumerProtocolType }
 
 // subscribes reports whether consumers of the group may read topic. It returns true if the subscriptions are unknown.

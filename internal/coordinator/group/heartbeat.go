@@ -56,7 +56,7 @@ func (m *Machine) heartbeatExpired(g *group, mb *member) {
 	m.afterRemoval(g, "member "+mb.id+" sent no heartbeat within its session timeout")
 }
 
-// afterRemoval rebalances the remaining members.
+// afterRemoval rebalances the remaining members after a member was removed from the group.
 func (m *Machine) afterRemoval(g *group, reason string) {
 	switch g.live.state {
 	case Stable, CompletingRebalance:

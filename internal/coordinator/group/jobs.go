@@ -6,7 +6,7 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// outcome is the result of a job.
+// outcome is the result of a computation that startJob has run outside the event loop.
 type outcome interface {
 	// apply runs in the event loop as a separate decision, so it may write records and start jobs.
 	// It is only called on the machine that started the job. Other events may have happened since

@@ -48,7 +48,7 @@ func (l *live) joinResponse(memberID string) *kmsg.JoinGroupResponse {
 	return r
 }
 
-// memberList returns the members as the leader receives them.
+// memberList returns the list of members for the group leader's JoinGroup response.
 func (l *live) memberList() []kmsg.JoinGroupResponseMember {
 	ms := make([]kmsg.JoinGroupResponseMember, len(l.members))
 	for i, mb := range l.order {
@@ -94,9 +94,10 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		return
 	}
 	g, emptied := m.groups[req.Group], m.epochGroups[req.Group]
-	// Check the request before erasing an empty epoch group, so that a refused request cannot erase
-	// it. If no group exists, a request without a protocol is refused further down, and leaves an
-	// empty group behind, as in Kafka.
+	// A classic member may take over the id of an empty group of another type, which erases that
+	// group. Check the request first, so that a refused request erases nothing. If no group exists,
+	// a request without a protocol is refused further down, and leaves an empty group behind, as in
+	// Kafka.
 	switch {
 	case req.MemberID != "" && (g == nil || emptied != nil):
 		m.refuseJoin(t, req.MemberID, kerr.UnknownMemberID)
@@ -143,7 +144,8 @@ func (l *live) accepts(memberID string, maxSize int) bool {
 	return true
 }
 
-// removeMemberOrPending removes a member or an assigned id, if it exists.
+// removeMemberOrPending removes the member with the given id. If the id was handed out (KIP-394)
+// but its client has not joined yet, it removes the pending id instead.
 func (m *Machine) removeMemberOrPending(g *group, memberID string) {
 	if mb := g.live.members[memberID]; mb != nil {
 		m.timers.cancel(&mb.heartbeat)
@@ -159,7 +161,7 @@ func (m *Machine) removePendingID(g *group, memberID string) {
 	}
 }
 
-// joinNew handles a member without an id.
+// joinNew handles a JoinGroup request that has no member id.
 func (m *Machine) joinNew(g *group, j *joinAttempt) {
 	instance := j.req.InstanceID
 	switch {
@@ -184,12 +186,13 @@ func (m *Machine) joinNew(g *group, j *joinAttempt) {
 	}
 }
 
-// joinAgain handles a member with an id: an id that was just assigned, or a member that rejoins.
+// joinAgain handles a JoinGroup request that has a member id. Either a new member uses the id that
+// it was just given (KIP-394), or an existing member rejoins.
 func (m *Machine) joinAgain(g *group, j *joinAttempt) {
 	l, id := g.live, j.req.MemberID
 	if l.pendingIDs[id] != nil {
 		if j.req.InstanceID != nil {
-			// Only dynamic members get assigned ids.
+			// Pending ids are given only to dynamic members, so a static member cannot own this id.
 			m.refuseJoin(j.token, id, kerr.UnknownMemberID)
 			return
 		}
@@ -208,7 +211,8 @@ func (m *Machine) joinAgain(g *group, j *joinAttempt) {
 		// new partitions of a topic.
 	case !mb.offers(j.protocols):
 	default:
-		// The member has missed the response, or it is not the leader and has no changes.
+		// No rebalance is needed: either the member has missed its JoinGroup response, or it is a
+		// follower whose protocols are unchanged. Repeat the response of the current generation.
 		r := l.joinResponse(id)
 		if l.state == CompletingRebalance && l.leader == id {
 			r.Members = l.memberList()

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// maxLoggedLeaves is how many members of one request are named in the log. A line costs more than the removal itself.
+// maxLoggedLeaves limits how many members of one LeaveGroup request are logged. Writing a log line
+// takes longer than removing the member.
 const maxLoggedLeaves = 100
 
 // leaveGroup handles LeaveGroup, and replies with a result for each member. The Service has already

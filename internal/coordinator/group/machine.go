@@ -22,10 +22,12 @@ type Machine struct {
 	// countRebalance counts a rebalance for the metrics. No decision depends on it.
 	countRebalance func(groupType string)
 
-	groups       map[string]*group
-	offsets      map[string]offsets     // by group; offsets of a deleted group stay until the deletion is committed
-	epochGroups  map[string]*epochGroup // takes precedence over groups, whose entry then only represents the offsets
-	transactions map[int64]transaction  // the open transaction of each producer id
+	groups  map[string]*group
+	offsets map[string]offsets // by group; offsets of a deleted group stay until the deletion is committed
+	// epochGroups contains the consumer, share and streams groups. If an id is also in groups, that
+	// entry only represents the group's offsets.
+	epochGroups  map[string]*epochGroup
+	transactions map[int64]transaction // the open transaction of each producer id
 	// groupsByTopic maps each topic name to the groups that have offsets for it.
 	groupsByTopic map[string]map[string]struct{}
 	// inTransactions maps a group and partition to the producers that have an offset for it in an
@@ -46,7 +48,7 @@ type Machine struct {
 	regexWork regexWork
 	oversized map[oversizedKey]oversized
 
-	// begin sets the remaining fields for each decision.
+	// The method begin sets the remaining fields before each event or timer is handled.
 	now     int64 // monotonic time in ms for timers, excluding stalls of the event loop
 	wallMs  int64 // wall clock time for stored timestamps
 	cluster *Cluster
@@ -144,15 +146,17 @@ func (m *Machine) applyGroup(id string, s *stored) {
 	g.stored = s
 }
 
-// begin prepares a decision.
+// begin sets the clocks, the cluster snapshot and the output buffer, before the machine handles an
+// event or a timer.
 func (m *Machine) begin(now clock.Time, out *coordinator.Effects[kmsg.Response]) {
 	m.setNow(now.MonotonicMs)
 	m.wallMs = now.WallMs
 	m.out, m.cluster = out, m.config().Cluster
 }
 
-// Elected builds the soft state of the loaded groups. Every member gets a full session timeout,
-// because the log does not record when the previous coordinator last heard from it.
+// Elected builds the in-memory state and the timers of the loaded groups. Every member gets a full
+// session timeout, because the log does not record when the previous coordinator last heard from
+// it.
 func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[kmsg.Response]) {
 	m.begin(now, out)
 	m.elected, m.electedAt = true, now
@@ -191,7 +195,8 @@ func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[kmsg.Response]) 
 	m.out = nil
 }
 
-// Decide handles a request. The reply may follow in a later decision.
+// Decide handles one event, usually a request. Some requests, such as JoinGroup, are answered only
+// when a later event or timer is handled.
 func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coordinator.Effects[kmsg.Response]) {
 	m.begin(now, out)
 	switch req := e.Request.(type) {

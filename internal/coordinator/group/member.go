@@ -13,7 +13,7 @@ type protocol struct {
 	metadata []byte
 }
 
-// member is one member of a generation.
+// member is a member of a classic group.
 type member struct {
 	id                 string
 	instanceID         *string // nil unless the member is static (KIP-345)

@@ -38,7 +38,8 @@ func protocolsOf(c *records.ClassicMember) []protocol {
 	return convert(c.Protocols, func(p records.ClassicProtocol) protocol { return protocol{p.Name, p.Metadata} })
 }
 
-// addByName adds partitions of a topic, if it exists.
+// addByName appends the given partitions of the named topic to ts. It returns ts unchanged if the
+// topic does not exist.
 func (m *Machine) addByName(ts assign.Tasks, topic string, partitions []int32) assign.Tasks {
 	if t := m.cluster.Topics.Topic(topic); t != nil {
 		return ts.Add(setOf(t.ID), assign.Active, partitions)
@@ -46,7 +47,8 @@ func (m *Machine) addByName(ts assign.Tasks, topic string, partitions []int32) a
 	return ts
 }
 
-// classicAssignment encodes partitions in the version that the member speaks.
+// classicAssignment encodes ts as the assignment bytes of a classic consumer, in the version of the
+// consumer protocol that the member uses.
 func (m *Machine) classicAssignment(mb *epochMember, ts assign.Tasks) []byte {
 	s, _ := parseSubscription(protocolsOf(mb.classic))
 	a := kmsg.ConsumerMemberAssignment{Version: min(s.Version, newestEmbedded)}

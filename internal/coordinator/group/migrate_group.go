@@ -12,7 +12,8 @@ import (
 // group when the first member with the consumer protocol joins, and a classic group again when the
 // last such member leaves. Its offsets are not affected.
 
-// endClassicGroup ends a classic group. Members that wait are told to join again.
+// endClassicGroup shuts down a classic group that is being converted to another type. Members with
+// a waiting request are told to rejoin.
 func (m *Machine) endClassicGroup(g *group) {
 	for _, mb := range g.live.order {
 		m.failJoin(g, mb, mb.id, kerr.RebalanceInProgress)
@@ -27,8 +28,8 @@ func (m *Machine) endClassicGroup(g *group) {
 	m.out.Append(groupTombstone(g.id))
 }
 
-// conversion is a planned change of a classic group into an epoch group. It is carried out only if
-// the heartbeat that triggered it is accepted.
+// conversion is a planned change of a classic group into a consumer, share or streams group. It is
+// carried out only if the heartbeat that triggered it is accepted.
 type conversion struct {
 	classic *group
 	records []records.Record // already applied to the new epoch group, but not yet appended
@@ -109,8 +110,8 @@ func (g *group) lastAssignments() func(*member) []byte {
 	}
 }
 
-// unusedGenerations is added to a generation to get a number that no member has. It exceeds the
-// number of generations that a group goes through between two of its records.
+// unusedGenerations is added to a group's generation to get a generation that no member has. It is
+// larger than the number of rebalances that a group goes through without writing a record.
 const unusedGenerations = 1000
 
 // downgrade converts a consumer group that has only classic members into a classic group, and

@@ -50,7 +50,9 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 	m.setDeadline(g, mb, "it did not ask for its assignment within its rebalance timeout")
 	r := kmsg.NewPtrJoinGroupResponse()
 	r.MemberID, r.Generation, r.ProtocolType, r.Protocol = id, mb.epoch, new(consumerProtocolType), &j.protocols[0].name
-	m.downgrade(g) // a static member may have replaced the last one with the consumer protocol
+	// If this is a static member, it may have replaced the last member that used the consumer
+	// protocol.
+	m.downgrade(g)
 	m.out.Reply(j.token, r)
 }
 

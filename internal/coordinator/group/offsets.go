@@ -148,7 +148,8 @@ func (m *Machine) Committed(position int64) {
 	m.uncommitted = slices.Delete(m.uncommitted, 0, n)
 }
 
-// Mark ends a transaction: its offsets take effect or are dropped.
+// Mark applies a transaction marker. A commit marker makes the offsets in the producer's
+// transaction take effect, and an abort marker discards them.
 func (m *Machine) Mark(position int64, mark coordinator.Marker) {
 	m.position = position
 	t := m.transactions[mark.ProducerID]

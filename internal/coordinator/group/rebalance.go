@@ -11,7 +11,8 @@ import (
 // phase (CompletingRebalance), SyncGroup requests wait for the leader's, which has the assignment. When the
 // assignment is in the log, the group is Stable.
 
-// rebalanceOrComplete starts a rebalance. If a join phase is running and all members have joined, it ends that phase.
+// rebalanceOrComplete starts a rebalance if the group's state allows it. If the group is already in
+// the join phase, it instead ends that phase once all members have joined.
 func (m *Machine) rebalanceOrComplete(g *group, reason string) {
 	if g.live.canRebalance() {
 		m.prepareRebalance(g, reason)
@@ -52,8 +53,9 @@ func (m *Machine) initialDelayMs() int64 {
 	return max(int64(m.config().InitialRebalanceDelayMs), minInitialDelayMs)
 }
 
-// waitForMore ends the initial join phase after delayMs. If members have joined meanwhile, it extends the phase by at
-// most that delay at a time, and by leftMs in total.
+// waitForMore ends the initial join phase after delayMs, unless another member has joined
+// meanwhile. In that case it waits for another initial rebalance delay. leftMs limits the total
+// time of these extensions.
 func (m *Machine) waitForMore(g *group, delayMs, leftMs int64) {
 	l := g.live
 	m.timers.schedule(&l.joinTimer, m.now+delayMs, func() {
@@ -84,8 +86,9 @@ func (m *Machine) completeIfAllJoined(g *group) {
 	}
 }
 
-// completeJoin ends the join phase. It removes dynamic members that have not joined. Then a generation starts with
-// the others, or the group is empty.
+// completeJoin ends the join phase. It removes the dynamic members that have not rejoined, and
+// starts a new generation with the remaining members. If no member remains, the group becomes
+// Empty.
 func (m *Machine) completeJoin(g *group) {
 	l := g.live
 	m.timers.cancel(&l.joinTimer)

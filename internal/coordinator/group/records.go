@@ -20,7 +20,8 @@ const (
 	keyGroup        = 2
 )
 
-// The versions that are written, the same as in Apache Kafka 4.4.
+// These are the versions in which record values are written. They are the same as in Apache Kafka
+// 4.4.
 const (
 	offsetValueVersion           = 4 // the first version with the topic id
 	offsetValueVersionWithExpiry = 1 // the only version with the expiry time that OffsetCommit v2-v4 can set
@@ -45,7 +46,7 @@ type entry struct {
 	offset    *offset // nil for a tombstone
 	// stored is set for the record of a classic group, and is nil for its tombstone.
 	stored *stored
-	// record is set for the record of an epoch group.
+	// record is set for the record of a consumer, share or streams group.
 	record records.Record
 }
 

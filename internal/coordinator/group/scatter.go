@@ -48,8 +48,9 @@ func (x scatter[In, Out]) run(s *Service, c Caller, groups []In, done func([]Out
 	s.runtime.SubmitAll(slices.Sorted(maps.Keys(indexes)), event, collect, func() { done(all) })
 }
 
-// OffsetFetch answers for the groups of req.Groups. The caller converts versions before 8. Topics are given by name,
-// and also by id if the request used ids. If Topics is nil, all offsets are returned.
+// OffsetFetch returns the committed offsets of the groups in req.Groups. The caller must convert
+// requests before version 8 to that form. Each topic must have its name set, and also its id if the
+// client sent ids. If a group's Topics is nil, all its offsets are returned.
 func (s *Service) OffsetFetch(c Caller, req *kmsg.OffsetFetchRequest, done func(*kmsg.OffsetFetchResponse)) {
 	type result = kmsg.OffsetFetchResponseGroup
 	fetch := scatter[kmsg.OffsetFetchRequestGroup, result]{
@@ -77,7 +78,8 @@ func withoutDuplicates(groups []string) []string {
 	return wanted
 }
 
-// DescribeGroups describes each group once.
+// DescribeGroups handles a DescribeGroups request. A group that the request repeats is described
+// only once.
 func (s *Service) DescribeGroups(c Caller, req *kmsg.DescribeGroupsRequest, done func(*kmsg.DescribeGroupsResponse)) {
 	type result = kmsg.DescribeGroupsResponseGroup
 	describe := scatter[string, result]{

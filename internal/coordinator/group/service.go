@@ -64,7 +64,7 @@ type Options struct {
 	Clock  coordinator.Clock // defaults to the system clock
 	// WallClock returns the time for timestamps that are stored or shown. It defaults to Clock.Now.
 	WallClock func() time.Time
-	Logger    *slog.Logger // nil discards the log
+	Logger    *slog.Logger // if nil, nothing is logged
 }
 
 // Service coordinates the groups in the partitions that this broker leads. All methods can be called from any
@@ -123,9 +123,10 @@ func (s *Service) PartitionFor(group string) int32 {
 	return coordinator.PartitionOf(group, n)
 }
 
-// OnTopicsDeleted deletes the offsets of the named topics. Topics that are also in trashed can be
-// restored, so their offsets are kept under another name. It must also be called, without names,
-// after any other change of the trash.
+// OnTopicsDeleted deletes the offsets of the named topics. trashed lists the topics that went to
+// the trash and can still be restored; their offsets are kept under another name. OnTopicsDeleted
+// must also be called, without names, when a topic leaves the trash or the trash changes in any
+// other way.
 func (s *Service) OnTopicsDeleted(names []string, trashed map[string]metadata.UUID) {
 	for _, p := range s.runtime.Partitions() {
 		s.runtime.Submit(p, Event{DeletedTopics: names, Trashed: trashed}, func(kmsg.Response, error) {})

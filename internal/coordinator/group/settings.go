@@ -10,7 +10,7 @@ import (
 // Kind is a type of group whose assignment the coordinator computes.
 type Kind int8
 
-// The kinds of epoch groups.
+// The kinds of groups, other than classic groups.
 const (
 	Consumer Kind = iota // KIP-848
 	Share                // KIP-932
@@ -25,10 +25,11 @@ type Cluster struct {
 	// TopicsVersion changes when a topic is created, deleted or gets partitions. It only rises, and it is not 0.
 	TopicsVersion int64
 	Changes       TopicChanges
-	// Trashed returns the topic with the given id if it is in the trash, and otherwise nil. The
-	// function is optional.
+	// Trashed returns the topic with the given id if it is in the trash, which holds deleted topics
+	// that can still be restored. Otherwise it returns nil. The function is optional.
 	Trashed func(id metadata.UUID) *metadata.Topic
-	// WasDeleted reports whether a topic is known to be deleted for good. It is set together with Trashed.
+	// WasDeleted reports whether a topic is known to be permanently deleted. It must be set if
+	// Trashed is set.
 	WasDeleted func(id metadata.UUID) bool
 	// TrashVersion rises when a topic enters or leaves the trash.
 	TrashVersion int64
@@ -43,7 +44,8 @@ type Cluster struct {
 	InitializeRetryMs    int64    // group.share.initialize.retry.interval.ms
 	Descriptions         bool     // group.streams.topology.description.plugin.class is set
 
-	// OffloadAll makes a job of every assignment, however small. Only tests set it.
+	// OffloadAll computes every assignment outside the event loop, however small it is. Only tests
+	// set it.
 	OffloadAll bool
 
 	Defaults *Settings

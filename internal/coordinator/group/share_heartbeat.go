@@ -11,7 +11,8 @@ import (
 // text.
 const MaxShareMemberID = 36
 
-// shareHeartbeat handles ShareGroupHeartbeat. Members share partitions, so each gets its target at once.
+// shareHeartbeat handles ShareGroupHeartbeat. Partitions have no exclusive owner, so a member gets
+// its target assignment at once, without waiting for revocations.
 func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest, r *kmsg.ShareGroupHeartbeatResponse, work *Work) *failure {
 	b := &memberHeartbeat{kind: Share, caller: c, group: req.GroupID, member: req.MemberID, epoch: req.MemberEpoch, rack: req.RackID, update: func(p *profile) {
 		if req.SubscribedTopicNames != nil {

@@ -17,8 +17,8 @@ import (
 // A stateLedger is a working copy. Changes take effect only when storeLedger writes it.
 type stateLedger map[records.UUID]*ledgerTopic
 
-// ledgerTopic is one topic of a ledger. Either isNew is set, or deleting is set, or the topic lists
-// partitions.
+// ledgerTopic is the entry of one topic in a stateLedger. It has one of three forms: isNew is set,
+// deleting is set, or it lists initializing and initialized partitions.
 type ledgerTopic struct {
 	name string
 
@@ -66,7 +66,7 @@ func readLedger(r *records.ShareTopics) stateLedger {
 	return l
 }
 
-// topic returns an entry, and adds it if necessary.
+// topic returns the ledger's entry for a topic, creating it if necessary.
 func (l stateLedger) topic(id records.UUID, name string) *ledgerTopic {
 	if l[id] == nil {
 		l[id] = &ledgerTopic{name: name}
@@ -111,7 +111,8 @@ func (t *ledgerTopic) endInitializing(partitions []int32) {
 	t.initializing = waiting
 }
 
-// ledger returns the ledger of a group, without the topics that are gone for good.
+// ledger returns a working copy of the list of partitions for which a share group has state. It
+// omits permanently deleted topics.
 func (m *Machine) ledger(g *epochGroup) stateLedger {
 	l := readLedger(&g.shared)
 	for id, t := range l {
@@ -124,7 +125,8 @@ func (m *Machine) ledger(g *epochGroup) stateLedger {
 	return l
 }
 
-// storeLedger writes a ledger if it has changed. It returns false if the ledger is too large.
+// storeLedger writes the record of l if it differs from the group's stored record. It returns false
+// if l does not fit into a record.
 func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 	r := l.record(g.id)
 	if bytes.Equal(records.Encode(r).Value, records.Encode(&g.shared).Value) {
@@ -134,8 +136,8 @@ func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 		m.logger.Error("the partitions of a share group do not fit into a record, so it gets no more; raise the limit",
 			"group", g.id, "setting", "max.message.bytes of "+ident.OffsetsTopic)
 		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
-		// Let the problem expire. If the group still needs the partitions, a heartbeat retries
-		// after retryMs and reports the problem again.
+		// Report the health problem only until untilMs. If the group still needs the partitions, a
+		// heartbeat retries after retryMs and reports the problem again.
 		untilMs := g.soft.retryMs + m.cluster.InitializeRetryMs
 		m.noteOversized(oversizedKey{g.id, "ledger"}, "its partitions do not fit into a record, so it gets no more",
 			func() bool { return m.hasMembers(g) && m.now <= untilMs })

@@ -60,8 +60,9 @@ func (m *Machine) acceptStarts(g *epochGroup, l stateLedger, t kmsg.AlterShareGr
 		rt.TopicID = topic.ID
 	}
 	size := m.cluster.partitions(t.Topic)
-	// A deletion in flight could arrive after the reset, and remove the new offsets. A deletion
-	// that has failed, or that an earlier coordinator began, cannot do that.
+	// Refuse the reset while a request to delete the topic's share state may be in flight, because
+	// it could arrive later and remove the new offsets. A deletion that has failed, or that an
+	// earlier coordinator began, cannot do that.
 	isBeingDeleted := l[rt.TopicID] != nil && l[rt.TopicID].deleting && m.now < g.soft.retryMs
 	for _, p := range t.Partitions {
 		rp := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}

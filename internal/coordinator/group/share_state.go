@@ -8,7 +8,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// stateCheckIntervalMs is how often a share group with members checks that its initialized partitions have their state.
+// stateCheckIntervalMs is how often a share group with members verifies that the share coordinators
+// still have the state of its initialized partitions.
 const stateCheckIntervalMs = 10 * 60 * 1000
 
 // prepareState returns the work that the share coordinators must do so that all subscribed
@@ -123,7 +124,9 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 		switch t := l[id]; {
 		case t == nil:
 		case !t.deleting:
-			g.soft.checkMs = 0 // a late deletion may have removed newer state, so check soon
+			// The deletion finished after the group began to use the topic again, so it may have
+			// removed the topic's new share state. Make checkState verify that state soon.
+			g.soft.checkMs = 0
 		case m.areAllPartitions(id, deleted):
 			delete(l, id)
 		}
@@ -150,7 +153,8 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 	}
 }
 
-// deleteState starts to delete the state of the chosen topics.
+// deleteState marks the chosen topics of a share group as being deleted, and returns the work that
+// deletes their state at the share coordinators.
 func (m *Machine) deleteState(g *epochGroup, isChosen func(id records.UUID) bool) Work {
 	l := m.ledger(g)
 	w := Work{Group: g.id}
@@ -175,12 +179,13 @@ func partitionsOf(topic *metadata.Topic) []int32 {
 	return partitions
 }
 
-// areAllPartitions reports whether a list without duplicates has all partitions of a topic in the ledger.
+// areAllPartitions reports whether partitions, which must have no duplicates, lists every partition
+// of the topic. The topic must exist or be in the trash.
 func (m *Machine) areAllPartitions(id records.UUID, partitions []int32) bool {
 	return len(partitions) >= len(m.cluster.keptTopic(id).Partitions)
 }
 
-// allSharePartitions returns the partitions of a topic in the ledger.
+// allSharePartitions returns every partition of the topic, which must exist or be in the trash.
 func (m *Machine) allSharePartitions(id records.UUID) []SharePartition {
 	topic := m.cluster.keptTopic(id)
 	return sharePartitions(topic, partitionsOf(topic), noStartOffset)

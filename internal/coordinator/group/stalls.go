@@ -44,7 +44,8 @@ func (s *stalls) note(nowMs int64, checked bool) (lostMs int64) {
 	return lostMs
 }
 
-// setNow sets the machine's clock for a decision.
+// setNow sets m.now to the monotonic time, minus the total time for which the event loop was
+// stalled.
 func (m *Machine) setNow(monotonicMs int64) {
 	lostMs := m.stalls.note(monotonicMs, m.needsClockChecks())
 	if lostMs > 0 {
@@ -62,7 +63,8 @@ func (m *Machine) needsClockChecks() bool {
 	return len(m.timers) > 0
 }
 
-// Deadline returns when the earliest timer or the next check of the clock is due.
+// Deadline returns when Tick must be called next: for the earliest timer, or for the periodic check
+// that detects stalls of the event loop.
 func (m *Machine) Deadline() (int64, bool) {
 	at, ok := m.timers.next()
 	at += m.stalls.lostMs

@@ -2,7 +2,8 @@ package group
 
 import "slices"
 
-// State is the state of a group. A group is never stored as Dead: it describes a group that does not exist.
+// State is the state of a classic group. Dead is never stored; it is only reported for a group that
+// does not exist.
 type State int
 
 // The states, in the order of a group's life.

@@ -43,14 +43,16 @@ func (m *Machine) replaceStatic(g *group, j *joinAttempt, old *member, id string
 				r.Members, r.SkipAssignment = l.memberList(), true
 			}
 		} else {
-			// A former leader is told its old member id as leader, so that it does not assign partitions.
+			// Name the leader from before the replacement. If this member was the leader, it does
+			// not recognize its old id, and so does not compute an assignment.
 			r.LeaderID = formerLeader
 		}
 		m.answerJoin(g, mb, r)
 	}
 }
 
-// rename puts mb in the place of old.
+// rename replaces the static member old with mb, which inherits its place in the join order and, if
+// old was the leader, the leadership.
 func (l *live) rename(old, mb *member) {
 	delete(l.members, old.id)
 	l.members[mb.id] = mb

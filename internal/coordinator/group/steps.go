@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// stepWork is the budget of one decision when a long operation is cut into steps. Each group,
-// offset, member and record counts as one unit. A step takes about a millisecond.
+// stepWork limits how much of a long operation runs before the event loop may handle other events.
+// Each group, offset, member and record counts as one unit. A step takes about a millisecond.
 const stepWork = 1000
 
 // inSteps calls visit for each index from 0 to n-1, and then calls finish. Whenever stepWork is

@@ -81,11 +81,12 @@ func (c *Measurement) lag(t assign.Task, offset int64) (lag int64, known bool) {
 	return min(size.records, size.end-offset), true
 }
 
-// measurementTimeoutMs is how long a group waits for a measurement before it asks for another.
+// measurementTimeoutMs is how long a streams group waits for the sizes of its changelogs before it
+// requests them again.
 const measurementTimeoutMs = 15_000
 
-// measurementIntervalMs returns the minimum time between two measurements: one second, rising to
-// five seconds for the largest groups.
+// measurementIntervalMs returns the minimum time between two lookups of a group's changelog sizes:
+// one second, rising to five seconds for the largest groups.
 func measurementIntervalMs(plan *topology.Plan) int64 { return max(1000, int64(plan.TaskCount)/20) }
 
 // measureIfNeeded returns a new Measurement if the member does not know the lag of one of its
@@ -125,8 +126,9 @@ func (m *Machine) noteCommitted(g *epochGroup, t assign.Task, c *Measurement) {
 	}
 }
 
-// measured stores a finished measurement. It ignores a measurement that was made for another plan,
-// because the topics, the group or the coordinator may have been replaced since.
+// measured stores the changelog sizes that the broker has looked up. It ignores them if the group's
+// topology.Plan has changed since the request, because the topics, the group or the coordinator may
+// have been replaced.
 func (m *Machine) measured(g *epochGroup, c *Measurement) {
 	if c.plan != m.planOf(g) {
 		return
@@ -135,8 +137,9 @@ func (m *Machine) measured(g *epochGroup, c *Measurement) {
 	g.soft.measureMs = m.now + measurementIntervalMs(c.plan)
 }
 
-// recentMeasurement returns the last measurement, or nil if it is stale. A measurement is stale
-// once a group that still needed measurements would have made the next one.
+// recentMeasurement returns the last measured changelog sizes, or nil if they are stale. They are
+// stale after the measurement interval plus two heartbeat intervals. By then, a group that still
+// needs the sizes would have measured them again.
 func (m *Machine) recentMeasurement(g *epochGroup) *Measurement {
 	c := g.soft.measurement
 	if c != nil && m.now-c.startedMs > measurementIntervalMs(c.plan)+2*int64(m.limits(g).HeartbeatIntervalMs) {

@@ -16,7 +16,8 @@ const (
 	descriptionAvailable = 3
 )
 
-// descriptionWaitMs is how long a member has to send the description before the next one is asked.
+// descriptionWaitMs is how long the coordinator waits for a member to send the topology description
+// before it asks another member.
 const descriptionWaitMs = 30_000
 
 func (m *Machine) wantsDescription(g *epochGroup, mb *epochMember) bool {

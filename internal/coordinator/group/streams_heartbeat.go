@@ -76,7 +76,7 @@ func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequ
 	return nil
 }
 
-// answerStreams fills in all of a response but the tasks.
+// answerStreams fills in the heartbeat response, except for the assigned tasks.
 func (m *Machine) answerStreams(g *epochGroup, mb *epochMember, c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse) {
 	r.MemberID = mb.id
 	r.MemberEpoch = mb.epoch

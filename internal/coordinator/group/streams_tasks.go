@@ -55,7 +55,8 @@ func (m *Machine) taskAssignor(g *epochGroup, members []*epochMember) (cost int6
 	}
 }
 
-// assignmentConfigs returns the settings whose change needs a new assignment.
+// assignmentConfigs returns the settings of a streams group that affect its assignment. Changing
+// any of them triggers a new assignment.
 func (m *Machine) assignmentConfigs(g *epochGroup) []records.KeyValue {
 	if g.kind != Streams {
 		return nil

@@ -74,9 +74,10 @@ func Subtopologies(t *kmsg.StreamsGroupHeartbeatRequestTopology) []records.Subto
 	})
 }
 
-// planOf returns the plan of a group's topology for the current topics, or nil if the group has no
-// topology. The plan is cached until the topology or one of its topics changes. planOf does not
-// raise the group epoch: updateEpoch detects the change independently.
+// planOf returns the task counts and internal topics of a group's topology, given the current
+// topics, or nil if the group has no topology. The result is cached until the topology or one of
+// its topics changes. planOf does not raise the group epoch: updateEpoch detects the change
+// independently.
 func (m *Machine) planOf(g *epochGroup) *topology.Plan {
 	if g.topology == nil || m.isCurrent(g, &g.soft.planFor) {
 		return g.soft.plan

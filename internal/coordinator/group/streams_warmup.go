@@ -11,11 +11,14 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// progress is what a member of a streams group has reported about the state on its disk. A client reports only what has changed, so
-// after a failover parts may be missing. The maps are replaced and never changed, so a job may read a copy of the struct.
+// progress contains the changelog offsets that a member of a streams group has reported for its
+// local state. A client reports only changes, so parts may be missing after a failover. The maps
+// are replaced and never modified, so a background job may read a copy of the struct.
 //
-// Kafka Streams 4.4 reports an offset for each task whose state its process has, except for those that the member runs. It reports an
-// end for each task that the member restores or keeps a copy of, which is math.MaxInt64 if it does not know it. See [Measurement].
+// Kafka Streams 4.4 reports an offset for each task whose state is in the member's process, except
+// for the tasks that the member is running. It reports an end offset for each task that the member
+// restores or keeps a copy of. An unknown end offset is reported as math.MaxInt64; see
+// [Measurement].
 type progress struct {
 	offsets, ends map[assign.Task]int64          // for each task, the sums of its changelog offsets and end offsets
 	warmups       map[assign.Task]warmupProgress // the member's warm-up tasks; keys have the role Active
@@ -37,8 +40,8 @@ const (
 )
 
 // warmupOffsetIntervalMs is how often a member with a warm-up task is asked to report its offsets,
-// at most once for each heartbeat. The interval is short because a client reports ahead of time
-// only if it knows that it has caught up.
+// at most once for each heartbeat. The interval is short because a client that does not know its
+// lag cannot notice that it has caught up, and reports only when the interval ends.
 const warmupOffsetIntervalMs = 500
 
 func warmupsIn(sorted assign.Tasks) assign.Tasks {
@@ -130,9 +133,9 @@ func knownOffset(reported map[assign.Task]int64, t assign.Task) (offset int64, k
 	return offset, true
 }
 
-// lacksLag reports whether the member does not know the end offset of one of its warm-up tasks.
-// Either it has reported the task without a valid end, or it has reported nothing about a task that
-// it has had since the time graceMs.
+// lacksLag reports whether the member cannot compute the lag of a warm-up task, because it does not
+// know the task's end offset. A task that the member has not mentioned at all counts only if its
+// warm-up began at or before the time graceMs.
 func (p *progress) lacksLag(graceMs int64) bool {
 	for t, s := range p.warmups {
 		_, knowsEnd := knownOffset(p.ends, t)
@@ -188,7 +191,8 @@ func (w *warmupSnapshot) isWarm(t assign.Task) bool {
 	return isWarmup && w.nowMs-s.sinceMs > intervals*int64(w.settings.TaskOffsetIntervalMs)
 }
 
-// hasWarmedUp reports whether a warm-up task of the member can become active, which takes a new assignment.
+// hasWarmedUp reports whether a warm-up task of the member has caught up. If so, the group needs a
+// new assignment to make the task active.
 func (m *Machine) hasWarmedUp(g *epochGroup, mb *epochMember) bool {
 	warmups := warmupsIn(g.target[mb.id])
 	if g.epoch != g.targetEpoch || len(warmups) == 0 {

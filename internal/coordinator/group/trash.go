@@ -18,10 +18,12 @@ import (
 // history. It sweeps all groups for misplaced offsets after its election, and after each change of
 // the trash.
 
-// resweepMs is the pause before another look at the groups that had misplaced offsets.
+// resweepMs is the delay before sweepTrash revisits the groups whose offsets were stored under the
+// wrong topic name.
 const resweepMs = 20
 
-// trashSweep is the soft state of the sweep that parks and restores offsets.
+// trashSweep tracks the progress of sweepTrash, which moves offsets to another topic name when
+// their topic enters or leaves the trash. It is lost in a failover.
 type trashSweep struct {
 	version int64           // the TrashVersion for which all groups were visited; -1 after an election
 	pending map[string]bool // groups that must be visited again, because they may have misplaced offsets
@@ -31,7 +33,8 @@ type trashSweep struct {
 
 func parkedName(id metadata.UUID) string { return "__trash-" + id.String() }
 
-// keptTopic returns a topic that exists or is in the trash, or nil.
+// keptTopic returns the topic with the given id if it exists or can be restored from the trash, and
+// otherwise nil.
 func (c *Cluster) keptTopic(id metadata.UUID) *metadata.Topic {
 	if c == nil || id.IsZero() {
 		return nil
@@ -50,7 +53,8 @@ func (c *Cluster) trashedTopic(id metadata.UUID) *metadata.Topic {
 }
 
 // homeOf returns the topic name under which o should be stored. topic is the name under which it is
-// stored now. The result is "" for a parked offset whose topic was permanently deleted.
+// stored now. The result is "" if o should be dropped, because its topic was permanently deleted
+// from the trash.
 func (m *Machine) homeOf(topic string, o *offset) string {
 	if o == nil || o.topicID == metadata.ZeroUUID {
 		return topic
@@ -62,9 +66,9 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	switch {
 	case m.cluster.trashedTopic(o.topicID) != nil:
 		return parked
-	// Drop a parked offset only if the deletion is recorded. A metadata snapshot of an older
-	// release omits the trash, so a topic that is merely missing may still come back. Its offset is
-	// left to expire.
+	// Drop the offset of a trashed topic only if the metadata records the topic's permanent
+	// deletion. A metadata snapshot of an older release omits the trash, so a topic that is merely
+	// missing may still come back. Its offset is left to expire.
 	case topic == parked && m.cluster.WasDeleted(o.topicID):
 		return ""
 	}
@@ -120,23 +124,24 @@ func (m *Machine) sweepTrash() {
 	m.forEachGroup(m.moveOffsets, finish)
 }
 
-// sweepSoon schedules a sweep as a separate decision, so that the sweep sees the records of the
-// current decision.
+// sweepSoon schedules sweepTrash with a timer instead of calling it, so that it runs after the
+// records of the current event are applied.
 func (m *Machine) sweepSoon() {
 	if m.cluster != nil && m.cluster.Trashed != nil {
 		m.timers.schedule(&m.trashSweep.next, m.now, m.sweepTrash)
 	}
 }
 
-// noteMisplaced schedules another sweep of a group that has just received a misplaced offset. The
-// last sweep may already have visited the group.
+// noteMisplaced makes sweepTrash visit a group again, because the group may have just stored an
+// offset under the wrong topic name. The last sweep may already have passed the group.
 func (m *Machine) noteMisplaced(group string) {
 	addTo(&m.trashSweep.pending, group)
 	m.sweepSoon()
 }
 
-// moveOffsets moves each misplaced offset of a group one step towards its home. An offset always
-// travels by way of its parked name, so two topics that have swapped their names cannot deadlock.
+// moveOffsets moves each offset of a group that is stored under the wrong topic name one step
+// towards the right name. An offset always moves by way of parkedName, which is unique to its topic
+// id, so two topics that have swapped their names cannot block each other.
 func (m *Machine) moveOffsets(group string) (work int) {
 	delete(m.trashSweep.pending, group)
 	misplaced := m.misplaced(group)
@@ -154,7 +159,8 @@ func (m *Machine) moveOffsets(group string) (work int) {
 		case p.topic != parked:
 			m.copyOffset(p, *o, parked, o.topicID)
 		case isTaken:
-			// The destination still holds the offset of another topic, which must be parked first.
+			// The destination still holds the offset of another topic, which must be moved away
+			// first.
 			continue
 		case home.topic != "" && !m.hasOffsetOf(home, o.topicID):
 			m.copyOffset(p, *o, home.topic, o.topicID)
@@ -167,15 +173,16 @@ func (m *Machine) moveOffsets(group string) (work int) {
 	return m.offsets[group].count()
 }
 
-// hasOffsetOf reports whether p already has an offset for the topic with the given id. Such an
-// offset is at least as new as the parked offset: either a failover interrupted the move, or a
-// coordinator that does not know the trash accepted a commit.
+// hasOffsetOf reports whether p, the destination of a move, already has an offset for the topic
+// with the given id. That offset is at least as new as the offset being moved: either a failover
+// interrupted the move, or a coordinator without support for the trash accepted a commit.
 func (m *Machine) hasOffsetOf(p place, id metadata.UUID) bool {
 	o := m.offsets[p.group].get(p.topic, p.partition).seen(true)
 	return o != nil && o.topicID == id
 }
 
-// copyOffset stores an offset under another name. Its retention begins anew, because nobody can commit to a topic in the trash.
+// copyOffset stores a copy of an offset under another topic name. The copy's retention period
+// starts anew, because consumers cannot refresh an offset while its topic is in the trash.
 func (m *Machine) copyOffset(from place, o offset, name string, id metadata.UUID) {
 	o.topicID = id
 	o.committedMs = m.wallMs
@@ -201,14 +208,16 @@ func (m *Machine) movingTopics(group string) (names map[string]bool) {
 	return names
 }
 
-// fetchMustWait reports whether an OffsetFetch asks for offsets that are moving.
+// fetchMustWait reports whether an OffsetFetch must be retried, because it asks for offsets that
+// are being moved after their topic entered or left the trash.
 func (m *Machine) fetchMustWait(req *kmsg.OffsetFetchRequestGroup) bool {
 	moving := m.movingTopics(req.Group)
 	isMoving := func(t kmsg.OffsetFetchRequestGroupTopic) bool { return moving[t.Topic] }
 	return moving != nil && (req.Topics == nil || slices.ContainsFunc(req.Topics, isMoving))
 }
 
-// isKeptByTrash reports whether an offset must not expire, because its topic is in the trash or has just come back.
+// isKeptByTrash reports whether an offset must not expire, because its topic is in the trash or has
+// just been restored from it.
 func (m *Machine) isKeptByTrash(topic string, o *offset) bool {
 	kept := m.cluster.keptTopic(o.topicID)
 	return kept != nil && (kept.Name != topic || m.cluster.trashedTopic(o.topicID) != nil)

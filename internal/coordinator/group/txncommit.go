@@ -98,8 +98,9 @@ func refuseTxnCommit(req *kmsg.TxnOffsetCommitRequest, err *kerr.Error) *kmsg.Tx
 	return r
 }
 
-// TxnOffsetCommit stores offsets in a transaction. The caller must pass only topics that exist, with name and id.
-// guard proves that the transaction is open. done gets an error of the log if the producer is fenced.
+// TxnOffsetCommit stores offsets in a transaction. Each topic in req must exist, and have both its
+// name and its id set. guard is the verification token which proves that the transaction is open
+// (KIP-890). If the producer is fenced, done receives the log's error.
 func (s *Service) TxnOffsetCommit(c Caller, req *kmsg.TxnOffsetCommitRequest, guard uint64, done func(*kmsg.TxnOffsetCommitResponse, error)) {
 	s.runtime.Submit(s.PartitionFor(req.Group), Event{Caller: c, Request: req, Guard: guard}, func(r kmsg.Response, err error) {
 		switch {

@@ -50,16 +50,17 @@ func (w *Work) IsEmpty() bool {
 	return len(w.Initialize)+len(w.Delete)+len(w.Check)+len(w.Create) == 0 && w.Measure == nil
 }
 
-// withWork is a reply of the state machine with its work.
+// withWork combines a response for the client with the requests that the broker must send to other
+// nodes.
 type withWork struct {
 	kmsg.Response
 	work Work
 }
 
-// retryAfterMs is how long a group waits after work has failed.
+// retryAfterMs is how long a group waits before it retries a failed Work.
 const retryAfterMs = 1000
 
-// finished stores the outcome of work.
+// finished updates a group with the results of the requests that the broker has sent for w.
 func (m *Machine) finished(w *Work) {
 	g := m.epochGroups[w.Group]
 	if g == nil {

@@ -30,7 +30,7 @@ type SchemaField struct {
 	Schema   *Schema
 }
 
-// RecordSchema is one record in all its versions.
+// RecordSchema contains the schemas of all versions of one record key or value.
 type RecordSchema struct {
 	name     string
 	ID       int16

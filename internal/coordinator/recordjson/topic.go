@@ -30,7 +30,7 @@ func TypesOf(topic string) Types {
 	return types
 }
 
-// Decoded is a record of a coordinator.
+// Decoded is a record of a coordinator's topic, rendered as JSON.
 type Decoded struct {
 	Type, Version int16
 	Key, Value    string // JSON; Value is "" in a tombstone

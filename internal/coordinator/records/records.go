@@ -33,7 +33,7 @@ type Record interface {
 	readValue(*codec.Decoder)
 }
 
-// Encode returns a record for the log.
+// Encode serializes the key and value of r, so that it can be appended to the log.
 func Encode(r Record) coordinator.Record {
 	e := codec.Encoder{B: make([]byte, 2, 64)} // the first two bytes are the value's version, 0
 	r.writeValue(&e)

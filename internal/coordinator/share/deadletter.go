@@ -21,9 +21,9 @@ const (
 	// aclTimeout is how long a partition retries dead letters that are denied by ACLs, so that an
 	// operator can add the missing ACL.
 	aclTimeout = 20 * time.Second
-	// archiveInterval is how often a long delivery archives the records whose letters are written.
-	// Archiving scans the whole window, which is too costly after every batch: with a small
-	// max.message.bytes, each letter is a batch of its own.
+	// archiveInterval is how often a long run of sendDeadLetters archives the records that have
+	// reached the dead-letter queue. Archiving scans all in-flight records, which is too costly
+	// after every batch: with a small max.message.bytes, each dead letter is a batch of its own.
 	archiveInterval = time.Second
 	// rangesPerLine is how many ranges of offsets one log line names.
 	rangesPerLine = 200
@@ -33,18 +33,19 @@ const (
 type delivery struct {
 	p          *partition
 	dead       []flight.Dead // the records that are not archived yet, sorted by offset
-	next       int64         // records before this offset have a letter, or were given up
-	tooLarge   []flight.Dead // records given up because their letter is too large; not logged yet
-	lostSome   bool          // at least one record was given up without a letter
+	next       int64         // records before this offset are in the dead-letter queue, or were skipped
+	tooLarge   []flight.Dead // records skipped as too large for the queue, and not logged yet
+	lostSome   bool          // at least one record was skipped, and never reached the queue
 	archivedAt time.Time
 	cooldown   time.Duration // the pause before the next delivery; see deadReader.cooldown
 }
 
-// sendDeadLetters writes a letter for each dead record, and then archives the records. In that
-// order a failover can duplicate a letter, but cannot lose it.
+// sendDeadLetters writes a message, called a letter, to the dead-letter queue for each of the given
+// records, and then archives the records. In that order a failover can duplicate a letter, but
+// cannot lose it.
 //
-// While the queue is unavailable, the records stay in the window, so the group waits and no letter
-// is lost. If the queue is available but refuses the letters, waiting would stop the partition
+// While the queue is unavailable, the records stay in flight, so the group waits and no letter is
+// lost. If the queue is available but refuses the letters, waiting would stop the partition
 // forever. In that case the records are given up: they are archived without a letter, and their
 // offsets are logged.
 func (p *partition) sendDeadLetters(dead []flight.Dead) {
@@ -117,8 +118,8 @@ func (p *partition) waitsForACL(refusal error) bool {
 	return time.Since(p.deniedSince) < aclTimeout
 }
 
-// try writes letters until all are written or an error occurs. Each call reads the current
-// settings, and reads the records from the log again.
+// try writes the remaining dead letters until all are written or an error occurs. Each call reads
+// the current settings, and reads the records from the log again.
 func (d *delivery) try() error {
 	q, err := d.p.queue()
 	if err != nil {
@@ -138,7 +139,7 @@ func (d *delivery) try() error {
 	return nil
 }
 
-// end returns an offset after all records that are left.
+// end returns an offset that is greater than the offsets of all records in d.dead.
 func (d *delivery) end() int64 {
 	if len(d.dead) == 0 {
 		return d.next
@@ -154,7 +155,8 @@ func (d *delivery) finish(offset int64) {
 	}
 }
 
-// giveUpTooLarge gives up a record whose letter is too large for the queue.
+// giveUpTooLarge skips a record whose dead letter exceeds the queue's size limit. The record is
+// later logged and archived.
 func (d *delivery) giveUpTooLarge(offset int64) {
 	last := len(d.tooLarge) - 1
 	if last >= 0 && d.tooLarge[last].Last == offset-1 {
@@ -204,7 +206,7 @@ func (d *delivery) logGivenUp(dead []flight.Dead, why error) {
 	}
 }
 
-// offsetsOf returns a text such as "3,5-9".
+// offsetsOf formats the offset ranges for a log line, such as "3,5-9".
 func offsetsOf(dead []flight.Dead) string {
 	words := make([]string, len(dead))
 	for i, d := range dead {

@@ -26,7 +26,8 @@ var (
 	// errRefused means that the queue's leader or the controller has returned an error that is not
 	// retriable.
 	errRefused = errors.New("the dead-letter queue is refused")
-	// errLetterTooLarge means that a letter does not fit even without the copy of its record.
+	// errLetterTooLarge means that a dead letter exceeds the queue's size limit even without the
+	// key and value of the original record.
 	errLetterTooLarge = errors.New("the dead-letter topic does not accept a record of this size; raise its max.message.bytes")
 )
 
@@ -38,7 +39,7 @@ type queue struct {
 	maxBytes  int // maximum size of a batch
 	copies    bool
 	compacted bool
-	aheadMs   int64 // added to the timestamps of letters; see timestampAheadMs
+	aheadMs   int64 // added to the timestamps of dead letters; see timestampAheadMs
 }
 
 // queue looks up the dead-letter queue of p. If the topic is missing and the settings allow it,
@@ -87,7 +88,8 @@ func (p *partition) checkQueueName(s *Settings) error {
 	case !strings.HasPrefix(name, s.DeadLetterPrefix):
 		return fmt.Errorf("%w: its name %q must begin with errors.deadletterqueue.topic.name.prefix=%s", errNoQueue, name, s.DeadLetterPrefix)
 	case name == p.replica.Topic():
-		// The group would get each letter as a new record, reject it too, and so fill the topic without end.
+		// The group would consume each dead letter as a new record, reject it too, and so fill the
+		// topic without end.
 		return fmt.Errorf("%w: the records are in %s already; give the group a dead-letter topic that it does not read", errNoQueue, name)
 	}
 	return nil

@@ -14,11 +14,11 @@ import (
 // errRecordGone means that the log will not return a record again: it is deleted, truncated or damaged.
 var errRecordGone = errors.New("the record cannot be read")
 
-// deadReader reads dead records from the log. It reads each batch once, however many dead ranges
-// the batch contains, and keeps only one batch in memory.
+// deadReader reads the records that are bound for the dead-letter queue from the log. It reads each
+// batch once, however many of these records it contains, and keeps only one batch in memory.
 type deadReader struct {
 	p      *partition
-	left   []flight.Dead // the remaining ranges; left[0] contains the offset next
+	left   []flight.Dead // the ranges still to read; left[0] contains the next offset
 	next   int64
 	found  func(letter) error // receives each letter, and must copy the key and value to keep them
 	passed int64              // bytes read or skipped so far, as a measure of the work done
@@ -101,7 +101,8 @@ func (r *deadReader) emit(key, value []byte) error {
 	return r.found(l)
 }
 
-// unreadable emits letters without key and value for the dead records before end.
+// unreadable emits dead letters without key and value for the remaining records before end, which
+// cannot be read from the log.
 func (r *deadReader) unreadable(end int64) error {
 	for r.isBefore(end) {
 		if err := r.emit(nil, nil); err != nil {
@@ -111,9 +112,9 @@ func (r *deadReader) unreadable(end int64) error {
 	return nil
 }
 
-// gap handles the dead offsets before end, whose records compaction has removed. An offset that a
-// consumer rejected did have a record, so it gets a letter. Other offsets get no letter: they were
-// locked as part of a batch, and may already have been gaps at that time.
+// gap handles the remaining offsets before end, whose records compaction has removed. An offset
+// that a consumer rejected did have a record, so it gets a dead letter. Other offsets get none:
+// they were acquired as part of a batch, and may already have been gaps at that time.
 func (r *deadReader) gap(end int64) error {
 	for r.isBefore(end) {
 		until := min(end, r.left[0].Last+1)

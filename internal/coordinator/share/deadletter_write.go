@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// letterBatchBytes limits a batch of several letters, and with it the memory of a delivery.
+	// letterBatchBytes limits the size of a batch of several dead letters, which bounds the memory
+	// that sendDeadLetters uses.
 	letterBatchBytes = 1 << 20
 	// laterInBatchBytes is how much a record can grow if it is not the first of its batch, because
 	// its offset delta and length need longer varints.
@@ -22,7 +23,7 @@ type letter struct {
 	offset     int64
 	deliveries int16
 	rejected   bool   // true if a consumer rejected the record, false if it was delivered too often
-	key, value []byte // the copy of the record, or nil
+	key, value []byte // copied from the original record, or nil
 }
 
 func (l letter) hasCopy() bool { return l.key != nil || l.value != nil }
@@ -33,7 +34,7 @@ func (l letter) withoutCopy() letter {
 	return l
 }
 
-// letterWriter collects letters, and writes them in batches within the queue's size limit.
+// letterWriter collects dead letters, and writes them in batches within the queue's size limit.
 type letterWriter struct {
 	d       *delivery
 	q       *queue
@@ -63,7 +64,7 @@ func (w *letterWriter) add(l letter) error {
 			return err
 		}
 	}
-	if alone > w.q.maxBytes { // earlier letters were just flushed, so records still finish in order
+	if alone > w.q.maxBytes { // earlier letters were just flushed, so skipping this one keeps the order
 		w.d.giveUpTooLarge(l.offset)
 		return nil
 	}

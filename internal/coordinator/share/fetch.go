@@ -41,10 +41,10 @@ func (w waker) Wake(*replica.Partition) { wake.Up(w) }
 type poll struct {
 	Fetch
 	s         *Session
-	sources   int // number of partitions in the session, including quiet ones
+	sources   int // number of partitions in the session, including idle ones that are skipped
 	visits    []visit
 	wake      waker
-	activated []*source // sources that woke up during this fetch; guarded by Session.mu
+	activated []*source // idle partitions that became active during this fetch; guarded by Session.mu
 }
 
 // visit is the state of one partition of the session during one fetch.
@@ -136,8 +136,8 @@ func (q *poll) ready() (ready []*visit, failed []Fetched) {
 	return ready, failed
 }
 
-// watch checks the consumer's permission for a source, looks up its share partition, and registers
-// this poll to be woken by it.
+// watch checks that the consumer may read the partition of v, looks up its share partition, and
+// registers this poll to be woken when the share partition changes.
 func (q *poll) watch(v *visit) error {
 	if v.p == nil {
 		if err := q.Check(v.src.TopicIDPartition); err != nil {

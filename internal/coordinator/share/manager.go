@@ -20,9 +20,11 @@ import (
 // Settings are the settings of one share group.
 type Settings struct {
 	flight.Rules
-	ReadCommitted bool          // share.isolation.level
-	Earliest      bool          // share.auto.offset.reset=earliest
-	Back          time.Duration // share.auto.offset.reset=by_duration; 0 without Earliest means latest
+	ReadCommitted bool // share.isolation.level
+	Earliest      bool // share.auto.offset.reset=earliest
+	// Back is the duration of share.auto.offset.reset=by_duration. If it is 0 and Earliest is
+	// false, the group starts at the latest offset.
+	Back time.Duration
 
 	DeadLetterTopic  string // errors.deadletterqueue.topic.name
 	DeadLetterCopy   bool   // errors.deadletterqueue.copy.record.enable
@@ -44,7 +46,8 @@ type Options struct {
 	Coordinator *sharestate.Service
 	// Send sends a request to another broker. done must not block.
 	Send SendFunc
-	// Create creates a topic with the broker's defaults and these settings. A topic that exists is no error.
+	// Create creates a topic with the given configs, and otherwise the broker's defaults. It
+	// succeeds if the topic already exists.
 	Create func(ctx context.Context, topic string, configs map[string]string) error
 	// TopicConfig returns the settings of a topic.
 	TopicConfig func(topic string) (*config.Values, error)
@@ -120,7 +123,8 @@ func (m *Manager) partition(group string, tp ident.TopicIDPartition) (*partition
 	return p, nil
 }
 
-// forget removes a partition that has ended, unless another has replaced it.
+// forget removes the dropped share partition p from m.partitions, unless a newer instance has
+// already replaced it.
 func (m *Manager) forget(group string, tp ident.TopicIDPartition, p *partition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// summariesPerRequest limits how long a request for summaries delays the acknowledgements behind it on its connection.
+// summariesPerRequest limits the partitions in one ReadShareGroupStateSummary request. A large
+// request would delay the writes of acknowledgements that use the same connection.
 const summariesPerRequest = 500
 
 // MissingState returns the subset of partitions for which the share coordinator has no state of the

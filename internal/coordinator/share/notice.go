@@ -27,8 +27,9 @@ const noticeEpoch = -2
 // noticeTimeout is how long StateChanged waits for the leaders to answer.
 const noticeTimeout = 2 * time.Second
 
-// StateChanged tells the leaders of partitions that a group's state may have been reset or deleted. It blocks. A leader that has
-// answered delivers no more records from the old state.
+// StateChanged notifies the leaders of the given partitions that a group's share state may have
+// been reset or deleted. It waits for their responses, for at most noticeTimeout. A leader that has
+// responded delivers no more records from the old state.
 func (m *Manager) StateChanged(ctx context.Context, group string, partitions []ident.TopicIDPartition) {
 	image := m.o.Image()
 	byLeader := map[int32][]ident.TopicIDPartition{}
@@ -61,7 +62,8 @@ func isNotice(e sharestate.Event) bool {
 	return e.Op == sharestate.Summarize && e.LeaderEpoch == noticeEpoch
 }
 
-// revalidate stops the deliveries of a partition in memory until it has compared its state with the coordinator's.
+// revalidate makes a loaded share partition stop delivering records until it has verified that its
+// state still matches the share coordinator's.
 func (m *Manager) revalidate(group string, tp ident.TopicIDPartition) {
 	m.mu.Lock()
 	p := m.partitions[group][tp]

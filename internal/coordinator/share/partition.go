@@ -32,12 +32,12 @@ type partition struct {
 	window       *flight.Window // nil until the state is loaded
 	begun, ended int64          // numbers of the last round that has begun, and the last that has ended
 	roundEnd     chan struct{}  // closed at the end of the next round
-	compare      bool           // the next round compares the state with the coordinator's
+	compare      bool           // the next round must check that the stored state was not reset or deleted
 	servesAfter  int64          // no record is acquired until this round has ended
 	archiving    bool           // records are on their way to the dead-letter queue
-	alarmMs      int64          // when the goroutine wakes by itself, by the monotonic clock
+	alarmMs      int64          // when the goroutine's timer starts the next round, by the monotonic clock
 	used         time.Time
-	polls        map[replica.Waiter]*replica.Watch // the long polls and quiet sources to wake after a change
+	polls        map[replica.Waiter]*replica.Watch // the long polls and idle session entries to wake after a change
 	stopPending  func() bool                       // cancels the notification that wakeAfter has registered; may be nil
 
 	remoteBytesUsed int // how much of the last remote read was used; see minRemoteBytes
@@ -102,7 +102,8 @@ func (p *partition) end(why error) {
 	p.wakePolls()
 }
 
-// round describes the requests that one round must send to the share coordinator.
+// round describes one iteration of partition.run: the changes to store at the share coordinator,
+// and the checks to make there.
 type round struct {
 	changes     sharestate.State
 	changed     bool
@@ -110,8 +111,9 @@ type round struct {
 	leaderEpoch int32 // the leader epoch that applies after the round
 }
 
-// beginRound expires locks, and collects the window's changes. It drops the partition if it is
-// idle, or if this broker's leadership was interrupted.
+// beginRound releases expired record locks, and collects the changes that must be stored at the
+// share coordinator. It drops the partition if it is idle, or if this broker's leadership was
+// interrupted.
 func (p *partition) beginRound() (round, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -143,7 +145,9 @@ func (p *partition) isIdle() bool {
 	return !locked
 }
 
-// endRound confirms the acknowledgements of a round, and returns the time until the next one is due.
+// endRound runs after the share coordinator has stored the changes in r. It wakes the requests that
+// wait for these changes, starts to send any dead letters, and returns the time until the next
+// round is due.
 func (p *partition) endRound(r round) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -167,8 +171,8 @@ func (p *partition) endRound(r round) time.Duration {
 	return time.Duration(p.alarmMs-p.m.clock.MonotonicMs()) * time.Millisecond
 }
 
-// refresh applies the current settings to the window, and releases expired locks. The caller must
-// hold mu.
+// refresh applies the group's current settings to p.window, and releases expired record locks. The
+// caller must hold mu.
 func (p *partition) refresh() {
 	p.window.Rules = p.settings().Rules
 	if p.window.Expire(p.m.clock.MonotonicMs()) {
@@ -177,7 +181,8 @@ func (p *partition) refresh() {
 	}
 }
 
-// change calls f if the partition is loaded. If f returns true, a round begins, and long polls look for records.
+// change calls f on the in-flight records with mu held, unless the partition is still loading. If f
+// reports a change, change wakes the long polls, and the goroutine that stores the state.
 func (p *partition) change(f func(*flight.Window) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -191,15 +196,16 @@ func (p *partition) change(f func(*flight.Window) bool) {
 	}
 }
 
-// mayServe reports whether the session of src may acquire records now. If not, the partition wakes
-// its polls when the round that they wait for has ended.
+// mayServe reports whether the session of src may acquire records now. It returns false while the
+// partition is loading its state, verifying it with the share coordinator, or registering a new
+// leader epoch. endRound wakes the waiting fetches when that is done.
 func (p *partition) mayServe(src *source) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := src.checked.Load()
 	if c == nil || c.p != p {
 		c = &check{p: p, round: 1}
-		if p.window != nil { // a partition that is still loading needs no comparison
+		if p.window != nil { // state that is still being loaded is fresh, and needs no check
 			c.round = p.requestComparison()
 		}
 		src.checked.Store(c)
@@ -211,8 +217,9 @@ func (p *partition) mayServe(src *source) bool {
 	return p.ended >= max(c.round, p.servesAfter)
 }
 
-// requestComparison makes the next round compare the state with the coordinator's, and returns the
-// number of that round. The caller must hold mu.
+// requestComparison asks the partition's goroutine to verify that the state in memory still matches
+// the share coordinator's. The check is done when p.ended reaches the returned number. The caller
+// must hold mu.
 func (p *partition) requestComparison() int64 {
 	p.compare = true
 	p.work.Wake(nil)

@@ -12,13 +12,14 @@ import (
 // shows whether the queue works again.
 const lossReportDuration = time.Hour
 
-// ReportProblems reports the share groups that wait for their dead-letter queue or their state, or have lost dead letters.
+// ReportProblems reports the share groups that are blocked by their dead-letter queue or by the
+// share coordinator, and the groups that have lost dead letters.
 func (m *Manager) ReportProblems(report health.Report) {
 	m.blocked.Report(report)
 	m.lostLetters.Report(report)
 }
 
-// subject names the share partition in a problem.
+// subject returns the name of the share partition for health reports.
 func (p *partition) subject() string {
 	return fmt.Sprintf("%s on %s-%d", p.key.Group, p.replica.Topic(), p.key.Partition)
 }

@@ -84,8 +84,10 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if offset < p.replica.LocalStartOffset() {
 			o.MaxBytes = min(maxBytes, max(2*p.remoteBytesUsed, minRemoteBytes))
 		}
-		res, err := p.replica.ReadUnlessHung(o)     // blocking with mu held would stall sessions that also read healthy disks
-		if errors.Is(err, replica.ErrFencedEpoch) { // the replica wakes the poll when it has its new role
+		// Do not block on a hung disk while mu is held. That would stall sessions that also read
+		// partitions on healthy disks.
+		res, err := p.replica.ReadUnlessHung(o)
+		if errors.Is(err, replica.ErrFencedEpoch) { // the leader epoch has changed; the replica will wake the fetch
 			err = nil
 		}
 		if errors.Is(err, log.ErrOffsetOutOfRange) { // the log start has just moved, or the group was reset beyond the log end
@@ -142,7 +144,8 @@ func (p *partition) wakeAfter(pending log.Pending) {
 	})
 }
 
-// forgetPending undoes wakeAfter. mu is held.
+// forgetPending cancels the wake-up that wakeAfter has registered for a remote read. The caller
+// must hold mu.
 func (p *partition) forgetPending() {
 	if p.stopPending != nil {
 		p.stopPending()

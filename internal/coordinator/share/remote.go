@@ -100,9 +100,9 @@ func (m *Manager) stateOnce(ctx context.Context, e *sharestate.Event) (sharestat
 }
 
 // Coordinate handles a request from another broker to this broker's share coordinator. It also
-// handles notices (see noticeEpoch). It blocks until all results are committed.
+// handles the notifications that StateChanged sends. It blocks until all results are committed.
 func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
-	partitions := int32(1) // without the topic nobody is the coordinator
+	partitions := int32(1) // if the topic is missing, any partition answers NOT_COORDINATOR
 	if topic := m.o.Image().Topic(ident.ShareStateTopic); topic != nil {
 		partitions = int32(len(topic.Partitions))
 	}
@@ -120,8 +120,9 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 			r = <-results[0]
 			results = results[1:]
 		}
-		// Apache Kafka's group coordinator sends no notices. For the partitions that this broker
-		// leads, treat its Initialize and Delete as notices too.
+		// Apache Kafka's group coordinator does not notify partition leaders when it resets or
+		// deletes state. So also revalidate this broker's share partition after every Initialize
+		// and Delete.
 		if isNotice(e) || e.Op == sharestate.Initialize || e.Op == sharestate.Delete {
 			m.revalidate(e.Group, ident.TopicIDPartition{TopicID: e.TopicID, Partition: e.Partition})
 		}

@@ -33,12 +33,13 @@ type Session struct {
 
 	mu      sync.Mutex
 	sources map[ident.TopicIDPartition]*source
-	active  []*source // the sources that are not quiet, in the order of the last fetch
+	active  []*source // the partitions that fetches do not skip as idle, in the order of the last fetch
 	polls   []*poll
 	access  any // Fetch.Access of the last fetch
 }
 
-// Session checks the epoch of a request and returns its session. conn ends with the request's connection.
+// Session validates the session epoch of a request, and returns the member's session. OpenEpoch
+// creates a new session. conn must be canceled when the request's connection closes.
 func (m *Manager) Session(conn context.Context, group, member string, epoch int32) (*Session, *kerr.Error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -64,7 +65,8 @@ func (m *Manager) Session(conn context.Context, group, member string, epoch int3
 	return s, nil
 }
 
-// Close ends the session, and releases the consumer's records unless it has opened another one.
+// Close ends the session. It releases the records that the consumer has acquired, unless the
+// consumer has since opened a new session.
 func (s *Session) Close() {
 	s.end()
 	s.stopWatching()
@@ -94,7 +96,7 @@ func (s *Session) stopWatching() {
 // that many partitions.
 const maxSources = 100_000
 
-// Update adds and removes partitions.
+// Update adds the partitions in add to the session, and removes the partitions in forget.
 func (s *Session) Update(add, forget []ident.TopicIDPartition) {
 	s.add(add)
 	for _, src := range s.remove(forget) {
@@ -130,7 +132,7 @@ func (s *Session) remove(partitions []ident.TopicIDPartition) (removed []*source
 	return removed
 }
 
-// has reports whether a source has not been removed. mu is held.
+// has reports whether src is still part of the session. The caller must hold mu.
 func (s *Session) has(src *source) bool { return s.sources[src.TopicIDPartition] == src }
 
 // Receipt represents acknowledgements that are applied in memory, but may not be stored yet.
@@ -157,8 +159,9 @@ func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Rece
 			return false
 		}
 		r.p = p
-		// A running round collected its changes before this acknowledgement, so only the next round
-		// stores it. Confirming any earlier could let a new leader deliver the records again.
+		// A write to the share coordinator that has already begun does not include this
+		// acknowledgement, so wait for the next write. Confirming any earlier could let a new
+		// leader deliver the records again.
 		r.round = p.begun + 1
 		return true
 	})

@@ -19,11 +19,11 @@ import (
 // or it is dropped. Permissions are not bypassed either: a quiet source delivers nothing, so every
 // delivery follows a Check in the same fetch.
 
-// quietAfter is the number of consecutive fetches without records after which a source may become
-// quiet. It keeps busy sources from switching back and forth.
+// quietAfter is the number of consecutive fetches without records after which a session may mark a
+// partition as quiet, and skip it. The delay keeps busy partitions from switching back and forth.
 const quietAfter = 3
 
-// source is a partition of a session.
+// source is the entry of one partition in a share session.
 type source struct {
 	ident.TopicIDPartition
 	s       *Session
@@ -34,13 +34,13 @@ type source struct {
 	quiet        bool
 
 	mu        sync.Mutex
-	watched   *partition // the partition that wakes this source; nil until the source first becomes quiet
+	watched   *partition // the share partition that wakes this source; nil until fetches first skip it
 	forgotten bool
 }
 
-// check identifies the round that must end before a share partition serves a new session. That
-// round compares the state with the coordinator's, because an administrator may have reset the
-// group's offsets since the partition was loaded.
+// check records when the share partition p may serve a new session: once p.ended has reached round.
+// By then p has compared its state with the share coordinator's, which is needed because an
+// administrator may have reset the group's offsets since p was loaded.
 type check struct {
 	p     *partition
 	round int64
@@ -53,8 +53,8 @@ func (src *source) Wake(*replica.Partition) {
 	src.activate()
 }
 
-// activate makes a quiet source active again, for running fetches as well as later fetches. The
-// caller must hold Session.mu.
+// activate makes running and later fetches visit the partition again, if they have been skipping it
+// as idle. The caller must hold Session.mu.
 func (src *source) activate() {
 	if !src.quiet {
 		return

@@ -79,7 +79,8 @@ func (p *partition) load() error {
 	return nil
 }
 
-// firstOffset returns where share.auto.offset.reset lets a new partition start.
+// firstOffset returns the start offset of a new share partition, according to
+// share.auto.offset.reset.
 func (p *partition) firstOffset() (int64, error) {
 	s := p.settings()
 	isolation := replica.ReadUncommitted

@@ -59,8 +59,8 @@ type Result struct {
 	State
 
 	written int // number of records that snapshotAll has written
-	// remaining lists all share partitions, unsorted, if snapshotAll found too many for one
-	// decision. The caller must then submit them in chunks.
+	// remaining is set if there are too many share partitions for snapshotAll to handle at once. It
+	// lists all of them, unsorted, and the caller must submit them in chunks.
 	remaining []Key
 }
 
@@ -83,7 +83,8 @@ type Config struct {
 	CoordinatorEpoch func(group string) int32
 }
 
-// Machine is the coordinator of one partition of __share_group_state. It has no soft state and no timers.
+// Machine is the share coordinator of one partition of __share_group_state. All its state is
+// rebuilt from the log, and it has no timers.
 type Machine struct {
 	config  func() Config
 	logger  *slog.Logger
@@ -234,7 +235,8 @@ func (m *Machine) check(ev *Event, e *entry) Result {
 
 const tooLargeText = "Not even the smallest state fits into a record. Raise max.message.bytes of " + ident.ShareStateTopic + "."
 
-// snapshotsPerStep is how many share partitions get a snapshot in one decision. That takes about a millisecond.
+// snapshotsPerStep is how many snapshots the event loop writes before it handles other events. That
+// takes about a millisecond.
 const snapshotsPerStep = 500
 
 // snapshotAll writes a snapshot of each share partition in keys, or of all share partitions if keys

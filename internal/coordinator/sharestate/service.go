@@ -30,7 +30,9 @@ type prunedLog struct {
 	epoch        int32
 	deleteBefore func(offset int64)
 	from         int64 // the log end before the last round of snapshots; earlier records are obsolete
-	to           int64 // from plus the records of that round; a longer log needs another round
+	// to is the offset at which the log would end if only those snapshots had been appended since.
+	// If the log is longer, new snapshots are needed.
+	to int64
 }
 
 // NewService starts a coordinator without partitions. The caller must call Close.
@@ -107,10 +109,10 @@ func (s *Service) prune() {
 		if end <= l.to {
 			continue
 		}
-		// Advance from only when all snapshots are committed, because the next call deletes
-		// everything before it. Compute to from the number of records, and not from the new log
-		// end: that would include concurrent updates, which would then never be pruned if the log
-		// became idle.
+		// Advance l.from only when all snapshots are committed, because the next call deletes
+		// everything before it. Compute l.to from the number of snapshot records, and not from the
+		// new log end. The log end would include concurrent updates, which would then never be
+		// pruned if the log became idle.
 		if written, ok := s.snapshotAll(partition); ok {
 			l.from, l.to = end, end+int64(written)
 		}

@@ -19,7 +19,8 @@ type Key struct {
 	Partition int32
 }
 
-// String returns the key of FindCoordinator. Its hash chooses the partition of __share_group_state.
+// String returns k in the form that FindCoordinator uses, "group:topicID:partition". The hash of
+// this string selects the partition of __share_group_state.
 func (k Key) String() string {
 	return k.Group + ":" + metadata.UUID(k.TopicID).String() + ":" + strconv.Itoa(int(k.Partition))
 }
@@ -57,7 +58,7 @@ type State struct {
 	StateEpoch  int32 // the group epoch at which the state was initialized
 	LeaderEpoch int32
 	StartOffset int64   // all earlier records are acknowledged or archived
-	Completed   int32   // how many records after StartOffset are done
+	Completed   int32   // number of acknowledged or archived records after StartOffset
 	Batches     []Batch // sorted; offsets between them were never delivered
 }
 

@@ -67,7 +67,7 @@ func (e *Event) Request() kmsg.Request {
 	panic("sharestate: no request for this event")
 }
 
-// ResultOf reads the response to Request.
+// ResultOf converts the response to an [Event.Request] into a Result.
 func ResultOf(response kmsg.Response) Result {
 	switch resp := response.(type) {
 	case *kmsg.InitializeShareGroupStateResponse:

@@ -13,7 +13,8 @@ const (
 	fixedRecordBytes = 200 // upper bound of all other bytes of a one-record batch, except the group id
 )
 
-// batchesPerRecord returns how many batches of a share partition fit into one record. It is not positive if none does.
+// batchesPerRecord returns how many state batches of a share partition fit into one record. The
+// result is zero or negative if not even one batch fits.
 func (m *Machine) batchesPerRecord(k Key) int {
 	return (m.config().MaxBatchBytes - fixedRecordBytes - len(k.Group)) / storedBatchBytes
 }
@@ -41,7 +42,7 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 		return
 	}
 	perRecord := m.batchesPerRecord(k)
-	// Each written batch may cut a stored one in two.
+	// Count each written batch twice, because it may split a stored batch in two.
 	if e.updates >= m.config().UpdatesPerSnapshot && len(e.Batches)+2*len(w.Batches) <= perRecord {
 		next.Batches = mergeBatches(slices.Clone(e.Batches), w.Batches, next.StartOffset)
 		out.Append(snapshot(k, next, e.nextSnapshotEpoch(), now))

@@ -53,7 +53,7 @@ func (s *Service) withID(id string, event func(newID int64) Event, done func(Rep
 		}
 		s.producerID(func(newID int64, err error) {
 			if err != nil {
-				done(nil, kerr.CoordinatorLoadInProgress) // a retriable error, which idempotent producers get in this case too
+				done(nil, kerr.CoordinatorLoadInProgress) // retriable; idempotent producers get the same error if no id is available
 				return
 			}
 			s.runtime.Submit(partition, event(newID), func(r Reply, err error) {
@@ -142,7 +142,7 @@ func (s *Service) EndTxn(id string, p Producer, commit bool, version int16, done
 	})
 }
 
-// Describe describes one transactional id.
+// Describe passes the DescribeTransactions result for one transactional id to done.
 func (s *Service) Describe(id string, done func(*kmsg.DescribeTransactionsResponseTransactionState)) {
 	refuse := func(err *kerr.Error) {
 		r := described(id)

@@ -5,9 +5,9 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Doubt describes a transaction that is open in a log which may have missed its marker
-// (docs/decisions, number 44). The log's leader refuses the producer's records until it has a
-// ruling.
+// Doubt is a partition leader's question about a transaction that is still open in its log, when
+// the log may have missed the transaction's marker (docs/decisions, number 44). The leader refuses
+// the producer's records until a coordinator has answered with a Ruling.
 type Doubt struct {
 	Producer Producer
 	// Partition has the topic name under which the records were written.
@@ -15,21 +15,22 @@ type Doubt struct {
 	// Renamed is set if the topic now has another name, so that the coordinator's markers cannot
 	// reach it.
 	Renamed bool
-	// First is the position of the transaction's first record. Its leader epoch may be later than
-	// the record's.
+	// First is the position of the transaction's first record. First.LeaderEpoch may be higher than
+	// the epoch in which that record was written.
 	First Position
-	// MayBeSkipped is set if the partition may have been missing from the metadata since that
-	// record, so that a coordinator may have skipped its marker. Otherwise a marker can only have
-	// been lost with the end of the log.
+	// MayBeSkipped is set if the partition may have been missing from the metadata since the
+	// transaction's first record. A coordinator may then have skipped the marker. If it is not set,
+	// the marker can only be missing because the log lost its last records.
 	MayBeSkipped bool
 	// FromTrash is set if the topic was deleted and then restored from the trash.
 	FromTrash bool
 }
 
-// Ruling is a coordinator's answer to a Doubt. The numbers are sent between brokers.
+// Ruling is a coordinator's answer to a Doubt: it tells a partition leader what to do with an open
+// transaction whose marker may be missing. The numeric values are sent between brokers.
 type Ruling int8
 
-// The rulings.
+// The values of Ruling.
 const (
 	RuledNothing  Ruling = iota // no coordinator that knows the producer has answered
 	RuledRunning                // the transaction is still open, and its marker will come as usual
@@ -39,7 +40,8 @@ const (
 	RuledAborting               // like RuledAbort, but needs no warning: the coordinator is aborting anyway
 )
 
-// rule replies with a ruling for each doubt whose producer this machine knows.
+// rule answers a partition leader that asks about open transactions whose markers it may have
+// missed. It replies with a Ruling for each transaction whose producer this machine knows.
 func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 	m.out.Divisible = true
 	byProducer := m.ownersOf(e.doubts)
@@ -67,8 +69,8 @@ func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 	m.out.Reply(to, rulings)
 }
 
-// ownersOf maps the producer id of each doubt to the transaction that has it as its current or
-// previous producer id, or to nil.
+// ownersOf looks up the transaction for each producer id in doubts, by its current or previous
+// producer id. Unknown ids map to nil.
 func (m *Machine) ownersOf(doubts []Doubt) map[int64]*transaction {
 	owners := map[int64]*transaction{}
 	for _, d := range doubts {
@@ -85,8 +87,8 @@ func (m *Machine) ownersOf(doubts []Doubt) map[int64]*transaction {
 	return owners
 }
 
-// ruleOn decides a doubt about the producer of t. mayBeSame reports whether the records in doubt
-// may belong to the producer's current transaction.
+// ruleOn decides what a partition leader must do with the open transaction d, which t's producer
+// has written. mayBeSame reports whether d may be the producer's current transaction.
 func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	if t.producerID != d.Producer.ID {
 		if t.state == CompleteCommit && exhausted(d.Producer.Epoch) {
@@ -96,7 +98,8 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	}
 	isSameEpoch := t.epoch == d.Producer.Epoch
 	isNextEpoch := t.epoch-1 == d.Producer.Epoch
-	// A decided transaction never counts as running: its marker for this log may have been written already, and lost.
+	// Never answer RuledRunning once a commit or abort is decided. The marker for this log may
+	// already have been written and lost, and would not be sent again.
 	switch {
 	case t.history.committed.contains(d.Producer.Epoch), isNextEpoch && t.commitsAsV2(d.Partition):
 		return RuledCommit, false
@@ -114,10 +117,10 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	return RuledAbort, isSameEpoch
 }
 
-// commitsAsV2 reports whether the last transaction was committed with transaction version 2,
-// judging by its state alone. That is needed for records of older coordinators, which store no
-// history. With transaction.version=0 a record lacks the client's version too, so the absence of
-// stints stands in for it.
+// commitsAsV2 reports whether the last transaction was committed with transaction version 2. It
+// does not use t.history, which the records of older coordinators lack. With transaction.version=0,
+// records also lack the client's version. In that case commitsAsV2 assumes version 2 if t.stints is
+// empty, because only version 1 transactions fill that field.
 func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	if t.version >= epochBump {
 		return t.state == PrepareCommit || t.state == CompleteCommit
@@ -125,12 +128,14 @@ func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	return t.state == PrepareCommit && t.contains(p) && !t.hasStints()
 }
 
-// ruleOnV1 is like ruleOn, but for a version 1 producer, whose transactions share an epoch.
+// ruleOnV1 is like ruleOn, but for a producer with transaction version 1, whose transactions share
+// an epoch.
 //
-// A marker is skipped only while the partition is missing from the metadata, which ends a stint.
-// Any later transaction therefore added the partition in a later stint. So if the current
-// transaction added the partition in the stint of the records in doubt, the records belong to it,
-// unless their marker was written and then lost.
+// It tells the transactions apart by their Stint, a period in which the partition was continuously
+// in the metadata. A marker is skipped only while the partition is missing from the metadata, so
+// any later transaction added the partition in a later stint. If the current transaction added the
+// partition in the stint in which the records of d were written, these records therefore belong to
+// it, unless their marker was written and then lost.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)
 	isSameTopic := added.Topic == d.First.Topic
@@ -138,9 +143,9 @@ func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	switch {
 	case t.epoch != d.Producer.Epoch, d.MayBeSkipped && isLater, t.history.hasAbortAfter(d.First):
 		return RuledAbort, false
-	case d.FromTrash: // outcomes stored for a topic in the trash are missing from the history
+	case d.FromTrash: // t.history lacks the transactions that ended while the topic was deleted
 		return RuledAbort, found
-	case !found: // the coordinator's own log may have lost that the partition was added
+	case !found: // the coordinator's own log may have lost the record that added the partition
 		return RuledAbort, true
 	case d.MayBeSkipped && !isSameTopic && added != Stint{}: // a transaction can write to both a topic and its recreated successor
 		return RuledAbort, true

@@ -23,8 +23,8 @@ const (
 
 var outcomeNames = [...]string{"committed", "aborted", "timed_out", "fenced"}
 
-// endTxn commits or aborts a transaction. The client gets its answer when the decision is committed. Then the markers
-// are sent.
+// endTxn commits or aborts a transaction. Once the PrepareCommit or PrepareAbort record is
+// committed, the client is answered and the markers are sent.
 func (m *Machine) endTxn(to coordinator.Token, e *endTxn) {
 	t := m.txns[e.id]
 	verdict := t.checkEnd(e)
@@ -32,8 +32,8 @@ func (m *Machine) endTxn(to coordinator.Token, e *endTxn) {
 	case verdict.err != nil:
 		m.out.ReplyNow(to, endReply{err: verdict.err, producer: Producer{noProducerID, noProducerEpoch}})
 	case verdict.repeated:
-		// The decision was made by an earlier request, but the record that completed it may be
-		// uncommitted, so this reply waits too.
+		// This is a retry, and the transaction has already ended. The record that completed it may
+		// still be uncommitted, so hold the reply until it is committed.
 		m.out.Reply(to, endReply{producer: Producer{t.producerID, t.epoch}})
 	case e.version >= epochBump && exhausted(t.epoch) && e.newID < 0:
 		m.out.ReplyNow(to, needsID{})
@@ -194,7 +194,7 @@ func (m *Machine) prepare(t *transaction, s *stored) {
 	m.store(t.id, &done)
 }
 
-// markers returns the markers of a decided transaction.
+// markers returns the markers to write for a transaction in state PrepareCommit or PrepareAbort.
 func (s *stored) markers(id string) *Markers {
 	return &Markers{
 		TransactionalID: id, Producer: Producer{s.producerID, s.epoch}, Commit: s.state == PrepareCommit,

@@ -11,7 +11,8 @@ import (
 // written.
 type Event interface{ event() }
 
-// Reply is a machine's reply to an Event, or a *Markers for the outbox.
+// Reply is an output of the machine: either the reply to an Event, or a *Markers that must be sent
+// to partition leaders.
 type Reply any
 
 // initProducer is an InitProducerId with a transactional id. The reply is an initReply or needsID.
@@ -22,7 +23,8 @@ type initProducer struct {
 	newID     int64     // an unused producer id, or -1 until the machine has replied with needsID
 }
 
-// needsID asks for the same event again with a new producer id, which only the controller can assign.
+// needsID is the machine's reply when it needs a new producer id, which only the controller can
+// assign. The caller must get an id, and submit the event again with that id.
 type needsID struct{}
 
 type initReply struct {
@@ -67,8 +69,9 @@ type describe struct{ id string }
 // list is a ListTransactions. The reply is a []kmsg.ListTransactionsResponseTransactionState.
 type list struct{ filter filter }
 
-// askRulings carries the doubts of an Inquiry. The reply is a map[int]Ruling, keyed by the index of
-// the doubt. It omits producers that the machine does not know.
+// askRulings is a partition leader's question about open transactions whose markers it may have
+// missed. The reply is a map[int]Ruling, keyed by the index in doubts. It omits producers that the
+// machine does not know.
 type askRulings struct{ doubts []Doubt }
 
 // countOpen asks about the open transactions. The reply is an openReply.

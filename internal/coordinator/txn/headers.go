@@ -16,7 +16,7 @@ const (
 	epochsHeader  = "gregor.epochs"
 )
 
-// withHeaders returns r with headers for the stints and the history of s. If a header does not fit
+// withHeaders returns r with headers that store s.stints and s.history. If a header does not fit
 // into the record, that header and all later headers are omitted.
 func (m *Machine) withHeaders(r coordinator.Record, s *stored) coordinator.Record {
 	used := 0
@@ -30,8 +30,9 @@ func (m *Machine) withHeaders(r coordinator.Record, s *stored) coordinator.Recor
 	if s.hasStints() {
 		add(stintsHeader, s.stints)
 	}
-	// The aborts must come before the commits. If a record had only the commits, a ruling could
-	// commit records that were in fact aborted.
+	// Add the aborts before the commits, because later headers are dropped if the record is full. A
+	// coordinator that loaded only the commits could tell a leader to commit records that were in
+	// fact aborted.
 	add(abortsHeader, s.history.aborts)
 	add(commitsHeader, s.history.commits)
 	return r

@@ -6,15 +6,17 @@ import (
 )
 
 // history records the outcomes of a producer's earlier transactions, so that the coordinator can
-// rule on a log that has lost their markers (docs/decisions, number 44).
+// repeat them to a partition leader whose log has lost their markers (docs/decisions, number 44).
+// Which fields are used depends on the transaction version.
 type history struct {
 	committed epochRange // version 2: the latest unbroken range of epochs that committed
 	commits   positions  // version 1: the last commit marker in each log
 	aborts    positions  // version 1: the last abort marker in each log
 }
 
-// These limit the positions in a history, which every record of the producer repeats. Aborts get
-// more room: they are rare, and forgetting an abort can expose aborted records to consumers.
+// These limit the number of marker positions in a history, because every record of the
+// transactional id contains the whole history. Aborts get more room: they are rare, and forgetting
+// an abort can expose aborted records to consumers.
 const (
 	maxCommits = 100
 	maxAborts  = 1000
@@ -24,7 +26,8 @@ const (
 // producer epoch.
 func (h history) inNextEpoch() history { return history{committed: h.committed} }
 
-// withCommitOf returns the history after the decision to commit a transaction of version 2.
+// withCommitOf returns h with epoch added to the committed epochs. It is used for transaction
+// version 2, in which each transaction has its own epoch.
 func (h history) withCommitOf(epoch int16) history {
 	if h.committed.to != epoch {
 		h.committed.from = epoch
@@ -33,7 +36,8 @@ func (h history) withCommitOf(epoch int16) history {
 	return h
 }
 
-// withMarkersOf returns the history after the markers of a transaction are written.
+// withMarkersOf returns h updated with the positions at which the markers of transaction s were
+// written. With transaction version 2, no positions are kept.
 func (h history) withMarkersOf(s *stored, written []Position) history {
 	switch {
 	case s.version >= epochBump:
@@ -50,7 +54,8 @@ func (h history) hasAbortAfter(p Position) bool {
 	return slices.ContainsFunc(h.aborts.decode(), p.precedes)
 }
 
-// hasOnlyCommitsAfter reports whether a commit is known after a position, and no abort.
+// hasOnlyCommitsAfter reports whether the history has a commit marker, but no abort marker, after p
+// in the same log.
 func (h history) hasOnlyCommitsAfter(p Position) bool {
 	return slices.ContainsFunc(h.commits.decode(), p.precedes) && !h.hasAbortAfter(p)
 }

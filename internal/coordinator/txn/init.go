@@ -59,8 +59,8 @@ func (t *transaction) repeats(expected *Producer) bool {
 	return expected != nil && expected.Epoch != t.epoch && expected.Epoch == t.lastEpoch && t.epoch != math.MaxInt16
 }
 
-// firstProducer handles a transactional id that is unknown or has expired. If the client names a producer id, that is
-// accepted, as in Kafka.
+// firstProducer assigns a new producer id to a transactional id that is unknown or has expired. As
+// in Kafka, it does not refuse a client that claims an earlier producer id.
 func (m *Machine) firstProducer(to coordinator.Token, e *initProducer) {
 	if e.newID < 0 {
 		m.out.ReplyNow(to, needsID{})

@@ -20,14 +20,15 @@ const inquiryTag = 26520
 // Answer with the rulings of the other shards.
 const InquiryTimeout = 4 * time.Second
 
-// Inquiry asks all coordinator shards of a broker to rule on doubts. A leader must ask every shard,
-// because its log has only producer ids, and shards are chosen by transactional id.
+// Inquiry asks all coordinator shards of a broker for the outcomes of transactions whose markers a
+// log may have missed. A partition leader must ask every shard, because its log has only producer
+// ids, and shards are chosen by transactional id.
 type Inquiry struct {
 	Shards []int32 // partitions of __transaction_state
 	Doubts []Doubt
 }
 
-// Answer has the rulings on an Inquiry, by the index of the doubt.
+// Answer is the response to an Inquiry. Rulings is keyed by the index in Inquiry.Doubts.
 type Answer struct {
 	Rulings  map[int]Ruling
 	Complete bool // each shard has answered

@@ -23,9 +23,10 @@ type Machine struct {
 	logger *slog.Logger
 	// countEnd counts the end of a transaction for the metrics. No decision depends on it.
 	countEnd func(outcome)
-	// holdsUpRestore is Trash.HoldsUpRestore, which reads the current metadata.
+	// holdsUpRestore reports whether the restore of a deleted topic waits for a transaction to end.
+	// See Trash.HoldsUpRestore.
 	holdsUpRestore func(producerID int64, partitions []ident.TopicPartition) bool
-	// presentStint is Options.Stint, which reads the current metadata.
+	// presentStint looks up the Stint of a partition in the current metadata. See Options.Stint.
 	presentStint func(ident.TopicPartition) Stint
 
 	txns     map[string]*transaction
@@ -35,8 +36,8 @@ type Machine struct {
 	expire   expiry
 	waiters  waiters
 
-	now clock.Time                  // time of the current or last decision
-	out *coordinator.Effects[Reply] // only set during a decision
+	now clock.Time                  // time at which the current or last event was handled
+	out *coordinator.Effects[Reply] // set only while an event or timer is handled
 }
 
 // NewMachine returns the state machine of an empty partition. config returns the current configuration. logger may be
@@ -108,7 +109,8 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[Reply]) {
 	}
 }
 
-// Deadline returns when a waiting request, or the next check of all transactions, is due.
+// Deadline returns when Tick must be called next: for a request that waits for markers, or for the
+// periodic checks for timed-out transactions and unused ids.
 func (m *Machine) Deadline() (int64, bool) {
 	at := min(m.abortAt, m.expire.at)
 	switch {
@@ -120,7 +122,8 @@ func (m *Machine) Deadline() (int64, bool) {
 	return at, m.abortAt != 0
 }
 
-// Tick decides a request that has waited, or checks for transactions that have timed out, or for unused ids.
+// Tick does one piece of work that is due. It handles a request that has waited for markers, aborts
+// timed-out transactions, or deletes unused transactional ids.
 func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[Reply]) {
 	m.now, m.out = now, out
 	if w := m.waiters.takeDue(now.MonotonicMs); w != nil {
@@ -165,7 +168,7 @@ func (m *Machine) decide(t coordinator.Token, e Event) {
 	}
 }
 
-// store appends the record of t's next state.
+// store appends a record that sets the state of the transactional id to s.
 func (m *Machine) store(id string, s *stored) {
 	m.out.Append(m.withHeaders(recordOf(id, s, m.config().TransactionVersion), s))
 }

@@ -58,7 +58,7 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 	case t == nil:
 		return kerr.InvalidProducerIDMapping
 	case t.state.preparing() && p.ID == t.nextID && p.Epoch == 0:
-		return kerr.ConcurrentTransactions // this is the producer of the next transaction
+		return kerr.ConcurrentTransactions // the producer already uses the new id for its next transaction
 	case p.ID != t.producerID:
 		return kerr.InvalidProducerIDMapping
 	case p.Epoch != t.epoch:
@@ -71,8 +71,9 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 	return nil
 }
 
-// fits reports whether r, enlarged by more bytes, fits into a batch of __transaction_state.
+// fits reports whether r still fits into a batch of __transaction_state if it grows by the given
+// number of bytes.
 func (m *Machine) fits(r coordinator.Record, more int) bool {
-	const overhead = 128 // of a batch with one record
+	const overhead = 128 // bytes that a one-record batch needs besides the key and value
 	return len(r.Key)+len(r.Value)+more+overhead <= m.config().MaxBatchBytes
 }

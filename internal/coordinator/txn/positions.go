@@ -66,8 +66,8 @@ func (all positions) decode() (decoded []Position) {
 	return decoded
 }
 
-// updatedBy returns newer, followed by the existing positions of all other logs, truncated to limit
-// entries.
+// updatedBy returns a list in which the positions in newer replace any existing positions in the
+// same logs. The newer positions come first, and the list is truncated to limit entries.
 func (all positions) updatedBy(newer []Position, limit int) (updated positions) {
 	if len(newer) == 0 {
 		return all

@@ -33,7 +33,8 @@ type markerWait struct {
 	cause        string
 }
 
-// retryBecause sends a marker again later, and notes why. The caller must hold mu.
+// retryBecause is like retry, but also records the cause for health reports. The caller must hold
+// mu.
 func (s *sender) retryBecause(p marker, cause string) {
 	if p.delivery.failures == nil {
 		p.delivery.failingSince = s.clock.Now()

@@ -73,8 +73,8 @@ type markerDelivery struct {
 	failingSince time.Time
 }
 
-// marker is the marker of a transaction for one partition. In sender.retries, a marker without a
-// partition stands for the report to the machine that all markers are written.
+// marker is the marker of a transaction for one partition. As a special case, an entry of
+// sender.retries without a partition means that sender.report must be retried.
 type marker struct {
 	delivery *markerDelivery
 	to       ident.TopicPartition

@@ -44,13 +44,13 @@ type Options struct {
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
 	Trash      Trash // if nil, every topic deletion is final
-	// Stint returns the current stint of a partition, and must not block. If it is nil, all stints
-	// are unknown.
+	// Stint returns since when a partition has been continuously in the metadata. It must not
+	// block. If it is nil, the zero Stint, which means unknown, is used for all partitions.
 	Stint func(ident.TopicPartition) Stint
 	Clock coordinator.Clock // defaults to the system clock
 	// WallClock returns the time for timestamps that are stored or shown. It defaults to Clock.Now.
 	WallClock func() time.Time
-	Logger    *slog.Logger // nil discards the log
+	Logger    *slog.Logger // if nil, nothing is logged
 }
 
 // Service coordinates the transactions in the partitions of __transaction_state that this broker leads. All methods

@@ -2,7 +2,7 @@ package txn
 
 import "slices"
 
-// State is the state of a transactional id. The numbers are those in its records.
+// State is the state of a transactional id. The numeric values are stored in __transaction_state.
 type State int8
 
 // The states of Apache Kafka.
@@ -14,7 +14,7 @@ const (
 	CompleteCommit    State = 4 // each partition has its marker
 	CompleteAbort     State = 5
 	Dead              State = 6 // expired; never stored, because expiry writes a tombstone
-	PrepareEpochFence State = 7 // not used: raising the epoch and aborting are one decision here
+	PrepareEpochFence State = 7 // unused: gregor raises the epoch and aborts in a single record
 )
 
 var stateNames = [...]string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead", "PrepareEpochFence"}

@@ -24,8 +24,8 @@ func unknownStint(ident.TopicPartition) Stint { return Stint{} }
 
 const stintBytes = 8
 
-// stintOf returns the stint in which the transaction added p, or the zero Stint if that is unknown.
-// found reports whether p is in the transaction.
+// stintOf returns the Stint that was recorded when the transaction added p, or the zero Stint if
+// none was recorded. found reports whether p is in the transaction.
 func (s *stored) stintOf(p ident.TopicPartition) (stint Stint, found bool) {
 	i, found := slices.BinarySearchFunc(s.partitions, p, ident.TopicPartition.Compare)
 	if !found || !s.hasStints() {
@@ -39,8 +39,8 @@ func (s *stored) hasStints() bool {
 	return len(s.partitions) > 0 && len(s.stints) == len(s.partitions)*stintBytes
 }
 
-// stintsWith returns the encoded stints for the partitions in all. Partitions that are already in
-// the transaction keep their stints, and new partitions get their present stint.
+// stintsWith returns the new value of s.stints for the partition list all. Partitions that are
+// already in the transaction keep their Stint. For each new partition it calls present.
 func (s *stored) stintsWith(all []ident.TopicPartition, present func(ident.TopicPartition) Stint) []byte {
 	encoded := make([]byte, len(all)*stintBytes)
 	for i, p := range all {
@@ -58,10 +58,12 @@ func (s Stint) putAt(encoded []byte, i int) {
 	binary.BigEndian.PutUint32(encoded[i*stintBytes+4:], uint32(s.Since))
 }
 
-// followNewTopics updates the stint of each verified partition whose topic was recreated since the
-// transaction added it, because the transaction is about to write to the new topic. A leader
-// verifies nothing while it has a doubt about the producer, so the update cannot make a later
-// transaction look like the transaction in doubt.
+// followNewTopics updates the stored Stint of each verified partition whose topic was recreated
+// since the transaction added it, because the transaction is about to write to the new topic.
+//
+// The update cannot make ruleOnV1 mistake this transaction for an earlier one whose marker is
+// missing: a leader sends no verification request for a producer while its Doubt about that
+// producer is unanswered.
 func (m *Machine) followNewTopics(t *transaction, verified []ident.TopicPartition) {
 	if !t.hasStints() {
 		return

@@ -6,7 +6,8 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// maxPerStep limits how many transactions one decision of a round handles.
+// maxPerStep limits how many transactions a periodic check handles before the event loop may handle
+// other events.
 const maxPerStep = 500
 
 // changedNow restarts the expiry time of t before next is applied. If next starts a transaction, it
@@ -26,8 +27,8 @@ func (t *transaction) loadedAt(now clock.Time) {
 	t.updatedMs = now.MonotonicOf(min(t.updateMs, now.WallMs))
 }
 
-// round is one pass of a periodic check over the transactional ids. It may be spread over several
-// decisions.
+// round is one pass of a periodic check over the transactional ids. It runs in steps, with other
+// events in between.
 type round struct {
 	remaining []string // ids that were due when the round began
 }
@@ -58,8 +59,8 @@ func (r *round) step(all map[string]*transaction, due func(*transaction) bool, h
 	return true
 }
 
-// abortTimedOut aborts transactions that have been open for longer than their timeout, or for which a restored topic waits. It may
-// take several decisions.
+// abortTimedOut aborts the transactions that have exceeded their timeout, or that block the restore
+// of a deleted topic. Each call handles at most maxPerStep transactions.
 func (m *Machine) abortTimedOut() {
 	m.out.Divisible = true
 	timedOut := func(t *transaction) bool { return t.startedMs+int64(t.timeoutMs) < m.now.MonotonicMs }
@@ -79,14 +80,14 @@ func (m *Machine) abortTimedOut() {
 	}
 }
 
-// expiry is the check for unused ids.
+// expiry is the state of the periodic check that deletes unused transactional ids.
 type expiry struct {
 	at int64
 	round
 }
 
-// expireUnused deletes ids that no producer has used for transactional.id.expiration.ms. It may take several
-// decisions.
+// expireUnused deletes the transactional ids that no producer has used for
+// transactional.id.expiration.ms. Each call handles at most maxPerStep ids.
 func (m *Machine) expireUnused() {
 	m.out.Divisible = true
 	oldest := m.now.MonotonicMs - m.config().IDExpirationMs

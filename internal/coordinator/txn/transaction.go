@@ -40,11 +40,12 @@ type transaction struct {
 	updatedMs int64
 }
 
-// stored is the hard state of a transactional id, as in its record in __transaction_state.
+// stored is the persistent state of a transactional id: the contents of its record in
+// __transaction_state.
 type stored struct {
 	state      State
 	producerID int64
-	previousID int64 // the producer id before the last change
+	previousID int64 // the producer id before the last state transition
 	nextID     int64 // the producer id after this transaction if no epoch is left; otherwise -1
 	epoch      int16
 	timeoutMs  int32
@@ -61,7 +62,7 @@ type stored struct {
 // fencing.
 func exhausted(epoch int16) bool { return epoch >= math.MaxInt16-1 }
 
-// become returns the stored state after a change to next.
+// become returns a copy of t's stored state that has moved to the state next. It does not modify t.
 func (t *transaction) become(next State, now int64) stored {
 	if !t.state.mayBecome(next) {
 		panic(fmt.Sprintf("txn: %q cannot become %s from %s", t.id, next, t.state))

@@ -37,8 +37,8 @@ type waiter struct {
 	released bool
 }
 
-// waiters holds the requests that wait for markers. It is soft state: a shard that discards its
-// machine fails these requests.
+// waiters holds the requests that wait for the markers of a previous transaction. If the shard
+// reloads or stops, it fails these requests.
 type waiters struct {
 	queue []*waiter // in the order of arrival; trim removes released waiters from the front
 	ready []*waiter // waiters whose markers are written, and which Tick must still decide
@@ -77,12 +77,13 @@ func (m *Machine) postpone(to coordinator.Token, e Event) bool {
 	return true
 }
 
-// release wakes the requests that wait for t, which the current decision completes. next is the
+// release wakes the requests that wait for the markers of t, which is being completed. next is the
 // producer id and epoch after the transaction.
 //
-// The requests must see the record of this decision, so they are decided in later ticks. A retried
-// EndTxn, however, is answered right here. By the next tick another transaction may have begun, in
-// version 1 with the same epoch, and the retry would end that transaction.
+// The requests must see the completed state, whose record is not applied yet, so later calls of
+// Tick handle them. A retried EndTxn, however, is answered right here. By the next Tick another
+// transaction may have begun, with the same epoch in transaction version 1, and the retry would end
+// that transaction.
 func (m *Machine) release(t *transaction, next Producer) {
 	for _, w := range t.waiting {
 		w.released = true
@@ -116,7 +117,7 @@ func (ws *waiters) takeDue(nowMs int64) *waiter {
 	return w
 }
 
-// shift removes the first of a list, and returns it.
+// shift removes and returns the first element of list.
 func shift(list *[]*waiter) *waiter {
 	first := (*list)[0]
 	(*list)[0] = nil

@@ -14,7 +14,8 @@ type pool struct {
 	members []int    // indexes of the subscribers, ascending
 }
 
-// poolsOf returns the pools of a group, ordered by their first topic.
+// poolsOf groups the subscribed topics by their set of subscribers. The pools are ordered by their
+// first topic.
 func poolsOf(members []Member) []*pool {
 	classes := bySharedTopics(members)
 	classesOf := map[string][]int{}
@@ -75,8 +76,8 @@ func isOnePool(pools []*pool, members []Member) bool {
 	return len(pools) == 1 && len(pools[0].members) == len(members)
 }
 
-// numbering numbers the active tasks of several sets consecutively from 0, so that a task can index
-// a slice.
+// numbering assigns consecutive numbers from 0 to the partitions of several topics or
+// subtopologies, so that a task can index a slice.
 type numbering struct {
 	sizes Sizes
 	first map[string]int // the number of each set's partition 0
@@ -92,7 +93,7 @@ func newNumbering(sets []string, sizes Sizes) numbering {
 	return n
 }
 
-// of returns the number of a task, or false if it has none.
+// of returns the number of t, or false if t is not among the numbered tasks.
 func (n numbering) of(t Task) (int, bool) {
 	first, known := n.first[t.Set]
 	if !known || t.Role != Active || t.Partition < 0 || t.Partition >= n.sizes[t.Set] {

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// spread assigns each partition of the sorted topics to copies different members. had contains each
-// member's previous tasks. All members get about the same number of partitions, and keep as many of
-// their previous partitions as possible.
+// spread distributes the partitions of the sorted topics. copies is the number of different members
+// that get each partition, and had contains each member's previous tasks. All members get about the
+// same number of partitions, and keep as many of their previous partitions as possible.
 func spread(had []Tasks, topics []string, sizes Sizes, copies int) []Tasks {
 	numbers := newNumbering(topics, sizes)
 	result := make([]Tasks, len(had))

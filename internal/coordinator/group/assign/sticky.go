@@ -167,9 +167,9 @@ func (s *sticky) warmUp() {
 	}
 }
 
-// waitsAt reports whether t must wait before it moves to the thread to, and which thread runs it
-// meanwhile. That is the previous active thread or, if that thread has left, a thread with a better
-// copy of the state than the destination has.
+// waitsAt reports whether t must wait for a warm-up before it moves to the destination thread. If
+// so, from is the thread that runs t meanwhile: the previous active thread or, if that thread has
+// left, a thread with a better copy of the state than the destination has.
 func (s *sticky) waitsAt(t *stickyTask, to int) (from int, mustWait bool) {
 	if !t.stateful || len(t.before) == 0 {
 		return 0, false

@@ -65,7 +65,8 @@ func newLoadTree(threads []Thread) *loadTree {
 	return t
 }
 
-// tagsByValues returns the indexes of the tags, the one with the fewest values first.
+// tagsByValues returns the indexes of the rack tags, sorted by their number of distinct values,
+// ascending.
 func tagsByValues(threads []Thread) []int {
 	var tags, counts []int
 	for tag := range threads[0].Tags {
@@ -121,7 +122,8 @@ func (t *loadTree) of(thread int) int { return t.leaves[thread].tasks }
 
 func (t *loadTree) sameProcess(a, b int) bool { return t.leaves[a].parent == t.leaves[b].parent }
 
-// compare orders threads by their tasks, then by the tasks per thread of their processes, then by their indexes.
+// compare orders threads by their number of tasks. Ties are broken by the average load in each
+// thread's process, and then by the thread index.
 func (t *loadTree) compare(a, b int) int {
 	x, y := t.leaves[a], t.leaves[b]
 	if x.tasks != y.tasks {

@@ -41,7 +41,8 @@ func (t Task) compare(u Task) int {
 // Tasks is a list of tasks. Has and Sets need it sorted.
 type Tasks []Task
 
-// Add appends partitions of one set.
+// Add appends a task in the given role for each of the partitions of set, which is a topic or
+// subtopology.
 func (ts Tasks) Add(set string, role Role, partitions []int32) Tasks {
 	for _, p := range partitions {
 		ts = append(ts, Task{set, p, role})
@@ -66,7 +67,7 @@ func (ts Tasks) HasInAnyRole(t Task) bool {
 	return ts.Has(t.As(Active)) || ts.Has(t.As(Standby)) || ts.Has(t.As(Warmup))
 }
 
-// ofSet returns the part of the list with the active tasks of a set.
+// ofSet returns the part of the list that contains the active tasks of one topic or subtopology.
 func (ts Tasks) ofSet(set string) Tasks {
 	from, _ := slices.BinarySearchFunc(ts, Task{Set: set}, Task.compare)
 	to, _ := slices.BinarySearchFunc(ts, Task{Set: set, Partition: math.MaxInt32}, Task.compare)
@@ -101,7 +102,8 @@ func (ts Tasks) Split(f func(Task) bool) (yes, no Tasks) {
 	return yes, no
 }
 
-// Sets yields each set with its partitions in one role.
+// Sets yields each topic or subtopology in the list, together with its partitions that have the
+// given role.
 func (ts Tasks) Sets(role Role) iter.Seq2[string, []int32] {
 	return func(yield func(string, []int32) bool) {
 		var partitions []int32
@@ -120,10 +122,10 @@ func (ts Tasks) Sets(role Role) iter.Seq2[string, []int32] {
 	}
 }
 
-// Sizes has the number of partitions of each set.
+// Sizes maps each topic or subtopology, in the form of Task.Set, to its number of partitions.
 type Sizes map[string]int32
 
-// tasks returns all tasks of the sets.
+// tasks returns an active task for each partition of the given topics or subtopologies.
 func (s Sizes) tasks(sets ...string) (all Tasks) {
 	for _, set := range sets {
 		for p := range s[set] {

@@ -66,7 +66,8 @@ func (u *uniform) give(t Task, pool, member int) {
 
 func (u *uniform) loadOf(member int) int { return u.load[member] }
 
-// keep gives a member the partitions that it had and may still have.
+// keep gives a member its previous partitions, if they still exist, it still subscribes to them,
+// and no other member has kept them.
 func (u *uniform) keep(member int, m Member) {
 	for _, t := range byPartition(m.Had) {
 		number, exists := u.numbers.of(t)
@@ -78,7 +79,8 @@ func (u *uniform) keep(member int, m Member) {
 	}
 }
 
-// fill assigns the partitions of a pool that nobody has kept.
+// fill assigns the pool's remaining partitions, which did not stay with a previous owner, to the
+// least loaded subscribers.
 func (u *uniform) fill(pool int) {
 	idle := newQueue(u.pools[pool].members, u.loadOf)
 	for _, t := range u.numbers.sizes.tasks(u.pools[pool].topics...) {

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// copartitionAll gives the repartition topics of each copartition group the size of that group.
+// copartitionAll gives the repartition topics of each copartition group the partition count of that
+// group.
 func (p *planner) copartitionAll() error {
 	p.fixedSizes = map[int32]bool{}
 	for name := range p.isFixed {

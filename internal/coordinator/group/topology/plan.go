@@ -10,13 +10,14 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// Limits for the memory and the time that one small request can claim.
+// These limit the size of a topology, so that a small request cannot consume much memory or time.
 const (
 	MaxTasks         = 100_000
 	maxSubtopologies = 2_000
 )
 
-// Plan is a topology with the sizes of its topics. It is immutable.
+// Plan contains the task counts and the internal topics that a topology needs, given the topics
+// that exist. It is immutable.
 type Plan struct {
 	Problem    *Status                 // why tasks cannot be assigned, or nil
 	Tasks      assign.Sizes            // number of tasks of each subtopology; nil if it cannot be determined
@@ -59,11 +60,13 @@ const (
 	// sizeRepartitions, the actual partition count of an existing topic overrides the computed
 	// count.
 	kafkaRules rules = iota
-	// earlierRules visit the subtopologies in the order of the request, and do not look at internal topics until all sizes are known.
+	// earlierRules are the rules of earlier gregor releases. They visit the subtopologies in the
+	// order of the request, and ignore existing internal topics until all partition counts are
+	// computed.
 	earlierRules
 )
 
-// planner makes one plan.
+// planner holds the working state while a Plan is computed.
 type planner struct {
 	Plan
 	rules    rules
@@ -71,7 +74,7 @@ type planner struct {
 	existing func(topic string) int32
 
 	isRepartition map[string]bool
-	isFixed       map[string]bool // repartition topics whose size is part of the topology
+	isFixed       map[string]bool // repartition topics whose partition count the topology specifies
 	fixedSizes    map[int32]bool  // the distinct partition counts of the topics in isFixed
 }
 

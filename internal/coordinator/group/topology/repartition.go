@@ -65,7 +65,8 @@ func (p *planner) widestKnownInput(s *records.Subtopology) int32 {
 	return widest
 }
 
-// sizeSinks sizes the sinks of a subtopology that have no size yet, and returns them.
+// sizeSinks sets the partition count of the repartition topics that s writes to, unless they
+// already have a count. It returns the names of the topics that it has set.
 func (p *planner) sizeSinks(s *records.Subtopology) (sized []string) {
 	widest := p.widestKnownInput(s)
 	for _, sink := range s.RepartitionSinks {

@@ -24,12 +24,13 @@ const (
 	MissingClientTags
 )
 
-// Invalid is the error of a topology that cannot run, whatever topics there are.
+// Invalid is the error for a topology that can never run, regardless of which topics exist.
 type Invalid string
 
 func (e Invalid) Error() string { return string(e) }
 
-// summary names the first three topics.
+// summary formats topic names for a status message. It lists the first three in sorted order, and
+// counts the rest.
 func summary(names []string) string {
 	slices.Sort(names)
 	names = slices.Compact(names)

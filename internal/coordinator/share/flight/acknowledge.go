@@ -15,7 +15,8 @@ const (
 	Renew // extends the lock (KIP-1222)
 )
 
-// Ack acknowledges a range of records, with one type for all or one for each.
+// Ack acknowledges a range of records. Types contains either one type for the whole range, or one
+// type for each offset.
 type Ack struct {
 	First, Last int64
 	Types       []int8
@@ -146,7 +147,8 @@ type Dead struct {
 	Rejected bool // true if a consumer rejected the records, false if they were delivered too often
 }
 
-// Dead returns the records that Changes has reported as Archiving.
+// Dead returns the records that must be sent to the dead-letter queue. These are the records in
+// state Archiving, once Changes has returned that state for storing.
 func (w *Window) Dead() (all []Dead) {
 	for _, s := range w.spans {
 		if s.state == sharestate.Archiving && !s.unsaved {
@@ -163,7 +165,7 @@ func (w *Window) Archive(ranges []Range) {
 	for _, r := range ranges {
 		bounds = append(bounds, r.First, r.Last+1)
 	}
-	w.cutAll(bounds) // the spans may have been merged with records that died later
+	w.cutAll(bounds) // a span may meanwhile include further records that are Archiving
 	for _, r := range ranges {
 		for s := range w.within(r.First, r.Last) {
 			if s.state == sharestate.Archiving {

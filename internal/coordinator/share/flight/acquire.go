@@ -8,12 +8,12 @@ type Grant struct {
 	NowMs     int64
 	Wanted    int64 // number of records still to acquire; the fetch ends at 0 or below
 	Exact     bool  // never exceed Wanted, even to finish a batch of the log
-	RangeSize int64 // a range with this many records is not continued with the next batch
+	RangeSize int64 // once a range has this many records, the next batch starts a new range
 
 	Ranges []Range
 }
 
-// Range is a range of records that have been delivered equally often.
+// Range is a range of records with the same delivery count.
 type Range struct {
 	First, Last int64
 	Deliveries  int16

@@ -33,7 +33,8 @@ func Valid(acks []Ack, highest int8) bool {
 
 var errNotAcquired = Refusal{kerr.InvalidRecordState, "The batch cannot be acknowledged. The batch is not in the acquired state."}
 
-// check returns an error unless owner holds at least one of the records, and all others are finished.
+// check returns an error unless owner has acquired at least one of the acknowledged records, and
+// all the other acknowledged records are already finished.
 func (w *Window) check(owner string, acks []Ack) error {
 	holdsAny := false
 	for _, a := range acks {

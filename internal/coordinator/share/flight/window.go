@@ -43,7 +43,7 @@ type Window struct {
 	changed    bool   // whether there are changes that Changes has not returned yet
 }
 
-// span is a range of offsets in the same condition.
+// span is a range of consecutive offsets with the same delivery state, delivery count and lock.
 type span struct {
 	first, last int64
 	condition
@@ -65,7 +65,8 @@ func (c condition) isDone() bool {
 	return c.state == sharestate.Acknowledged || c.state == sharestate.Archived
 }
 
-// New returns the window of a stored state.
+// New builds a window from the start offset and state batches that the share coordinator has
+// stored.
 func New(start int64, batches []sharestate.Batch) *Window {
 	w := &Window{start: start, end: start}
 	for _, b := range batches {
@@ -115,7 +116,8 @@ func (w *Window) find(offset int64) int {
 	return sort.Search(len(w.spans), func(i int) bool { return w.spans[i].last >= offset })
 }
 
-// cut makes a span begin at an offset, and returns its index.
+// cut splits the span that contains offset, so that a span begins at offset. It returns the index
+// of that span.
 func (w *Window) cut(offset int64) int {
 	i := w.find(offset)
 	if i == len(w.spans) || w.spans[i].first == offset {
@@ -173,7 +175,7 @@ func (w *Window) set(s *span, state int8) {
 	w.changed = true
 }
 
-// Changed reports whether there is something to store.
+// Changed reports whether the window has changes that Changes has not returned yet.
 func (w *Window) Changed() bool { return w.changed }
 
 // Changes returns what has changed since the last call. The caller must store it, or drop the window.
