@@ -71,7 +71,10 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 // groupTopic returns the topic that a group request names by id or by name, or the error for an unknown one.
 func (b *Broker) groupTopic(image *metadata.Image, byID bool, name string, id [16]byte) (*metadata.Topic, *kerr.Error) {
 	if byID {
-		if t := image.TopicByID(metadata.UUID(id)); t != nil {
+		// The authorization rule has stored the name that it checked in the request, or "" for an
+		// unknown id. If the topic has since been created, or restored under another name, its ACLs
+		// were not checked. The client retries after UNKNOWN_TOPIC_ID.
+		if t := image.TopicByID(id); t != nil && (b.authorizer == nil || t.Name == name) {
 			return t, nil
 		}
 		return nil, kerr.UnknownTopicID

@@ -71,7 +71,7 @@ func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest
 		}
 		known := make([]kmsg.OffsetFetchRequestGroupTopic, 0, len(g.Topics))
 		for _, t := range g.Topics {
-			if found := image.TopicByID(metadata.UUID(t.TopicID)); found != nil {
+			if found, _ := b.groupTopic(image, true, t.Topic, t.TopicID); found != nil {
 				t.Topic = found.Name
 				known = append(known, t)
 			} else {

@@ -30,15 +30,10 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 		topic, rt := &req.Topics[i], &resp.Topics[i]
 		rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
 		rt.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(topic.Partitions))
-		t, unknown := image.Topic(topic.Topic), kerr.UnknownTopicOrPartition
-		if r.Version >= 6 {
-			t = image.TopicByID(topic.TopicID)
-			if t == nil {
-				unknown = kerr.UnknownTopicID
-			}
-		}
+		t, unknown := b.groupTopic(image, r.Version >= 6, topic.Topic, topic.TopicID)
 		if t != nil {
 			topic.Topic, topic.TopicID = t.Name, t.ID
+			unknown = kerr.UnknownTopicOrPartition
 		}
 		known := topic.Partitions[:0]
 		for j, p := range topic.Partitions {

@@ -109,8 +109,7 @@ func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 		g := &kept[i]
 		everything[i] = g.Topics == nil
 		g.Topics, deniedTopics[i] = response.Split(g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) bool {
-			name := c.Node.TopicName(req.Version >= 10, t.Topic, t.TopicID)
-			return req.Version >= 10 && name == "" || c.May(toDescribe, topics, name)
+			return !c.resolve(req.Version >= 10, &t.Topic, t.TopicID) || c.May(toDescribe, topics, t.Topic)
 		})
 	}
 	return nil, func(resp kmsg.Response) {
@@ -121,7 +120,7 @@ func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 			case g.ErrorCode != 0:
 			case everything[i]:
 				g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
-					return !c.Sees(toDescribe, topics, c.Node.TopicName(req.Version >= 10, t.Topic, t.TopicID))
+					return !c.Sees(toDescribe, topics, t.Topic) // the coordinator sets the name in all versions
 				})
 			default:
 				g.Topics = append(g.Topics, response.FailedOffsets(deniedTopics[i], topicDenied)...)

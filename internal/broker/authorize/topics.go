@@ -58,11 +58,18 @@ func listOffsetsOf(req *kmsg.ListOffsetsRequest, may func(string) bool) func(kms
 	}
 }
 
+// resolve stores the name of the topic id in *name if byID is set. For an unknown id it stores ""
+// and returns false, and the rule leaves the topic to the handler, which answers UNKNOWN_TOPIC_ID.
+// The handler may see a newer image, so it must accept the id only under the stored name.
+func (c *Caller) resolve(byID bool, name *string, id [16]byte) bool {
+	*name = c.Node.TopicName(byID, *name, id)
+	return !byID || *name != ""
+}
+
 func (c *Caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
 	byID := req.Version >= 10
 	kept, denied := response.Split(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool {
-		name := c.Node.TopicName(byID, t.Topic, t.TopicID)
-		return byID && name == "" || may(name)
+		return !c.resolve(byID, &t.Topic, t.TopicID) || may(t.Topic)
 	})
 	if denied == nil {
 		return nil
@@ -88,8 +95,7 @@ func offsetCommitError(t *kmsg.OffsetCommitRequestTopic, code int16) kmsg.Offset
 func (c *Caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
 	byID := req.Version >= 6
 	kept, denied := response.Split(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
-		name := c.Node.TopicName(byID, t.Topic, t.TopicID)
-		return byID && name == "" || may(name)
+		return !c.resolve(byID, &t.Topic, t.TopicID) || may(t.Topic)
 	})
 	if denied == nil {
 		return nil

@@ -32,6 +32,7 @@ func AnswerAll[TQ, TR any](topics []TQ, answer func(*TQ) TR) []TR {
 }
 
 // Split divides the items of a request into those that are kept and the others. It reuses the memory of items.
+// keep may modify the item.
 func Split[T any](items []T, keep func(*T) bool) (kept, others []T) {
 	kept = items[:0]
 	for i := range items {
