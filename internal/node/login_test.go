@@ -157,6 +157,9 @@ func TestOldClientsLogin(t *testing.T) {
 	c.handshake(0, "PLAIN")
 	c.Write(kit.Frame([]byte("\x00alice\x00wrong")...))
 	c.Ended()
+	if got := n.broker.server.Server().Stats().FailedLogins.Load(); got != 1 {
+		t.Errorf("%d failed logins were counted, want 1", got)
+	}
 }
 
 // A session ends after connections.max.reauth.ms, unless the client logs in again, as the same user (KIP-368).

@@ -178,15 +178,14 @@ func (c *Conn) Mechanism() string {
 // sleeps for connection.failed.authentication.delay.ms, to slow down password guessing. It must be
 // called on the handler's goroutine.
 func (r *Request) ReplyRefused(resp kmsg.Response) {
-	r.Conn.server.stats.FailedLogins.Add(1)
-	c := r.Conn
-	c.delayAfterFailedLogin()
+	r.Conn.refuseLogin()
 	r.Reply(resp)
 }
 
-// delayAfterFailedLogin sleeps for connection.failed.authentication.delay.ms, and marks the
-// connection to be closed when the current handler returns.
-func (c *Conn) delayAfterFailedLogin() {
+// refuseLogin counts a failed login, sleeps for connection.failed.authentication.delay.ms, and
+// marks the connection to be closed when the current handler returns.
+func (c *Conn) refuseLogin() {
+	c.server.stats.FailedLogins.Add(1)
 	clock.Sleep(c.ctx, c.server.limits.Load().failedLoginDelay)
 	c.refused = true
 }
@@ -197,7 +196,7 @@ func (c *Conn) loginMessage(frame *wire.Frame) error {
 	r := &Request{Conn: c, frame: *frame, slot: c.replies.add(false)}
 	answer, _, err := c.ContinueLogin(slices.Clone(r.frame.Bytes))
 	if err != nil {
-		c.delayAfterFailedLogin()
+		c.refuseLogin()
 		r.Drop()
 		return errLoginFailed
 	}
