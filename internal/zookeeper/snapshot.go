@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"errors"
 	"time"
 
 	"gregor/internal/base/health"
@@ -11,6 +12,8 @@ import (
 // snapshotChunkBytes is approximately how much the event loop encodes at once. It handles requests between two
 // chunks.
 const snapshotChunkBytes = 128 << 10
+
+var errSnapshotAborted = errors.New("the server stopped during the snapshot")
 
 // snapshotter writes a snapshot while the event loop continues. Its goroutine asks for a chunk, the event loop
 // encodes the next nodes, and the goroutine writes them.
@@ -48,6 +51,9 @@ func (l *loop) startSnapshot() {
 	l.s.goroutines.Go(func() {
 		began := time.Now()
 		err := sn.run(w, l.s.quit)
+		if errors.Is(err, errSnapshotAborted) {
+			return
+		}
 		l.s.problems.Track(health.ZooKeeperStorageFaulty, "snapshots", err)
 		if err != nil {
 			l.s.log.Error("cannot write a snapshot; the log grows until one succeeds", "error", err.Error())
@@ -59,7 +65,7 @@ func (l *loop) startSnapshot() {
 	})
 }
 
-// run writes the chunks from the event loop.
+// run writes the chunks from the event loop. It returns errSnapshotAborted if quit is closed first.
 func (sn *snapshotter) run(w *storage.SnapshotWriter, quit <-chan struct{}) error {
 	for {
 		select {
@@ -74,7 +80,7 @@ func (sn *snapshotter) run(w *storage.SnapshotWriter, quit <-chan struct{}) erro
 			sn.want <- struct{}{}
 		case <-quit:
 			w.Abort()
-			return nil
+			return errSnapshotAborted
 		}
 	}
 }

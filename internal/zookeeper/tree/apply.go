@@ -212,11 +212,12 @@ func (t *Tree) replaceACL(n *node, acl []proto.ACL) {
 func (t *Tree) closeSession(h proto.TxnHeader, paths []string) {
 	delete(t.sessions, h.Session)
 	for _, path := range paths {
-		t.delete(path, h.Zxid)
+		// The node may be missing in a replay, if the snapshot already includes its deletion.
+		_ = t.delete(path, h.Zxid)
 	}
 	if len(t.ephemerals[h.Session]) > 0 {
 		for _, path := range t.Ephemerals(h.Session) {
-			t.delete(path, h.Zxid)
+			_ = t.delete(path, h.Zxid)
 		}
 	}
 }
