@@ -39,10 +39,7 @@ type replay struct {
 	applied      position // the last record that was applied to delta
 	next         int64    // the offset that is read next
 	inSnapshot   bool     // between a snapshot's header and its footer
-
-	// The records of a metadata transaction stay in pending until the transaction ends (KIP-868).
-	inTransaction bool
-	pending       []metadata.Record
+	txn          metadata.TransactionBuffer
 }
 
 func newReplay(warnings io.Writer) *replay {
@@ -159,26 +156,9 @@ func (r *replay) readValue(value []byte, at position) error {
 	if err != nil {
 		return err
 	}
-	switch parsed.Record.(type) {
-	case *metadata.BeginTransactionRecord:
-		r.inTransaction = true
-	case *metadata.EndTransactionRecord:
-		r.inTransaction = false
-	case *metadata.AbortTransactionRecord:
-		r.inTransaction = false
-		r.pending = nil
-	default:
-		r.pending = append(r.pending, parsed.Record)
+	if err := r.txn.Add(parsed.Record, r.apply); err != nil || r.txn.IsOpen() {
+		return err
 	}
-	if r.inTransaction {
-		return nil
-	}
-	for _, rec := range r.pending {
-		if err := r.apply(rec); err != nil {
-			return err
-		}
-	}
-	r.pending = r.pending[:0]
 	r.applied = at
 	return nil
 }

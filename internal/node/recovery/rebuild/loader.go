@@ -12,8 +12,7 @@ import (
 // can, and records why it had to stop.
 type Loader struct {
 	copy    Copy
-	records []metadata.Record // the records of an open transaction, applied when it ends (KIP-868)
-	inTxn   bool
+	txn     metadata.TransactionBuffer
 	delta   *metadata.Delta
 	next    int64 // the offset of the next batch to apply
 	epoch   int32 // the epoch of the last applied batch
@@ -70,7 +69,7 @@ func (l *Loader) Commit(b journal.Batch) {
 			l.copy.Deleted = append(l.copy.Deleted, removal.TopicID)
 		}
 		if err == nil && applies {
-			err = l.apply(r.Record)
+			err = l.txn.Add(r.Record, l.delta.Apply)
 		}
 		if err != nil && applies {
 			l.Err = fmt.Errorf("the batch at offset %d: %w", b.Offset, err)
@@ -98,29 +97,6 @@ func (l *Loader) mark(b journal.Batch) {
 		mark.TimestampMs = 0
 	}
 	l.copy.Marks = append(l.copy.Marks, mark)
-}
-
-func (l *Loader) apply(r metadata.Record) error {
-	switch r.(type) {
-	case *metadata.BeginTransactionRecord:
-		l.inTxn = true
-	case *metadata.AbortTransactionRecord:
-		l.inTxn, l.records = false, nil
-	case *metadata.EndTransactionRecord:
-		l.inTxn = false
-	default:
-		l.records = append(l.records, r)
-	}
-	if l.inTxn {
-		return nil
-	}
-	for _, r := range l.records {
-		if err := l.delta.Apply(r); err != nil {
-			return err
-		}
-	}
-	l.records = l.records[:0]
-	return nil
 }
 
 // Copy returns the loaded copy. The arguments are the highest offset and epoch that the files
