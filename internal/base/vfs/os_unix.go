@@ -46,7 +46,7 @@ func (OS) ReadDir(name string) ([]fs.DirEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer d.Close()
+	defer func() { _ = d.Close() }()
 	list, err := d.ReadDir(-1)
 	slices.SortFunc(list, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 	return list, err
@@ -72,7 +72,7 @@ func (OS) ReadSmall(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer unix.Close(fd)
+	defer func() { _ = unix.Close(fd) }()
 	var buf [smallFileBytes]byte
 	for size := 0; size < len(buf); {
 		switch n, err := unix.Pread(fd, buf[size:], int64(size)); {

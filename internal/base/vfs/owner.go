@@ -36,7 +36,7 @@ func ReadOwner(fsys FS, name string) Owner {
 	if err != nil {
 		return Owner{}
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	return ownerOf(f)
 }
 

@@ -14,7 +14,7 @@ func (OS) SyncPiece(name string, position int64) error {
 	if err != nil {
 		return nil // The caller's File.Sync will write the piece.
 	}
-	defer unix.Close(fd)
+	defer func() { _ = unix.Close(fd) }()
 	if isWritten(fd, position) {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (o OS) RemoveInPieces(name string) error {
 	if err != nil {
 		return o.Remove(name)
 	}
-	defer unix.Close(fd) // Closing frees the remaining blocks.
+	defer func() { _ = unix.Close(fd) }() // Closing frees the remaining blocks.
 	if err := o.Remove(name); err != nil {
 		return err
 	}

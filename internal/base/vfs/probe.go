@@ -15,7 +15,7 @@ func CheckUnlocked(fsys FS, name string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	locked, known := isLocked(f)
 	if locked {
 		return &LockedError{Path: name, PID: ownerOf(f).PID}

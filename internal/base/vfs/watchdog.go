@@ -145,7 +145,7 @@ func (w *Watchdog) probe(done chan<- struct{}) {
 	if err != nil {
 		return
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	w.answered.Store(true)
 	_, _ = f.WriteAt([]byte{'\n'}, 0)
 	w.answered.Store(true)
@@ -170,7 +170,7 @@ func (w *Watchdog) set(hung bool) {
 func Probe(fsys FS, path string) {
 	f, err := fsys.Reopen(path)
 	if err == nil {
-		defer f.Close()
+		defer func() { _ = f.Close() }()
 		err = Rewrite(f, 0, 1)
 	}
 	if err != nil {

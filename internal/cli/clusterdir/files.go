@@ -88,5 +88,5 @@ func CreateWhole(dir string, fill func(dir string) error) error {
 	if err := os.Rename(part, dir); err != nil {
 		return err
 	}
-	return vfs.OS{}.SyncDir(filepath.Dir(dir))
+	return vfs.SyncAbove(vfs.OS{}, dir)
 }

@@ -70,7 +70,7 @@ func RepairClosedFile(fsys vfs.FS, d Damage, records []byte) (more bool, err err
 	if err != nil {
 		return false, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	if d.Tail() {
 		if err := f.Truncate(d.Position); err != nil {
 			return false, err

@@ -66,8 +66,8 @@ type Log struct {
 	producers producer.Table
 	snapshots []int64 // offsets of the snapshot files, ascending
 	closed    bool
-	cut       bool // cut is true if Open removed or missed records; see Status.LostRecords.
-	recovered bool // recovered is true while SyncRecovered has work to do.
+	cut       bool        // cut is true if Open removed or missed records; see Status.LostRecords.
+	recovered atomic.Bool // recovered is true while SyncRecovered has work to do.
 
 	unsyncedSnapshots []int64 // unsyncedSnapshots holds the offsets of the snapshots still named .tmp.
 	truncations       int     // truncations lets work that runs without mu detect a truncation.

@@ -45,7 +45,7 @@ func (l Maintenance) Status() Status {
 		CommittedEnd: l.beforeGap(l.HighWatermark()),
 		NeverFlushed: l.flush.neverFlushed.Load(),
 		LostRecords:  l.cut,
-		NeedsSync:    l.recovered,
+		NeedsSync:    l.recovered.Load(),
 		HasSuspects:  l.damage.suspects.Load() != nil,
 		Damage:       l.unrepaired(),
 	}

@@ -466,7 +466,7 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	l.flush.reset(point)
 	empty := len(list) == 1 && active.written == 0 && !active.dirtyIndex
 	l.flush.dirty.Store(!clean && !empty || point < l.next)
-	l.recovered = !clean && !empty && l.needsSync()
+	l.recovered.Store(!clean && !empty && l.needsSync())
 	l.flush.lastMs.Store(l.now().UnixMilli())
 	l.saveTxnChecksums(list[:len(list)-1]...)
 	l.producers.MarkReplicated(l.highWatermark.Load())

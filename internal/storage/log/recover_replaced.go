@@ -95,7 +95,7 @@ func (s *segment) surveyOverlap(offset, top int64) (beyond int, compacted, intac
 	if err != nil {
 		return 0, false, false
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	n := &inspection{w: record.NewScanner(f, logfile.ScanChunk), base: s.base, size: s.written, top: top, next: s.base}
 	defer n.w.Close()
 	_, _, bad, err := n.run(0, n.size, func(int) error {

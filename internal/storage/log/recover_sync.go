@@ -44,10 +44,9 @@ func (r *recovery) syncEmptied(f vfs.File) error {
 // SyncRecovered makes the result of the recovery durable, as far as needsSync requires. It must be
 // called before the log is used.
 func (l Maintenance) SyncRecovered() error {
-	if !l.recovered {
+	if !l.recovered.Swap(false) {
 		return nil
 	}
-	l.recovered = false
 	s, sound := l.active(), l.o.keptAllWrites()
 	// Sync an empty active segment explicitly. A flush may skip it, but its file may have been
 	// truncated.

@@ -247,7 +247,7 @@ func (s *segment) readLastEntry(suffix string, entry []byte) bool {
 	if err != nil {
 		return false
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil || size < int64(len(entry)) {
 		return false

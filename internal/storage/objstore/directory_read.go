@@ -104,7 +104,7 @@ func (d *directory) readSmall(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	return ReadSmall(io.NewSectionReader(file, 0, size))
 }
 

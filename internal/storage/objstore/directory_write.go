@@ -36,7 +36,7 @@ func (d *directory) Put(ctx context.Context, key string, body io.Reader, size in
 	stop := context.AfterFunc(ctx, func() { source.CloseWithError(context.Cause(ctx)) })
 	defer stop()
 	result := d.start(ctx, func() error {
-		defer source.Close()
+		defer func() { _ = source.Close() }()
 		if err := d.prepareRoot(); err != nil {
 			return err
 		}
@@ -207,7 +207,7 @@ func (d *directory) Swap(ctx context.Context, key string, content []byte, versio
 		if err != nil {
 			return err
 		}
-		defer lock.Close()
+		defer func() { _ = lock.Close() }()
 		current := ""
 		old, err := d.readSmall(path)
 		if err == nil {

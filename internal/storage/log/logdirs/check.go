@@ -80,7 +80,7 @@ func Check(ctx context.Context, fsys vfs.FS, dir string, workers int, found func
 			return Checked{}, err
 		}
 		if err == nil {
-			defer lock.Close()
+			defer func() { _ = lock.Close() }()
 		}
 	}
 	var mu sync.Mutex
@@ -236,7 +236,7 @@ func (p *partitionCheck) segment(ctx context.Context, i int, base int64, files m
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil {
 		return err
@@ -400,7 +400,7 @@ func (p *partitionCheck) snapshotOfMetadata(ctx context.Context, path string) er
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil {
 		return err

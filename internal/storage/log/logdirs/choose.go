@@ -12,10 +12,9 @@ import (
 // log it chooses the directory wanted if that is online, and otherwise the best directory; Create
 // follows that choice until Unplan. Plan does no I/O. It returns zero if all directories are
 // offline.
-func (d *Dirs) Plan(name ident.TopicPartition, wanted [16]byte) [16]byte {
+func (d *Dirs) Plan(key ident.TopicPartition, wanted [16]byte) [16]byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	key := name
 	if dir := cmp.Or(d.logs[key].dir, d.broken[key].dir, d.making[key], d.planned[key]); dir != nil {
 		return dir.id
 	}

@@ -46,9 +46,10 @@ func (d *Dirs) RepairClosed(topic string, partition int32, damage log.Damage, re
 // works. A failed log is recovered as if the process had been killed. If the log's files are gone,
 // Reopen returns an error, and the log becomes Missing.
 func (d *Dirs) Reopen(topic string, partition int32) (*log.Log, error) {
-	defer d.moving.lock(ident.TopicPartition{Topic: topic, Partition: partition})()
-	d.closeFailed(ident.TopicPartition{Topic: topic, Partition: partition})
-	l, err := d.reopen(ident.TopicPartition{Topic: topic, Partition: partition})
+	key := ident.TopicPartition{Topic: topic, Partition: partition}
+	defer d.moving.lock(key)()
+	d.closeFailed(key)
+	l, err := d.reopen(key)
 	d.recheckDamage(l)
 	return l, err
 }

@@ -248,13 +248,12 @@ func (d *Dirs) Restore(name ident.TopicPartition, topicID [16]byte) error {
 	return err
 }
 
-func (d *Dirs) mayRestore(name ident.TopicPartition, topicID [16]byte) bool {
+func (d *Dirs) mayRestore(key ident.TopicPartition, topicID [16]byte) bool {
 	d.mu.Lock()
-	key := name
 	l := d.logs[key].l
 	_, broken := d.broken[key]
 	taken := broken || len(d.notOpen.copies[key]) > 0
-	offered := len(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: name.Partition}]) > 0 || l == nil && d.futures[key].l != nil
+	offered := len(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: key.Partition}]) > 0 || l == nil && d.futures[key].l != nil
 	d.mu.Unlock()
 	return offered && !taken && (l == nil || l.EndOffset() == 0)
 }

@@ -37,7 +37,7 @@ func EachHeaderOf(fsys vfs.FS, path string, do func(record.Batch) error) (whole 
 	if err != nil {
 		return false, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil {
 		return false, err

@@ -146,7 +146,7 @@ func (in *Inspection) readBatches(fsys vfs.FS, dir string, base, from int64) err
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil {
 		return err

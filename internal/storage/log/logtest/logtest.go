@@ -29,17 +29,7 @@ var ErrPower = errors.New("power failure")
 // Flip inverts one bit of a file.
 func Flip(t testing.TB, fsys vfs.FS, path string, at int64, bit int) {
 	t.Helper()
-	if err := logio.UpdateFile(fsys, path, func(f vfs.File) error {
-		var b [1]byte
-		if _, err := f.ReadAt(b[:], at); err != nil {
-			return err
-		}
-		b[0] ^= 1 << bit
-		_, err := f.WriteAt(b[:], at)
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
+	flipBits(t, fsys, path, at, 1<<bit)
 }
 
 // EpochMs is the time at which the clocks of tests start.
@@ -157,12 +147,17 @@ type slicePointer[S any] interface {
 // FlipByte changes one byte of a file.
 func FlipByte(t testing.TB, fsys vfs.FS, path string, at int64) {
 	t.Helper()
+	flipBits(t, fsys, path, at, 0x55)
+}
+
+func flipBits(t testing.TB, fsys vfs.FS, path string, at int64, mask byte) {
+	t.Helper()
 	err := logio.UpdateFile(fsys, path, func(file vfs.File) error {
 		var b [1]byte
 		if _, err := file.ReadAt(b[:], at); err != nil {
 			return err
 		}
-		b[0] ^= 0x55
+		b[0] ^= mask
 		_, err := file.WriteAt(b[:], at)
 		return err
 	})

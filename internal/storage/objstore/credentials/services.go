@@ -63,7 +63,7 @@ func ask(ctx context.Context, transport http.RoundTripper, method, address strin
 	if err != nil {
 		return nil, err
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	answer, err := io.ReadAll(io.LimitReader(response.Body, maxTextBytes))
 	if err != nil || response.StatusCode == http.StatusOK {
 		return answer, err

@@ -140,7 +140,7 @@ func (s *store) Load(ctx context.Context, key string) ([]byte, string, error) {
 		if err != nil {
 			return err
 		}
-		defer body.Close()
+		defer func() { _ = body.Close() }()
 		if object.ETag == "" {
 			return errNoETag
 		}

@@ -57,7 +57,7 @@ func Read(ctx context.Context, store objstore.Store, key string, offset, length 
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	return io.ReadAll(body)
 }
 
