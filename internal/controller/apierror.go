@@ -23,7 +23,7 @@ func refuse(code *kerr.Error, format string, args ...any) *apiError {
 // standardError returns an error with the standard text of the code.
 func standardError(code *kerr.Error) *apiError { return &apiError{code, code.Description} }
 
-// put sets the error fields of a response.
+// put stores e in the error code and message fields of a response. e may be nil.
 func (e *apiError) put(code *int16, message **string) {
 	if e == nil {
 		*code, *message = 0, nil

@@ -2,17 +2,20 @@ package controller
 
 import "gregor/internal/metadata"
 
-// maxElections is how many leaders one decision changes. Other requests can run between two decisions.
+// maxElections is the largest number of automatic leader elections in one batch. The limit lets the
+// controller serve requests between the batches.
 const maxElections = 1000
 
 // balanceState is the progress of one round of automatic elections. It is lost in a failover; the new controller
 // starts over.
 type balanceState struct {
-	// dueMs is when the next round starts, or 0 before the first round is scheduled.
-	dueMs     int64
-	kind      election
-	remaining []metadata.UUID // topics that the round has not looked at yet
-	from      int32           // next partition of remaining[0]
+	// dueMs is when the next round of elections starts, or 0 before the first round is scheduled.
+	dueMs int64
+	kind  election
+	// remaining lists the topics that the current round of elections has not visited yet.
+	remaining []metadata.UUID
+	// from is the next partition to visit in the topic remaining[0].
+	from int32
 }
 
 // balance runs two kinds of automatic elections. It gives leadership back to preferred leaders that are in the ISR
@@ -38,7 +41,8 @@ func (m *machine) uncleanElectionsNow(e env, changes []metadata.Record) {
 	}
 }
 
-// untilNextRoundMs returns in how many milliseconds the next tick is needed: periodMs, or earlier if a round is due.
+// untilNextRoundMs returns the milliseconds until the next tick: periodMs, or less if automatic
+// leader elections are due sooner.
 func (m *machine) untilNextRoundMs(e env, periodMs int64) int64 {
 	for _, s := range []*balanceState{&m.soft.preferred, &m.soft.unclean} {
 		if len(s.remaining) > 0 {
@@ -66,7 +70,7 @@ func (m *machine) round(e env, s *balanceState, set partitionSet, intervalMs int
 	for ; len(s.remaining) > 0; s.remaining, s.from = s.remaining[1:], 0 {
 		topic := m.hard.image.TopicByID(s.remaining[0])
 		if topic == nil {
-			continue // deleted since the round started
+			continue // the topic was deleted during this round of elections
 		}
 		rules := m.rules(e, topic)
 		if s.kind == electUnclean && !rules.unclean {

@@ -48,8 +48,8 @@ type replicaLog struct {
 	// graceOver is true once this replica has waited long enough for other brokers to start. See
 	// reports.graceLeftMs.
 	graceOver bool
-	// filling is true for a new copy that may never have caught up. It replaces a lost log, or is
-	// being added by a reassignment.
+	// filling is true if the replica is a new copy that may never have caught up, because it
+	// replaces a lost log or is being added by a reassignment.
 	filling bool
 
 	// epochs contains the start offsets of the latest leader epochs with records, newest first.
@@ -90,7 +90,8 @@ func (l replicaLog) contradicts(other replicaLog) bool {
 	return i >= 0 && l.epochs[i].Epoch != other.lastEpoch
 }
 
-// lacksRecordsOf reports whether other may contain records that fall into the gap of l.
+// lacksRecordsOf reports whether the log other may contain records that l lacks because an operator
+// has removed segments from l.
 func (l replicaLog) lacksRecordsOf(other replicaLog) bool {
 	return other.state == logPresent && other.endOffset > 0 && other.holeEnd < l.holeEnd
 }
@@ -106,7 +107,8 @@ func inRecovery(p *metadata.Partition) bool {
 	return p.Leader == metadata.NoLeader && len(p.ISR)+len(p.ELR) == 0 || hasDoubtfulISR(p)
 }
 
-// lastLeader returns the last leader of a partition whose ISR has lost all members, or none.
+// lastLeader returns the last leader of a partition whose ISR has lost all members. It returns the
+// constant none if no last leader is recorded.
 func lastLeader(p *metadata.Partition) int32 {
 	switch {
 	case hasDoubtfulISR(p):
@@ -162,7 +164,7 @@ func (c *partitionChange) trustedLastLeader() int32 {
 // in which replica id helped to commit records. That is enough, because records of an earlier epoch
 // can be committed in conflict with l only while replica id is outside the ISR.
 func (c *partitionChange) isOverruled(id int32, l replicaLog, candidate func(broker int32) bool) bool {
-	// This is an upper bound, because losing the leader began a new epoch.
+	// The last leader's epoch is at most this value, because losing the leader began a new epoch.
 	lastLedEpoch := c.old.LeaderEpoch - 1
 	if l.lastEpoch >= lastLedEpoch {
 		return false
@@ -222,7 +224,9 @@ func (c *partitionChange) mayHaveAll(id int32) bool {
 	return c.logOf(id).state == logPresent && !c.departureOf(id).Behind || c.isProvenComplete(id)
 }
 
-// coversMissingReplica reports whether the log l makes it unnecessary to wait for the replica missing.
+// coversMissingReplica reports whether an election need not wait for the absent replica on the
+// broker missing. That is so once the grace period is over, if the log l contains all records that
+// were committed while that replica was in sync.
 func (c *partitionChange) coversMissingReplica(l replicaLog, missing int32) bool {
 	return l.graceOver && l.reaches(c.departureOf(missing))
 }
@@ -251,8 +255,9 @@ func (c *partitionChange) electMostComplete() int32 {
 				return none
 			}
 		case logNeverReported:
-			// This report will never come. If the last leader's log is among the candidates, the
-			// choice is at least as good as Kafka's.
+			// This broker will never report its log. Skipping it is acceptable if the last leader's
+			// log is among the candidates: the choice is then at least as good as Kafka's, which
+			// elects the last leader.
 			if c.logOf(c.trustedLastLeader()).state != logPresent && !bestLog.reaches(c.departureOf(id)) {
 				return none
 			}

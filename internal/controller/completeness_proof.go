@@ -15,7 +15,7 @@ import (
 // lost records (see markPossiblyIncomplete).
 func (c *partitionChange) isProvenCompleteLeader(leader int32, unclean bool) bool {
 	if leader == metadata.NoLeader || c.old.Leader != metadata.NoLeader && c.old.InISR(leader) {
-		// No mark is needed without a leader, or for a direct handover within the ISR.
+		// LeaderComplete is not needed without a leader, or for a direct handover within the ISR.
 		return false
 	}
 	sendsNoReports := func(id int32) bool { return c.logOf(id).state == logNeverReported }

@@ -45,15 +45,16 @@ type Options struct {
 	ClusterID string
 	Journal   journal.Journal // owned by the controller, which closes it
 	Config    *config.Live
-	// Bootstrap returns the first records of an empty metadata log; nil: BootstrapRecords().
+	// Bootstrap returns the first records of an empty metadata log. The default is
+	// BootstrapRecords.
 	Bootstrap func() ([]metadata.Versioned, error)
 	Logger    *slog.Logger
-	// Now measures durations, such as the sessions of brokers; nil: time.Now.
+	// Now is the clock for durations, such as the sessions of brokers. The default is time.Now.
 	Now func() time.Time
 	// WallClock returns the time for timestamps, which may jump forward or backward. The default is
 	// Now.
 	WallClock func() time.Time
-	// Random returns a number in [0, n); nil: rand.IntN.
+	// Random returns a number in [0, n). The default is rand.IntN.
 	Random func(n int) int
 	// Stepped disables the goroutines. The caller runs the controller with Step, StepLoader and Tick, as the
 	// simulation does.
@@ -91,7 +92,7 @@ type Controller struct {
 	// ticking is true if the timer for the machine's ticks is running.
 	ticking bool
 	stopped bool
-	// tenure is the leadership for which the machine was created.
+	// tenure identifies the period of leadership in which the current state machine was created.
 	tenure tenure
 	// waiting contains the replies whose records are not committed yet, ordered by offset.
 	waiting   []pendingReply
@@ -236,8 +237,8 @@ func (c *Controller) submit(e event) {
 // Write returns journal.ErrNotLeader if this node is not the active controller, or loses that role
 // before the commit.
 func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []metadata.Record) error {
-	// Use a placeholder request, so that the change waits for its commit like any request. Only a
-	// success is answered with written.
+	// Use a placeholder request, so that the change waits for its commit like any request. The
+	// response in the variable written signals success; any other response is a failure.
 	req, written := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewPtrIncrementalAlterConfigsResponse()
 	replied := make(chan kmsg.Response, 1)
 	e := event{req: req, done: func(resp kmsg.Response) { replied <- resp }}

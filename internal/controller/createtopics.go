@@ -46,7 +46,7 @@ func (m *machine) createTopics(e env, quota *mutationQuota, req *kmsg.CreateTopi
 		var err *apiError
 		if times[t.Topic] > 1 {
 			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
-			delete(times, t.Topic) // one answer for all duplicates
+			delete(times, t.Topic) // a duplicated name gets only one result
 		} else {
 			err = b.create(t, &result)
 		}
@@ -68,9 +68,10 @@ func (m *machine) createTopics(e env, quota *mutationQuota, req *kmsg.CreateTopi
 type topicBatch struct {
 	*machine
 	env
-	quota     *mutationQuota
-	placer    *placer
-	colliding map[string]string // collision keys of this request, see metadata.CollisionKey
+	quota  *mutationQuota
+	placer *placer
+	// colliding contains the topic names in this request, indexed by metadata.CollisionKey.
+	colliding map[string]string
 	records   []metadata.Record
 
 	// byLowerCase maps the lower-case name of each topic in this request to its real name.
@@ -84,7 +85,8 @@ type topicBatch struct {
 
 	// restored contains, by id, the topics of this request that are restored from tiered storage.
 	restored map[metadata.UUID]string
-	// nextProducerID is the value to which these restores have raised the next producer id.
+	// nextProducerID is the cluster's next producer id, as raised by the topics that this request
+	// restores from tiered storage.
 	nextProducerID int64
 }
 
@@ -293,7 +295,8 @@ func (m *machine) checkNotCordoned(brokers []int32) *apiError {
 	return nil
 }
 
-// checkManual checks replicas that a client chose. replicas is the required number, or -1.
+// checkManual validates a manual replica assignment for one partition. replicas is the required
+// replication factor, or -1 if any is allowed.
 func (m *machine) checkManual(brokers []int32, replicas int) *apiError {
 	if len(brokers) == 0 {
 		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")

@@ -72,7 +72,7 @@ func (d *topicDeletion) byID(id metadata.UUID, times map[metadata.UUID]int) {
 	switch topic := d.hard.image.TopicByID(id); {
 	case times[id] == 0:
 	case times[id] > 1:
-		times[id] = 0 // one answer for all duplicates
+		times[id] = 0 // a duplicated id gets only one result
 		d.answer(nil, id, refuse(kerr.InvalidRequest, "Duplicate topic id."))
 	case topic == nil:
 		d.answer(nil, id, standardError(kerr.UnknownTopicID))

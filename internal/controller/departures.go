@@ -19,8 +19,8 @@ import (
 //     departure. That offset is reported by a leader that had already seen the smaller ISR, so no
 //     later commit relied on the replica.
 
-// departureUpdate is the information that an event provides about replicas outside the ISR. The zero
-// value provides none.
+// departureUpdate contains new information about the replicas outside the ISR, which a partition
+// change stores in their metadata.Departure entries. The zero value adds no information.
 type departureUpdate struct {
 	// progress is the end of the leader's log, as reported in its AlterPartition request.
 	progress *logreport.Progress
@@ -28,14 +28,16 @@ type departureUpdate struct {
 	// at once. Otherwise the leader would have to ask the controller before its next commit, and
 	// the controller may be the node that is stopping.
 	planned bool
-	// edit is called for each departure, before the departures of replicas that may have lost records are updated.
+	// edit, if not nil, modifies the metadata.Departure of each replica outside the ISR.
+	// setDepartures calls edit before it makes its own updates.
 	edit func(*metadata.Departure)
 	// intact is true if the broker in partitionChange.unclean reports that its log has lost nothing
 	// despite the unclean shutdown.
 	intact bool
 }
 
-// neverInSync returns the departure of a new replica that begins outside the ISR. No commit has relied on it.
+// neverInSync returns the metadata.Departure for a new replica that has never been in the ISR, so
+// that no commit has relied on it.
 func neverInSync(broker int32) metadata.Departure {
 	return metadata.Departure{BrokerID: broker, Behind: true, LastEpoch: -1}
 }
@@ -46,9 +48,9 @@ func isKnownComplete(p *metadata.Partition, id int32) bool {
 	return p.InISR(id) && !hasDoubtfulISR(p) || slices.Contains(p.ELR, id)
 }
 
-// setDepartures adds to r the departures of the replicas outside the ISR, or of all replicas if
-// there is no leader. It reports whether any departure has changed. The ISR and the ELR must be
-// final.
+// setDepartures stores in r a metadata.Departure for each replica outside the ISR, or for all
+// replicas if there is no leader. It reports whether any of these entries has changed. The caller
+// must have computed the new ISR and ELR.
 func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leader int32, unclean bool) (changed bool) {
 	if len(c.replicas) == 1 && (leader != metadata.NoLeader || !c.old.IsComingBack()) {
 		return false
@@ -86,7 +88,8 @@ func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leade
 	return changed
 }
 
-// departureOf returns what is known about a replica before the change.
+// departureOf returns the metadata.Departure of a replica before this change. If none is stored, it
+// derives one from the partition's state.
 func (c *partitionChange) departureOf(id int32) metadata.Departure {
 	d, found := c.old.Departure(id)
 	switch {
@@ -119,9 +122,10 @@ func (c *partitionChange) mayCommitWithout(id, leader int32) bool {
 	return c.news.planned && c.old.InISR(id) && len(c.isr) >= min(c.minISR, len(c.replicas))
 }
 
-// mayHaveCommittedWithout is like mayCommitWithout, but looks back at the time since the
-// partition's last record. In that time, min.insync.replicas may have been lowered, or the leader
-// may have got its permission to commit from a controller that records no departures.
+// mayHaveCommittedWithout reports whether, since the partition's last metadata record, the leader
+// may have committed records that the replica of d lacks. In that time min.insync.replicas may have
+// been lowered, or a controller that does not track replicas outside the ISR may have allowed the
+// leader to commit.
 func (c *partitionChange) mayHaveCommittedWithout(d metadata.Departure) bool {
 	switch {
 	case c.old.Leader == metadata.NoLeader:
@@ -162,16 +166,16 @@ func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Depart
 	}
 }
 
-// isIntact reports whether a replica is not behind, and has lost no records since it left the ISR.
-// The departure must name the broker's current incarnation. So a restart under a controller that
-// records no departures makes the result false.
+// isIntact reports whether a replica outside the ISR still has all committed records: none was
+// committed without it, and it has lost none. d must contain the broker's current incarnation id.
+// So the result is false after a restart under a controller that does not update d.
 func (c *partitionChange) isIntact(d metadata.Departure) bool {
 	b := c.image.Broker(d.BrokerID)
 	return b != nil && !d.Behind && !d.Incarnation.IsZero() && d.Incarnation == b.Incarnation
 }
 
-// noteRestart updates the departure of a replica whose broker has restarted. If the log has
-// survived intact, the departure gets the new incarnation id. Otherwise its incarnation id is
+// noteRestart records a broker's restart in the metadata.Departure of its replica. If the log has
+// lost nothing, that entry gets the broker's new incarnation id. Otherwise its incarnation id is
 // cleared.
 func (c *partitionChange) noteRestart(start brokerStart) {
 	c.news.intact = start.intact && start.hasDir(c.old.Dir(start.broker))
@@ -202,7 +206,8 @@ func (l replicaLog) reaches(d metadata.Departure) bool {
 	return sameLog && l.endOffset >= d.EndOffset
 }
 
-// isProvenComplete reports whether the departures prove that a reported log has all committed records.
+// isProvenComplete reports whether the log that a replica has reported is certain to contain all
+// committed records, judging by the partition's metadata.Departure entries.
 func (c *partitionChange) isProvenComplete(id int32) bool {
 	l := c.logOf(id)
 	if l.state != logPresent || l.holeEnd > 0 || id == c.unclean {

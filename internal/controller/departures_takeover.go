@@ -17,8 +17,9 @@ import (
 // replace a registration, so the previous controller's registration is still there, even if its
 // node has been upgraded since.
 
-// markMissedDepartures returns the records that mark replicas as behind where a previous controller
-// may have failed to do so.
+// markMissedDepartures returns the records that set Departure.Behind on replicas outside the ISR
+// that may have missed commits. A previous controller that ran Apache Kafka or an older release did
+// not set this flag.
 func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	if allKeepDepartures(m.hard.image) {
 		return nil
@@ -41,8 +42,9 @@ func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	return records
 }
 
-// allKeepDepartures reports whether every node that can have been the controller records
-// departures. It includes the brokers, because with ZooKeeper any broker can be the controller.
+// allKeepDepartures reports whether every node that can have been the controller tracks replicas
+// outside the ISR (metadata.Departure). It includes the brokers, because with ZooKeeper any broker
+// can be the controller.
 func allKeepDepartures(image *metadata.Image) bool {
 	for c := range image.Controllers() {
 		if c.Features[logreport.Feature].Max < logreport.ProgressLevel {

@@ -75,7 +75,8 @@ func (m *machine) clearAllELR() []metadata.Record {
 	return records
 }
 
-// keepELR sets the eligible leader replicas of a topic's leaderless partitions again.
+// keepELR appends the records that restore the ELR of a topic's leaderless partitions after a
+// ClearElrRecord.
 func (m *machine) keepELR(records []metadata.Record, topic *metadata.Topic) []metadata.Record {
 	for id := range m.hard.leaderless[topic.ID].all() {
 		p := topic.Partitions[id]

@@ -87,7 +87,8 @@ func BootstrapFrom(values [][]byte) ([]metadata.Versioned, error) {
 	return records, nil
 }
 
-// adoptLevel returns the level to use for a feature, given its level in a file that Apache Kafka wrote.
+// adoptLevel returns level if gregor supports it for the named feature, and otherwise the highest
+// supported level. An unsupported metadata.version is an error.
 func adoptLevel(supported map[string]metadata.VersionRange, name string, level int16) (int16, error) {
 	r := supported[name]
 	if level <= r.Max && level >= r.Min {
@@ -99,8 +100,9 @@ func adoptLevel(supported map[string]metadata.VersionRange, name string, level i
 	return r.Max, nil
 }
 
-// adoptFeatures changes finalized levels that gregor does not support. A log written by Apache Kafka may have
-// newer features, and no broker of gregor could register while they are finalized.
+// adoptFeatures returns the records that lower each unsupported feature level to the highest level
+// that gregor supports. A log written by Apache Kafka may have finalized higher levels, which would
+// keep all gregor brokers from registering.
 func (m *machine) adoptFeatures() ([]metadata.Record, error) {
 	var records []metadata.Record
 	supported, features := SupportedFeatures(), m.hard.image.Features()
@@ -143,7 +145,7 @@ func (m *machine) updateFeatures(e env, req *kmsg.UpdateFeaturesRequest) decisio
 			continue
 		}
 		if u.MaxVersionLevel == m.hard.image.Features()[u.Feature] {
-			continue // no change; Apache Kafka writes the level again
+			continue // the level is unchanged, so unlike Apache Kafka, write no record
 		}
 		records = append(records, &metadata.FeatureLevelRecord{Name: u.Feature, FeatureLevel: u.MaxVersionLevel})
 		switch {
@@ -218,7 +220,8 @@ func (m *machine) checkFeature(e env, req *kmsg.UpdateFeaturesRequest, u kmsg.Up
 	return nil
 }
 
-// findUnsupported returns a node that does not support a level.
+// findUnsupported looks for a node that does not support the given level of a feature. It returns a
+// description of that node, and the range that the node supports.
 func (m *machine) findUnsupported(e env, feature string, level int16) (who string, r metadata.VersionRange, found bool) {
 	if r := SupportedFeatures()[feature]; level < r.Min || level > r.Max {
 		return "Local controller " + strconv.Itoa(e.config.Int("node.id")), r, true

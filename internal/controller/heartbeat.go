@@ -83,8 +83,8 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp.IsFenced = next == stateFenced || next == stateMayStop
 	resp.ShouldShutdown = next == stateMayStop
 	d := decision{records: records, splittable: true, reply: resp}
-	// With ZooKeeper, brokers ask ZooKeeper itself where the log ends. The records of
-	// proveMetadataEnd would pile up during an outage.
+	// With ZooKeeper, brokers ask ZooKeeper itself where the metadata log ends. The records that
+	// proveMetadataEnd appends would pile up during a ZooKeeper outage.
 	if !resp.IsFenced && logreport.AsksForMetadataEnd(&req.UnknownTags) && !e.config.OnZooKeeper() {
 		logreport.SetMetadataEnd(&resp.UnknownTags, m.proveMetadataEnd(e, &d))
 	}

@@ -38,9 +38,11 @@ type loader struct {
 	image      atomic.Pointer[metadata.Image] // the newest committed image
 	publishers []metadata.Publisher           // see AddControllerPublisher; used only by the loader's goroutine
 	delta      *metadata.Delta                // changes since image; nil if there are none
-	inTxn      bool                           // between BeginTransaction and EndTransaction; nothing is published then (KIP-868)
-	ended      bool
-	last       journal.Batch // newest batch in delta, without its values
+	// inTxn is true while a metadata transaction is open (KIP-868). No image is published during a
+	// transaction.
+	inTxn bool
+	ended bool
+	last  journal.Batch // newest batch in delta, without its values
 }
 
 func newLoader(clusterID string, log *slog.Logger) *loader {
@@ -92,8 +94,8 @@ func (l *loader) Lead(epoch int32, nextOffset int64) {
 
 // Follow implements journal.Handler.
 func (l *loader) Follow(epoch int32, leader int32) {
-	// End the tenure now, not when the event loop hears of it, so that the old machine cannot
-	// append in between.
+	// Revoke the right to append now, and not only when the event loop handles this event.
+	// Otherwise the state machine could still append after this node has lost the leadership.
 	l.tenures.end()
 	l.enqueue(func() error { l.onFollow(epoch, leader); return nil })
 }
@@ -237,7 +239,8 @@ func (l *loader) reusesTopicID(r metadata.Versioned) bool {
 	return ok && l.delta.Topic(created.TopicID) != nil
 }
 
-// beginDelta publishes the changes so far, unless a transaction is open.
+// beginDelta publishes the accumulated changes, and starts a new delta. While a metadata
+// transaction is open, it keeps the current delta instead.
 func (l *loader) beginDelta() {
 	l.publish()
 	if l.delta == nil {
@@ -256,7 +259,7 @@ func (l *loader) publish() {
 	l.saver.maybeSave(l.image.Load(), l.last.TimestampMs)
 }
 
-// saveAgain repeats a snapshot that has failed, with the newest image.
+// saveAgain retries a failed write of a metadata snapshot, using the newest image.
 func (l *loader) saveAgain() {
 	l.enqueue(func() error {
 		l.saver.maybeSave(l.image.Load(), l.last.TimestampMs)
@@ -270,8 +273,9 @@ func (l *loader) notify(delta *metadata.Delta, image *metadata.Image) {
 	l.onImage(delta, image)
 }
 
-// replace continues from a snapshot: at the start, or if this node lacks a part of the log. Changes in the current
-// delta are older than the snapshot and are dropped.
+// replace replaces the current image with an image loaded from a snapshot. That happens at startup,
+// or if this node lacks a part of the log. The current delta is older than the snapshot, and is
+// dropped.
 func (l *loader) replace(image *metadata.Image) error {
 	l.delta, l.inTxn = nil, false
 	before := l.image.Load()

@@ -35,8 +35,9 @@ func (c *Controller) run() {
 	}
 }
 
-// turn handles everything in the queue. next is the time until the next tick, if that changed. ok is false when the
-// controller has stopped.
+// turn runs one iteration of the event loop, which handles all queued events. next is the time
+// until the next tick, or 0 if the timer need not be reset. ok is false once the controller has
+// stopped.
 func (c *Controller) turn() (next time.Duration, ok bool) {
 	c.mu.Lock()
 	queue, closed := c.queue, c.closed
@@ -112,8 +113,8 @@ func (c *Controller) tick() time.Duration {
 			return time.Nanosecond
 		}
 	}
-	// Make sure that turn restarts the timer, even if a new machine is created in the very next
-	// turn.
+	// The tick timer stops here. Clear the flag, so that the timer is restarted even if this node
+	// becomes the active controller again in the event loop's next iteration.
 	c.ticking = false
 	return time.Hour
 }
@@ -209,10 +210,12 @@ func (c *Controller) write(records []metadata.Record) (refused *apiError, err er
 	})
 }
 
-// recordOverhead is an upper limit for what a batch adds to the value of a record.
+// recordOverhead is an upper bound on the bytes that a record occupies in a batch, in addition to
+// its value.
 const recordOverhead = 32
 
-// noteCommitted is called when the loader has made an image.
+// noteCommitted handles a newly committed image, and sends the replies that were waiting for its
+// records.
 func (c *Controller) noteCommitted(image *metadata.Image) {
 	if c.machine != nil {
 		c.machine.shareTopics(image)
@@ -269,8 +272,8 @@ func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 		c.fail(err)
 		return
 	}
-	// The epoch alone is not unique, because a change of the voters starts a new tenure within the
-	// same epoch.
+	// The epoch alone does not identify a leadership, because a change of the voters makes this
+	// node stop and resume leading within the same epoch.
 	m.tenure = int64(t.epoch)<<32 | int64(t.number)
 	c.machine, c.tenure = m, t
 	c.changed = image.Offset()
@@ -295,7 +298,8 @@ func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 	}
 }
 
-// becameActive is called when the first records are committed, or when this node lost the leadership before that.
+// becameActive releases the callers of WaitActive, and calls Options.OnActive, once a new leader's
+// first records are committed. It does nothing if this node has lost the leadership meanwhile.
 func (c *Controller) becameActive() {
 	if c.machine == nil {
 		return
@@ -310,8 +314,9 @@ func (c *Controller) becameActive() {
 	}
 }
 
-// firstRecords returns what a new leader writes first: the bootstrap records of a new cluster, or changes of features
-// that gregor does not support.
+// firstRecords returns the records that a new leader writes before it serves requests. In a new
+// cluster these are the bootstrap records. In an existing cluster they lower the feature levels
+// that gregor does not support, so that its brokers can register.
 func (c *Controller) firstRecords() ([]metadata.Record, error) {
 	if len(c.machine.hard.image.Features()) > 0 {
 		records, err := c.machine.adoptFeatures()
@@ -359,8 +364,8 @@ func (c *Controller) drop() {
 	c.machine, c.tickAfter = nil, -1
 	c.leader.CompareAndSwap(c.o.NodeID, -1)
 	c.retryPostponed()
-	// The next leader may or may not commit the records of these requests. NOT_CONTROLLER promises
-	// neither, and makes the sender retry there.
+	// The next leader may or may not commit the records of the waiting requests. NOT_CONTROLLER
+	// leaves the outcome open, and makes the senders retry at the next leader.
 	waiting := c.waiting
 	c.waiting = nil
 	for _, w := range waiting {

@@ -23,8 +23,8 @@ type env struct {
 	wallAheadMs int64
 	// config is this node's configuration, including dynamic changes.
 	config *config.Values
-	// kraftVersion is the feature level of the quorum. It is stored in the metadata log next to the records
-	// (KIP-853).
+	// kraftVersion is the level of the feature kraft.version. It is stored in the control records
+	// of the metadata log, and not in the image (KIP-853).
 	kraftVersion int16
 	newUUID      func() metadata.UUID
 	random       func(n int) int // returns a number in [0, n)
@@ -32,8 +32,8 @@ type env struct {
 	hasAuthorizer bool
 	// hosts are the host names in the request that can be resolved.
 	hosts map[string]bool
-	// mayPostpone is true if the request may still wait for log reports. See
-	// decision.awaitsReports.
+	// mayPostpone is true if the request may still be delayed until brokers have reported the state
+	// of their logs. See decision.awaitsReports.
 	mayPostpone bool
 	// mayLackRecords is true if a voter that has not been heard from may have committed records
 	// that this controller lacks. See firstProducerID.
@@ -50,15 +50,18 @@ type env struct {
 // or backward.
 func (e env) wallMs() int64 { return e.nowMs + e.wallAheadMs }
 
-// decision is the result of an event.
+// decision is the state machine's output for one event: the records to append, and the reply to
+// send.
 type decision struct {
 	records []metadata.Record
 	// splittable means that the records may be committed in several batches: each record is valid without the later
 	// ones.
 	splittable bool
-	// changesNothing means that no reply depends on the records, so none waits for them.
+	// changesNothing is true if the records do not change the metadata, so that no reply has to
+	// wait for their commit.
 	changesNothing bool
-	// upgradeQuorum asks the journal for kraft.version 1. The reply waits for it.
+	// upgradeQuorum asks the journal to raise kraft.version to 1. The reply waits until the upgrade
+	// is committed.
 	upgradeQuorum bool
 	// awaitsReports means that nothing is decided yet. The request must be repeated when brokers have reported their logs.
 	awaitsReports bool
@@ -70,14 +73,14 @@ type decision struct {
 // controller, and discarded when the node loses that role.
 type machine struct {
 	clusterID string
-	// tenure is a cluster-wide unique id of this machine. When it changes, brokers know that their
-	// log reports are lost.
+	// tenure is a cluster-wide unique id of this period of leadership. When it changes, brokers
+	// know that they must send their ReportLogs requests again.
 	tenure int64
 	hard   *hardState
 	soft   *softState
 	tokens tokenIndex
-	// sharedAt is the last offset at which the machine shared its topics with the committed image.
-	// See shareTopics.
+	// sharedAt is the last offset at which shareTopics replaced the machine's copy of the topics
+	// with the committed image's copy, to save memory.
 	sharedAt int64
 }
 

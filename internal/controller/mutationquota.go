@@ -17,8 +17,10 @@ type mutationQuota struct {
 	limits  quota.Limits
 	window  quota.Window
 	client  quota.Client
-	strict  bool // refuse changes above the quota; clients of older versions would not understand it
-	now     time.Time
+	// strict is true if changes above the quota are refused. It is false for old request versions,
+	// whose clients do not know THROTTLING_QUOTA_EXCEEDED.
+	strict bool
+	now    time.Time
 	// wait is the throttle time for the response.
 	wait time.Duration
 }

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// partitionAt is a partition with its id, its topic, and the topic's rules for leaders.
+// partitionAt is a partition together with its id, its topic, and the topic's election settings.
 type partitionAt struct {
 	topic *metadata.Topic
 	id    int32
@@ -18,13 +18,13 @@ type partitionAt struct {
 	rules
 }
 
-// rules are the settings of a topic that affect its leaders.
+// rules contains the settings of a topic that affect leader elections.
 type rules struct {
 	unclean bool // unclean.leader.election.enable
 	minISR  int  // min.insync.replicas; a partition with fewer replicas needs all of them
 }
 
-// at returns a partition, or false if it does not exist.
+// at returns the partition of topic with the given id, or false if it does not exist.
 func (m *machine) at(e env, topic *metadata.Topic, id int32) (partitionAt, bool) {
 	if id < 0 || int(id) >= len(topic.Partitions) {
 		return partitionAt{}, false

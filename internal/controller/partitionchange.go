@@ -21,7 +21,7 @@ const (
 	electForced
 )
 
-// none means no broker.
+// none is the broker id that stands for "no broker".
 const none int32 = -1
 
 // partitionChange computes the record that changes a partition. The caller obtains it from
@@ -51,8 +51,8 @@ type partitionChange struct {
 	unclean     int32 // a broker that may have lost records, or none
 	logReplaced bool  // a replica lost its log and gets a new one
 	notLast     int32 // a broker that must not count as the last leader, or none
-	// staysInISR keeps the broker in the field unclean electable if it is the last member of the
-	// ISR, as Kafka does without the ELR feature.
+	// staysInISR lets a broker that may have lost records (see the field unclean) remain electable
+	// if it is the last member of the ISR. Kafka does the same without the ELR feature.
 	staysInISR bool
 	news       departureUpdate
 
@@ -70,11 +70,12 @@ type partitionChange struct {
 	hasDirs   bool
 	bumpEpoch bool // removing a replica from the ISR increases the leader epoch, as before metadata.version 3.6
 
-	// elr is the new ELR, which record computes.
+	// elr is the new ELR. The method record computes it.
 	elr []int32
 }
 
-// changeOf starts a change of a partition with the rules of its topic.
+// changeOf returns a partitionChange that starts from the partition's current state and its topic's
+// election settings.
 func (m *machine) changeOf(e env, at partitionAt) *partitionChange {
 	image := m.hard.image
 	c := &partitionChange{
@@ -90,7 +91,7 @@ func (m *machine) changeOf(e env, at partitionAt) *partitionChange {
 	return c
 }
 
-// appendTo appends the record, if there is a change.
+// appendTo appends the PartitionChangeRecord for c to records, unless c changes nothing.
 func (c *partitionChange) appendTo(records []metadata.Record) []metadata.Record {
 	if r := c.record(); r != nil {
 		return append(records, r)
@@ -102,8 +103,8 @@ func (c *partitionChange) appendTo(records []metadata.Record) []metadata.Record 
 func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	r := metadata.NewPartitionChangeRecord()
 	r.PartitionID, r.TopicID = c.id, c.topic
-	// Such an ISR only remembers the last leader, which may have lost records. Remove it, so that
-	// the election does not mistake it for an in-sync replica.
+	// The sole member of this ISR is merely the last leader, which may have lost records. Remove
+	// it, so that the election does not mistake it for an in-sync replica.
 	if hasDoubtfulISR(c.old) {
 		c.isr = difference(c.isr, c.old.ISR)
 	}

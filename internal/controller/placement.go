@@ -19,8 +19,8 @@ type placer struct {
 	// hasBrokers is true if at least one broker can get new replicas.
 	hasBrokers bool
 
-	// withStores is the placer for tiered topics. It is nil unless some brokers have no remote
-	// store.
+	// withStores is the placer for tiered topics. It is nil unless some brokers lack remote
+	// storage, and so must be excluded.
 	withStores *placer
 	// storeless lists the brokers that this placer excludes because they have no remote store.
 	storeless []int32
@@ -37,7 +37,8 @@ func newPlacer(brokers []*metadata.Broker, random func(n int) int) *placer {
 	return &placer{stripes: placement.New(known, random), hasBrokers: len(known) > 0}
 }
 
-// startPlacing returns a placer that begins at random brokers. It is valid until the next call.
+// startPlacing resets the cached placer to a random starting broker, and returns it. The placer is
+// valid until the next call.
 func (m *machine) startPlacing(e env) *placer {
 	if m.hard.placer == nil {
 		m.hard.placer = newPlacer(m.placeable(), e.random)

@@ -127,8 +127,9 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 	for _, broker := range brokers {
 		defaults = append(defaults, s.inherited(broker))
 	}
-	// The brokers' defaults are unknown, so also check against the shortest retention. Any
-	// inherited value that mattered and was longer has been pinned as a topic setting.
+	// The brokers' default retention is unknown, so also check the change against the shortest
+	// possible default. If the topic relied on a longer default, that value has already been copied
+	// into its own settings.
 	if s.lacksAllDefaultsOf(brokers) {
 		defaults = append(defaults, config.ShortestCleanup())
 	}

@@ -58,8 +58,9 @@ func (s pendingSettings) lacksAllDefaultsOf(brokers []int32) bool {
 	return len(s.cleanupsOn(brokers, nil)) == 0
 }
 
-// pins returns the settings that a topic needs so that each broker in after retains its records as
-// long as any broker in before.
+// pins returns the topic settings that preserve a topic's retention when its replicas move. With
+// these settings, each broker in the list after retains records as long as any broker in the list
+// before.
 func (s pendingSettings) pins(topic string, overrides map[string]string, before, after []int32) (map[string]string, *apiError) {
 	for _, id := range difference(after, before) {
 		if b := s.image.Broker(id); b != nil && !b.HonoursProtection() {
@@ -128,8 +129,8 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 		if !config.IsProtected(overrides) {
 			continue
 		}
-		// A conflict must not keep the broker from starting. Where the replicas disagree, this
-		// broker's previous value wins.
+		// Ignore a conflict between the replicas' retention settings, because it must not keep the
+		// broker from starting. In a conflict, this broker's previous value wins.
 		before := s.cleanupsOn(slices.Concat(self, brokersOf(topic.Partitions)), overrides)
 		pins, _ := config.Pins(before, []config.Cleanup{next.With(overrides)})
 		if len(pins) > 0 {
@@ -141,9 +142,10 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 	return records, warnings
 }
 
-// pinsForRollback writes the inherited retention into all protected topics when a broker is
-// downgraded to a release without deletion.protection. This cannot wait for the last broker, which
-// may register with a controller that is already downgraded.
+// pinsForRollback returns the records that copy the inherited retention into the settings of all
+// protected topics. It is used when a broker is downgraded to a release without
+// deletion.protection. The copy cannot wait until the last broker is downgraded, because by then
+// the controller may be downgraded too.
 func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	if m.newPendingSettings().lacksAllDefaultsOf([]int32{broker}) {
 		return nil

@@ -77,7 +77,8 @@ func (m *machine) alterQuota(e env, entry kmsg.AlterClientQuotasRequestEntry) ([
 	return records, nil
 }
 
-// quotaEntity checks an entity and returns the quotas that it can have.
+// quotaEntity validates the entity (user, client id or IP address) in a quota request. It returns
+// the entity, and the quota keys that are valid for it.
 func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity, hosts map[string]bool) ([]metadata.QuotaEntity, map[string]float64, *apiError) {
 	if len(parts) == 0 {
 		return nil, nil, refuse(kerr.InvalidRequest, "Invalid empty client quota entity")

@@ -73,8 +73,8 @@ func (m *machine) reassign(e env, name string, want *kmsg.AlterPartitionAssignme
 	}
 	c := m.changeOf(e, at)
 	c.election = electOnline
-	// These are the replicas before the first unfinished reassignment, so that it can still be cancelled. (Apache
-	// Kafka forgets replicas that a second reassignment does not name.)
+	// Compute the replicas from before the first unfinished reassignment, so that a cancellation
+	// can restore them. (Apache Kafka forgets replicas that a second reassignment does not name.)
 	before := difference(at.p.Replicas, at.p.Adding)
 	c.removing = sorted(difference(at.p.Replicas, want.Replicas))
 	c.replicas = slices.Concat(want.Replicas, c.removing)

@@ -30,7 +30,7 @@ const (
 type reports struct {
 	partitions partitionSet // the keys of logs, to visit them in order
 	logs       map[ident.TopicIDPartition]map[int32]report
-	unfencedMs map[int32]int64 // when this controller has last unfenced each broker
+	unfencedMs map[int32]int64 // when this controller last unfenced each broker
 }
 
 type report struct {
@@ -211,8 +211,10 @@ func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logre
 	return c
 }
 
-// recoverAboveEpoch returns the record for a partition whose metadata is older than a log. What the metadata says about the ISR is outdated,
-// so the partition goes into recovery. Only a PartitionRecord can raise the leader epoch by more than one.
+// recoverAboveEpoch returns the record that raises a partition's leader epoch above epoch, which a
+// broker has found in its log. The metadata is older than that log, so its ISR cannot be trusted,
+// and the next leader must be elected by comparing the replicas' logs. The result is a
+// PartitionRecord, because no other record can raise the epoch by more than one.
 func (m *machine) recoverAboveEpoch(at partitionAt, epoch int32) *metadata.PartitionRecord {
 	r := at.p.Record(at.topic.ID, at.id)
 	ForRecovery(m.hard.image, r)
@@ -221,9 +223,9 @@ func (m *machine) recoverAboveEpoch(at partitionAt, epoch int32) *metadata.Parti
 	return r
 }
 
-// electReported runs the elections from reported logs that have become possible because time has
-// passed, or a broker was fenced. It also returns the milliseconds until the next grace period
-// ends.
+// electReported retries the elections of the leaderless partitions whose replicas have reported
+// their logs. Such an election can become possible when a broker is fenced, or when the grace
+// period for absent brokers ends. nextMs is the time until the next grace period ends.
 func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64) {
 	m.soft.reports.prune(m.hard.image)
 	nextMs = math.MaxInt64
@@ -238,9 +240,9 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 	return records, max(nextMs, int64(len(m.soft.reports.logs)/reportedPerMs))
 }
 
-// reportedPerMs limits the rate of electReported to this many partitions per millisecond. Each call
-// visits all waiting partitions, and the grace period of each broker would otherwise cause a call
-// of its own.
+// reportedPerMs throttles electReported to this many partitions per millisecond. Each call visits
+// all partitions that wait for an election, and without the throttle there would be a separate call
+// whenever the wait for one broker ends.
 const reportedPerMs = 100
 
 // errReportsMissing postpones an unclean election until running brokers have reported their logs.

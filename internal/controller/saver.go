@@ -29,7 +29,8 @@ type saver struct {
 	// retry asks the loader to call maybeSave again.
 	retry func()
 
-	// failures counts consecutive failed snapshots. Only the goroutine that has set busy uses it.
+	// failures counts consecutive failed snapshots. Only the goroutine that is writing a snapshot
+	// uses it.
 	failures int
 	bytes    int64     // size of the batches committed since the last snapshot started
 	last     time.Time // when the last snapshot started

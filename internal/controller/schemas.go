@@ -77,7 +77,8 @@ func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	return topicConfigRecords(topic, map[string]string{cleanupPolicyKey: "compact"})
 }
 
-// checkValidation refuses to turn schema validation on where it would not be honoured. It can always be turned off.
+// checkValidation refuses to enable schema validation on a topic for which it cannot work, such as
+// a topic that the brokers write themselves. Disabling validation is always allowed.
 func (m *machine) checkValidation(broker *config.Values, topic string, old, next map[string]string) *apiError {
 	wanted := metadata.ValidationOf(topic, next)
 	if wanted == nil {

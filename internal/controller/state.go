@@ -166,7 +166,8 @@ type softState struct {
 	disks map[int32]diskFaults
 	// warnAtMs is the earliest time for the next warning about leaderless partitions.
 	warnAtMs int64
-	// proofDueMs is the time from which proveMetadataEnd must write a new record.
+	// proofDueMs is the time from which proveMetadataEnd must append a new record to prove that
+	// this controller is still active.
 	proofDueMs int64
 }
 
@@ -208,7 +209,8 @@ func (s *softState) renew(broker int32, nowMs, offset int64) *session {
 	return it
 }
 
-// lowestOffset returns the lowest metadata offset of the active brokers, or the largest number if there is none.
+// lowestOffset returns the lowest metadata offset that an active broker has reached, or
+// math.MaxInt64 if no broker is active.
 func (s *softState) lowestOffset(h *hardState) int64 {
 	lowest := int64(math.MaxInt64)
 	for id, it := range s.sessions {

@@ -2,8 +2,8 @@ package controller
 
 import "time"
 
-// Step handles everything in the controller's queue and reports whether there was anything. next is the time until
-// Tick must be called, if that changed. Like all methods in this file, it is only for a controller with
+// Step handles all queued events, and reports whether there were any. next is the time until Tick
+// must be called, or 0 if that time is unchanged. Like all methods in this file, Step requires
 // Options.Stepped.
 func (c *Controller) Step() (next time.Duration, did bool) {
 	select {

@@ -15,11 +15,12 @@ import (
 // To prevent that, each leadership gets a number. Follow invalidates the number before it returns,
 // and every append checks it under the same lock.
 
-// tenure is the time from a call of Lead to the next call of Follow.
+// tenure is one uninterrupted leadership of this node: the time from the journal's call of Lead to
+// its next call of Follow.
 type tenure struct {
 	number uint32
 	epoch  int32
-	// nextOffset is the offset of the first record that is appended in this tenure.
+	// nextOffset is the offset of the first record that is appended during this leadership.
 	nextOffset int64
 }
 
@@ -43,7 +44,7 @@ func (ts *tenures) end() {
 	ts.ended++
 }
 
-// within calls write if t is still the current tenure, and otherwise returns journal.ErrNotLeader.
+// within calls write if the leadership t has not ended, and otherwise returns journal.ErrNotLeader.
 func (ts *tenures) within(t tenure, write func() error) error {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ignoresCaseFeature is in the registration of a broker whose file system ignores upper and lower case. It is never finalized, so
-// controllers that do not know it only store it.
+// ignoresCaseFeature is the feature that a broker registers if its file system is case-insensitive.
+// The feature is never finalized, so a controller that does not know it simply stores it.
 const ignoresCaseFeature = "gregor.log.dirs.ignore.case"
 
 // AnnounceCase adds to a broker's registration whether its file system ignores upper and lower case.
@@ -21,8 +21,8 @@ func AnnounceCase(req *kmsg.BrokerRegistrationRequest, ignoresCase bool) {
 	}
 }
 
-// spellings maps a lower-case name to the topics with upper-case letters that have this name when
-// case is ignored. Topics in pure lower case are looked up in the image instead.
+// spellings indexes the topic names that contain upper-case letters by their lower-case form. Names
+// in pure lower case are looked up in the image instead.
 type spellings map[string][]string
 
 func (s spellings) update(name string, created, deleted bool) {

@@ -15,7 +15,7 @@ type warning struct {
 	attrs   []any // keys and values
 }
 
-// namedPartitions is how many partitions a warning names.
+// namedPartitions is the largest number of partitions that one warning lists by name.
 const namedPartitions = 5
 
 // partitionSample counts partitions for a warning, and stores the first few names.
@@ -128,7 +128,8 @@ func (m *machine) hasWaited(e env, at partitionAt) bool {
 	})
 }
 
-// awaitedBrokers returns the brokers for which a partition without a leader waits. There are none if all logs are lost.
+// awaitedBrokers returns the brokers for which the election of a leaderless partition is waiting.
+// The result is empty if all replicas have lost their logs.
 func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 	c := m.changeOf(e, at)
 	if complete := c.registered(slices.Concat(at.p.ISR, at.p.ELR)); len(complete) > 0 && !inRecovery(at.p) {
@@ -153,8 +154,9 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 	return ids
 }
 
-// electionWarnings returns warnings about the elections in records whose winners were not known to be complete. It leaves out sole
-// replicas, for which there is no choice.
+// electionWarnings returns warnings about the elections in records whose new leader was not known
+// to have all committed records. It omits partitions with a single replica, where there was no
+// choice.
 func (m *machine) electionWarnings(records []metadata.Record) []warning {
 	var elected partitionSample
 	for _, record := range records {

@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Ask sends a request of this node itself to a controller and waits for the answer.
+// Ask sends a request to a controller on this node's own behalf, and waits for the response.
 func Ask[R kmsg.Response](ctx context.Context, c Controller, req kmsg.Request) (R, error) {
 	return request.Await(ctx, func(done func(R, error)) { Send(ctx, c, req, done) })
 }
 
-// Send sends a request of this node itself to a controller. done is called once with the answer.
+// Send is like Ask, but does not wait. It calls done once with the response.
 func Send[R kmsg.Response](ctx context.Context, c Controller, req kmsg.Request, done func(R, error)) {
 	c.Do(ctx, controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker"}, req, func(resp kmsg.Response) {
 		r, ok := resp.(R)

@@ -19,9 +19,9 @@ type Direct struct {
 	AfterPublished func(limit time.Duration, then func())
 }
 
-// directTimeout caps the timeout of a direct request. The response waits for this node's broker for
-// at most half of it. It is short, because operators use direct requests when a broker's disk
-// hangs.
+// directTimeout caps the timeout of a request that a client sends directly to a controller. At most
+// half of that time is spent waiting for the local broker to apply the change. The timeout is
+// short, because operators use such requests when a broker's disk hangs.
 const directTimeout = 8 * time.Second
 
 // Do implements Controller.

@@ -22,8 +22,8 @@ const (
 
 	retryAfter  = 20 * time.Millisecond // pause before a refused request is sent again
 	leaderCheck = 20 * time.Millisecond // how often to check for a new leader while requests wait
-	// appliedWithin limits how long a response waits until this node has applied the change. One
-	// slow disk delays that by 3 s.
+	// appliedWithin limits how long a response waits until this node has applied the change. The
+	// limit allows for one slow disk, which can delay the change by 3 s.
 	appliedWithin = 4 * time.Second
 	// dialTimeout is short, so that a dead address does not delay the connection to the next
 	// leader.
@@ -39,7 +39,8 @@ type Controller interface {
 // Options are the settings of a Forwarder. Leader and Endpoint are required.
 type Options struct {
 	NodeID int32
-	Local  Controller // nil: this node is never the controller
+	// Local is the controller on this node, or nil if this node can never be the controller.
+	Local Controller
 	// Leader returns the id of the active controller, or -1. It is called often.
 	Leader func() int32
 	// Endpoint returns the address (host:port) of a node's controller listener.
@@ -58,7 +59,7 @@ type Options struct {
 	// ProcessEnded must not block, and may be called repeatedly for the same node.
 	ProcessEnded func(id int32)
 	Dial         peer.Dialer
-	Timeout      time.Duration // 0: DefaultTimeout
+	Timeout      time.Duration // 0 means DefaultTimeout
 	Logger       *slog.Logger
 }
 
@@ -75,9 +76,10 @@ type Forwarder struct {
 	calls   map[*call]struct{} // all unanswered calls
 	waiting []*call            // calls that wait to be sent, or sent again
 	// link is the connection to a remote controller, or nil. linked is that controller's node id.
-	link       *peer.Conn
-	linked     int32
-	dialing    int32              // node to which a connection is being opened; -1: none
+	link   *peer.Conn
+	linked int32
+	// dialing is the id of the node to which a connection is being opened, or -1.
+	dialing    int32
 	cancelDial context.CancelFunc // cancels opening the connection
 	redialAt   time.Time
 	// mustProbe is true if the connection to the controller broke, so that its address must be probed
@@ -184,7 +186,7 @@ func (f *Forwarder) finish(c *call, resp kmsg.Response) {
 	}
 }
 
-// retry lets a call wait for its next attempt.
+// retry queues a call to be sent again.
 func (f *Forwarder) retry(c *call) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -141,7 +141,7 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 	wake.Up(f.wake)
 }
 
-// watch removes a connection when it has ended.
+// watch waits until conn ends, and then stops using it.
 func (f *Forwarder) watch(conn *peer.Conn) {
 	select {
 	case <-conn.Done():
@@ -153,7 +153,7 @@ func (f *Forwarder) watch(conn *peer.Conn) {
 	wake.Up(f.wake)
 }
 
-// drop closes the connection.
+// drop closes the connection to the remote controller.
 func (f *Forwarder) drop() {
 	f.mu.Lock()
 	link := f.link

@@ -102,7 +102,7 @@ type Journal interface {
 	// the retention settings allow. If all nodes share one snapshot, only the leader can store it; others get
 	// ErrNotLeader.
 	Save(ctx context.Context, s Snapshot) error
-	// Status returns the state of the log.
+	// Status returns the current leader, epoch and offsets of the log.
 	Status() Status
 	// Resign hands the leadership to the voter that has the most complete log. It returns when another node leads. It
 	// does nothing if this node does not lead or there are no other voters.

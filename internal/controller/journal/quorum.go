@@ -120,8 +120,8 @@ type QuorumState struct {
 type FetchPosition struct {
 	// Offset is the next offset to read.
 	Offset int64
-	// LastEpoch is the epoch of the reader's record before Offset, or 0 at offset 0. The value -1
-	// skips the check for a diverging log.
+	// LastEpoch is the epoch of the reader's last record, or 0 if Offset is 0. The value -1 skips
+	// the check for a diverging log.
 	LastEpoch int32
 }
 

@@ -16,14 +16,15 @@ import (
 	"slices"
 )
 
-// Broker has the data of a broker that placement needs.
+// Broker describes a broker on which replicas can be placed.
 type Broker struct {
 	ID     int32
 	Rack   string // "" without a rack
 	Fenced bool
 }
 
-// ring returns brokers in turn. Each round starts one position later than the previous one.
+// ring iterates over brokers round-robin. Each round, which places one partition, starts one
+// position later than the previous round.
 type ring struct {
 	brokers []int32
 	start   int
@@ -31,7 +32,8 @@ type ring struct {
 	round   int
 }
 
-// next returns a broker that was not returned in this round, or false.
+// next returns a broker that it has not yet returned in the given round, or false if no broker is
+// left.
 func (r *ring) next(round int) (int32, bool) {
 	if len(r.brokers) == 0 {
 		return 0, false
@@ -164,7 +166,7 @@ func (p *Placer) Place(replicas int) []int32 {
 		}
 		first = (first + 1) % len(p.racks)
 	}
-	// The rack of the leader is skipped in the first round, because it already has a replica.
+	// Skip the leader's rack in the first pass over the racks, because it already has a replica.
 	skip := first
 	for at := p.start; len(placed) < replicas; at = (at + 1) % len(p.racks) {
 		if at == skip {

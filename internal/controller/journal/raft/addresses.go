@@ -120,7 +120,7 @@ func (l *link) find(ctx context.Context) (voterConn, error) {
 	}
 	if err == nil && first.Err() != nil {
 		first.Close()
-		err = first.Err() // A node closes its connections once during its start.
+		err = first.Err() // The connection may have ended because the other node is still starting.
 	}
 	return voterConn{Conn: first, stored: at.stored, unconfirmed: true}, err
 }
@@ -154,7 +154,8 @@ func (l *link) tryAlternative(ctx context.Context) *peer.Conn {
 	return conn
 }
 
-// isConnected reports whether another voter is known to be at an address.
+// isConnected reports whether there is an open connection to addr whose remote process has
+// confirmed that it is a voter.
 func (s *links) isConnected(addr string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,9 +186,9 @@ func (e *Engine) emptyRequest(to journal.Voter) *MessageRequest {
 	return r
 }
 
-// addReturnAddress stores this node's address in a request. A request holds only one address, so it
-// gets the address of the listener that the receiver dials. gregor stores that listener first among
-// a voter's endpoints.
+// addReturnAddress stores this node's address in r. A request has room for only one address, so it
+// uses the listener on which the receiver dials other voters. That listener is the first of the
+// receiver's own endpoints.
 func (e *Engine) addReturnAddress(r *MessageRequest, set metalog.VoterSet) {
 	listener := e.o.Listener
 	if to := set.Find(r.To); to != nil && len(to.Endpoints) > 0 {
@@ -229,8 +230,8 @@ func (e *Observer) Address(id int32) (string, bool) {
 	return stored, stored != ""
 }
 
-// forget drops a learned address after a failed dial, provided that the voter set has an address
-// for the controller.
+// forget discards a controller address that came from a fetch response, after dialing it has
+// failed. It keeps the address if the voter set has none for that controller.
 func (e *Observer) forget(to target) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -113,7 +113,7 @@ func (e *eventLoop) serveApache() error {
 			if s.LeadTransferee == 0 && e.voters.Find(p.id) != nil && !p.follows(e.quorum.LeaderEpoch) {
 				e.announce(p)
 			}
-		case e.guard.refused[p.id] != nil: // Do not fetch: a fetch would acknowledge the refused leader's batches.
+		case e.guard.refused[p.id] != nil: // This node has refused that leader, and a fetch would acknowledge its batches.
 		case s.Lead == raftID(p.id) || s.Lead == 0: // If no leader is known, fetch from every voter to find it.
 			e.fetchFromApache(p)
 		}

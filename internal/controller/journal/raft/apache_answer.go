@@ -103,7 +103,7 @@ func (e *eventLoop) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err er
 		// from deposing a healthy leader.
 		granted = complete && (s.Lead == 0 || s.Lead == raftID(v.CandidateID) || s.LeadTransferee != 0)
 		if granted {
-			e.quick.turn = 0 // Delay this node's own campaign, as yield does.
+			e.quick.turn = 0 // Delay this node's own campaign, so that it does not compete with the candidate.
 		}
 		return granted, nil
 	}

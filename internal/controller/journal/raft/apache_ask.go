@@ -33,9 +33,9 @@ func (e *eventLoop) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 	e.call(p, req, func(a apacheResponse) error {
 		switch {
 		case a.err == nil && a.granted, v.PreVote && errors.Is(a.err, peer.ErrUnsupported) && e.join == nil && e.quick.left == 0:
-			// A voter without support for pre-votes counts as granting the pre-vote, except in a
-			// quick election. So this node campaigns only after the election timeout, as in Kafka
-			// 3.
+			// Treat a voter that does not support pre-votes as granting the pre-vote, but only once
+			// the election timeout has passed. This node then campaigns at the same point as a
+			// voter of Kafka 3 would.
 			return e.handleUnnumbered(e.message(kind, p.id, epoch))
 		case a.err == nil || a.err == kerr.FencedLeaderEpoch:
 			no := e.message(kind, p.id, a.epoch)

@@ -92,7 +92,8 @@ type apacheResponse struct {
 	read          journal.LogRead // read is the result of a Fetch.
 }
 
-// isUnexpected reports whether the other voter has refused the request for a reason that elections do not explain.
+// isUnexpected reports whether the other voter has refused the request with an error code that is
+// not normal during an election.
 func (a apacheResponse) isUnexpected() bool {
 	switch a.err {
 	case kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.NotLeaderForPartition, kerr.BrokerNotAvailable:

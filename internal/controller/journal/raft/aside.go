@@ -7,9 +7,9 @@ import (
 
 const asideForRecovery = "the controllers have a log that gregor recover has made"
 
-// asideCopier sets a copy of the log aside before a leader replaces records that may exist nowhere
-// else. If the copy fails, for example on a full disk, the node leaves its log unchanged and
-// retries later.
+// asideCopier saves a backup copy of the log before a leader replaces records that may exist
+// nowhere else. If the copy fails, for example on a full disk, the node leaves its log unchanged
+// and retries later.
 type asideCopier struct {
 	copied   metalog.BatchID // copied is the log's last batch at the time of the latest copy.
 	failures int

@@ -184,8 +184,8 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	return index, err
 }
 
-// recordVersion proposes a batch with kraft.version and the voters if only a snapshot contains
-// these records. It returns true if the handler must wait before it leads.
+// recordVersion proposes a batch with the KRaftVersion and Voters records if only a snapshot
+// contains them. It returns true if the call of Handler.Lead must wait for that batch.
 //
 // Other nodes need the records in the log: no node fetches the snapshot at offset 0 (KIP-853), and
 // a node that keeps up never fetches a later snapshot. Earlier releases omitted the records, and a

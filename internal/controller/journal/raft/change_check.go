@@ -69,7 +69,8 @@ func (e *Engine) checkMajority(ctx context.Context, voters []journal.Voter, adde
 	return nil
 }
 
-// checkMove returns an error unless a voter is at its new address, and no other process answers as that voter at the old one.
+// checkMove validates a change of a voter's address. The voter must respond at the new address, and
+// no other process may claim to be that voter at the old address.
 func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) error {
 	old := before.Addr(e.o.Listener)
 	if old == after.Addr(e.o.Listener) {

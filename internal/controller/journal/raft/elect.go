@@ -58,7 +58,8 @@ func (e *Engine) PeerGone(id int32) {
 	})
 }
 
-// electSoon starts a quick election. gone is the voter that cannot lead, or -1.
+// electSoon schedules a campaign that does not wait for the election timeout. gone is the id of a
+// voter to leave out of the candidates, or -1.
 func (e *eventLoop) electSoon(gone int32) {
 	ids := slices.DeleteFunc(e.voters.IDs(), func(id int32) bool { return id == gone })
 	rank := slices.Index(ids, e.o.NodeID)
@@ -172,9 +173,10 @@ func (e *eventLoop) noteRemoved(by int32) {
 	}
 }
 
-// leadAgain starts an election after a joining voter's new epoch has made this leader step down.
-// The other voters still follow this node, and would ignore an ordinary campaign. So it campaigns
-// as the target of a leadership transfer, which they accept at once.
+// leadAgain starts an election after this leader had to step down because a voter that may have
+// lost its log has raised the epoch (see joining). The other voters still follow this node, and
+// would ignore an ordinary campaign. So it campaigns as the target of a leadership transfer, which
+// they accept at once.
 func (e *eventLoop) leadAgain() {
 	e.o.Logger.Info("a voter joins: starting an election", "epoch", e.node.BasicStatus().GetTerm())
 	_ = e.node.Step(&pb.Message{Type: new(pb.MsgTimeoutNow), From: new(raftID(e.o.NodeID)), To: new(raftID(e.o.NodeID))})

@@ -126,8 +126,8 @@ type Engine struct {
 	problems health.Board
 	failures health.Recent
 
-	// sawEmptyVoter records that another voter was joining or had no records between this node's
-	// restart and its first leader.
+	// sawEmptyVoter is true if another voter had an empty log, or was catching up after a possible
+	// data loss, at some time between this node's start and its first leader.
 	sawEmptyVoter atomic.Bool
 	// followedByAllIn is the last epoch in which every voter accepted entries from this node.
 	followedByAllIn atomic.Int32
@@ -355,8 +355,8 @@ func (e *Engine) Append(epoch int32, offset, timestampMs int64, values [][]byte)
 	return nil
 }
 
-// propose passes a batch from Append to Raft. turn is the value of shared.leadChanges at the time
-// of Append.
+// propose passes a batch from Append to Raft. turn is the value that shared.leadChanges had during
+// Append, and reveals whether the leadership has changed since.
 func (e *eventLoop) propose(b record.Batch, turn uint64) {
 	e.shared.mu.Lock()
 	current := turn == e.shared.leadChanges

@@ -18,15 +18,15 @@ import (
 // the leader has the wrong history, it loses its majority and the other voters elect a new leader.
 // If this voter is in the minority, its pre-votes fail without disturbing the majority.
 type guard struct {
-	// seen is the newest batch of metadata records that is known to be committed. The log of a
-	// joining voter may lack this batch.
+	// seen is the newest batch of metadata records that is known to be committed. The local log may
+	// lack this batch while the voter catches up after a data loss.
 	seen journal.Mark
 	// committed is the offset before which the log was known to be committed at startup. Raft
 	// itself restarts with the commit index of the snapshot.
 	committed int64
 	// uncertain is the log's end offset at startup if the node had no record of how much was
-	// committed, and 0 otherwise. The log is set aside before a leader replaces records below this
-	// offset.
+	// committed, and 0 otherwise. A backup copy of the log is made before a leader replaces records
+	// below this offset.
 	uncertain int64
 	aside     asideCopier
 	ticks     int // ticks counts the ticks since the engine started.
@@ -41,8 +41,8 @@ type guard struct {
 	// heedsWitnesses.
 	allHeardTicks int
 
-	// outsiderTerm is the term of the last leader of a separate quorum that a warning was logged
-	// about; see isOutsider.
+	// outsiderTerm suppresses repeated warnings about the leader of a separate quorum. It is that
+	// leader's term at the time of the last warning; see isOutsider.
 	outsiderTerm uint64
 	// outsiderUntil is the tick until which the leader of a separate quorum is reported as a health
 	// problem.
@@ -115,7 +115,8 @@ func (e *eventLoop) openGuard() error {
 // committedEnd returns the offset before which this log is known to be committed.
 func (e *eventLoop) committedEnd() int64 { return max(e.guard.committed, e.log.OffsetAfter(e.applied)) }
 
-// requiredEnd returns the offset that the log of every leader must reach.
+// requiredEnd returns the end offset of the batches that this node knows to be committed. The log
+// of every valid leader reaches that offset.
 func (e *eventLoop) requiredEnd() int64 {
 	if e.guard.seen.IsZero() {
 		return e.committedEnd()
@@ -142,19 +143,20 @@ func (e *eventLoop) reportedEnd() (end int64) {
 	return end
 }
 
-// contradicts reports whether b, a batch in another node's log, conflicts with the local log or
-// with guard.seen.
+// contradicts reports whether b, a batch in another node's log, conflicts with the local log, or
+// with the newest batch that this node knows to be committed.
 func (e *eventLoop) contradicts(b metalog.BatchID) bool {
 	return e.log.Contradicts(b, e.committedEnd()) || !e.guard.seen.IsZero() && metalog.IDOfMark(e.guard.seen).Excludes(b)
 }
 
-// senderContradicts reports whether the committed batch in a report conflicts with this node's
-// history.
+// senderContradicts reports whether the batch that another voter reports as committed in r
+// conflicts with the batches that this node knows.
 func (e *eventLoop) senderContradicts(r *Report) bool {
 	return r != nil && !r.Committed.IsZero() && e.contradicts(metalog.IDOfMark(r.Committed))
 }
 
-// admits reports whether a message may be passed to Raft. An offset in at is -1 if it is unknown.
+// admits reports whether a message may be passed to Raft. The parameter at contains the log offsets
+// for the message's indexes, with -1 for an unknown offset.
 func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	if e.isOutsider(m) {
 		return false, nil
@@ -215,8 +217,9 @@ func (e *eventLoop) isRefused(m *pb.Message) bool {
 	return true
 }
 
-// admitsLeader reports whether an append, heartbeat or snapshot offer may be passed to Raft. It
-// refuses the sender if the message shows another history.
+// admitsLeader reports whether an append, heartbeat or snapshot message may be passed to Raft. If
+// the message shows that the sender's log lacks or contradicts committed batches, this node refuses
+// to follow the sender.
 func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	if e.isRefused(m) {
 		return false, nil
@@ -243,9 +246,9 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	if e.contradicts(last) {
 		return false, e.refuse(m, differsAt(last))
 	}
-	// Determine whether the message continues this node's history. Up to requiredEnd, the absence
-	// of a contradiction is enough. A later batch must be in the local log with the same end offset
-	// and epoch.
+	// Determine whether the sender's log is consistent with the local log. For a batch up to
+	// requiredEnd, it is enough that no conflict was found. A later batch must be in the local log
+	// with the same end offset and epoch.
 	_, matches := e.matching(last.End, last.Epoch)
 	matches = matches || last.End <= e.requiredEnd()
 	replaced := int64(-1)
@@ -345,8 +348,8 @@ func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 }
 
 // visibleLeader returns the leader to report to the handler and in Status, or -1. It hides a leader
-// whose log is not confirmed yet, because a broker must not register with a leader of another
-// history.
+// that has not yet shown that it has all committed batches, because a broker must not register with
+// a controller whose metadata is wrong.
 func (e *eventLoop) visibleLeader() int32 {
 	l := e.guard.leader
 	if e.isLeader || e.requiredEnd() == 0 || l.confirmed && l.term == uint64(e.quorum.LeaderEpoch) {
@@ -371,8 +374,9 @@ func (e *eventLoop) leaderCommitted() int64 {
 	return e.guard.leaderCommitted
 }
 
-// publishLeader updates the handler and the status if a message has confirmed the leader or raised
-// its high watermark. Such a message does not always cause a call of step.
+// publishLeader updates the handler and the status after a message has shown that the leader's log
+// is valid, or has raised its high watermark. The method step cannot do this alone, because such a
+// message does not always produce a Raft Ready.
 func (e *eventLoop) publishLeader() {
 	if !e.isLeader && e.visibleLeader() != e.guard.handlerLeader {
 		e.revokeLead()

@@ -34,8 +34,8 @@ type joining struct {
 // majority.
 const askTicks = 10 * electionTicks
 
-// openJoining decides at startup whether this voter must join. found is true if the file
-// quorum-state exists.
+// openJoining decides at startup whether this voter may have lost votes or records, and so must
+// catch up before it votes. found is true if the file quorum-state exists.
 func (e *eventLoop) openJoining(found bool) error {
 	others := e.voters.Others(e.o.NodeID)
 	empty := e.log.LastIndex() == 0
@@ -64,14 +64,15 @@ func (e *eventLoop) openJoining(found bool) error {
 
 func (e *eventLoop) startJoining() error {
 	e.join = &joining{epochs: map[int32]uint64{}}
-	// Store the stage before accepting any entry. After a restart, a partly refilled log would
-	// otherwise look like the log of a voter that has forgotten nothing.
+	// Record in quorum-state that this voter must not vote yet, before it accepts any entry. After
+	// a restart, a partly refilled log would otherwise look like the log of a voter that has lost
+	// nothing.
 	e.quorum.Joining = new(int32)
 	return e.saveQuorum()
 }
 
-// joinAgain starts joining after a heartbeat has shown that this voter once acknowledged entries
-// that its log now lacks.
+// joinAgain stops this voter from voting until it has caught up. It is called when a heartbeat
+// shows that this voter once acknowledged entries that its log now lacks.
 func (e *eventLoop) joinAgain(heartbeat *pb.Message) error {
 	e.o.Logger.Error("acknowledged records are missing at the end of the metadata log: this node does not vote until it has caught up with a leader",
 		"directory", e.dir, "entries", e.log.LastIndex(), "acknowledged", heartbeat.GetCommit(), "offset", e.log.EndOffset())
@@ -126,7 +127,8 @@ func (e *eventLoop) askEpochs() error {
 	return nil
 }
 
-// tickJoining replaces Raft's tick while this voter is joining.
+// tickJoining replaces Raft's tick while this voter is joining, that is, catching up without the
+// right to vote.
 func (e *eventLoop) tickJoining() error {
 	e.join.ticks++
 	if !e.asking() {
@@ -167,7 +169,8 @@ func (e *eventLoop) finishAsking() error {
 	return e.beginEpoch(highest)
 }
 
-// beginEpoch starts the second stage of joining, in the epoch after highest.
+// beginEpoch moves a joining voter to the epoch after highest, the highest epoch that the other
+// voters have reported. From then on the voter accepts entries, but does not vote yet.
 func (e *eventLoop) beginEpoch(highest uint64) error {
 	if highest >= metalog.MaxEpoch {
 		return fmt.Errorf("%w: a voter is at epoch %d, over %d", journal.ErrCorrupt, highest, metalog.MaxEpoch)

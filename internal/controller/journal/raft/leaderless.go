@@ -5,13 +5,14 @@ import "slices"
 // leaderless tracks how long a voter has been without a leader.
 type leaderless struct {
 	ticks int
-	// next is the earliest tick at which to warn again that too many voters are joining.
+	// next is the earliest tick at which to warn again that too many voters cannot vote until they
+	// have caught up.
 	next int
 }
 
 const (
 	// noMajorityTicks is how long a voter without a leader waits before it warns that too many
-	// voters are joining.
+	// voters cannot vote until they have caught up.
 	noMajorityTicks = 3 * electionTicks
 	// leaderlessTicks is how long a voter waits before it warns of a missing leader whose cause is
 	// unknown.
@@ -44,7 +45,8 @@ func (e *eventLoop) tickLeaderless() {
 	}
 }
 
-// joiningVoters returns the voters that are joining, according to their latest reports.
+// joiningVoters returns the voters that cannot vote until they have caught up, according to their
+// latest messages.
 func (e *eventLoop) joiningVoters() []int32 {
 	return slices.DeleteFunc(e.voters.IDs(), func(id int32) bool {
 		if id == e.o.NodeID {

@@ -80,7 +80,8 @@ func newLinks(e *Engine) *links {
 	return &links{e: e, ctx: ctx, cancel: cancel, to: map[int32]*link{}}
 }
 
-// start launches the goroutines that update this voter's endpoints and add former voters again.
+// start launches two background tasks: one keeps this voter's endpoints in the log up to date, and
+// the other re-adds the voters that gregor recover has left out.
 func (s *links) start() {
 	if s.e.o.Self.Identity != nil {
 		s.wg.Go(func() { s.keepEndpoints(s.ctx) })
@@ -118,8 +119,8 @@ func (e *eventLoop) addUnlisted(from journal.Voter) {
 	e.connect()
 }
 
-// connect ensures that there is a link to every other voter and every unlisted node, and closes the
-// remaining links.
+// connect ensures that there is a link to every other voter, and to the nodes outside the voter set
+// that have sent Raft messages. It closes all other links.
 func (e *eventLoop) connect() {
 	s := e.links
 	if s == nil {
@@ -282,8 +283,9 @@ func (o *Options) peerOptions(addr string) peer.Options {
 	}
 }
 
-// serve sends the queued requests on conn. It returns when the connection ends or the voter moves,
-// and after maxRedial if the connection is unconfirmed.
+// serve sends the queued requests on conn. It returns when the connection ends or the voter's
+// address changes. If the remote process has not confirmed that it is the voter, serve also returns
+// after maxRedial.
 func (l *link) serve(ctx context.Context, conn voterConn) {
 	var lookAgain <-chan time.Time
 	if conn.unconfirmed {

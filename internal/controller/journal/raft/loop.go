@@ -54,8 +54,9 @@ type eventLoop struct {
 	// replicas stores the progress of the other voters, as this node saw it while leading.
 	replicas map[int32]*replica
 
-	quick      quickElection
-	join       *joining // join is nil unless this voter is joining.
+	quick quickElection
+	// join is nil unless this voter must catch up before it may vote.
+	join       *joining
 	guard      guard
 	leaderless leaderless
 	// silentTicks counts the ticks without a message from a leader while this node may not campaign.
@@ -65,7 +66,8 @@ type eventLoop struct {
 	fetch *download
 	// fetched is a downloaded snapshot that still has its temporary name, or nil.
 	fetched *metalog.Checkpoint
-	// offerTicks counts the ticks since this leader last repeated its snapshot offers.
+	// offerTicks counts the ticks since this leader last resent its unacknowledged MsgSnap
+	// messages.
 	offerTicks int
 
 	watch *stallWatch // watch is nil for a Stepped engine.

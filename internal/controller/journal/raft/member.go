@@ -54,8 +54,9 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A log that lacks the batch Options.Seen may belong to another history. Start as an observer,
-	// which compares the log with the leader's log and then returns to voting; see returnToVoters.
+	// A log that lacks the committed batch Options.Seen may conflict with the quorum's log. So
+	// start as an observer, which compares its log with the leader's before it votes again; see
+	// returnToVoters.
 	doubtful := l.EndOffset() > 0 && len(l.Voters().Others(o.NodeID)) > 0 && l.Lacks(o.Seen)
 	if opensAsVoter(&o.Options, l) && !doubtful {
 		m.engine, err = openOn(o.Options, l)
@@ -130,8 +131,8 @@ func (m *Member) reopen(old journal.Journal, vote bool) (e *Engine, o *Observer,
 		return nil, o, err
 	}
 	options := m.o.Options
-	// These options describe the log at process start. The node has since filled the log as an
-	// observer, and quorum-state records whether it must still join.
+	// Joining and NeverVoted describe the log at process start. The node has since filled the log
+	// as an observer, and quorum-state records whether it may vote yet.
 	options.Joining, options.NeverVoted = false, false
 	if e, err = Open(options); err == nil {
 		err = e.Start(&m.relay)

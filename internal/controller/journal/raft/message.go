@@ -35,8 +35,8 @@ type MessageRequest struct {
 	ToDirectory [16]byte
 	// Messages contains encoded raftpb.Message values, in order.
 	Messages [][]byte
-	// Offsets has one element for each message. It is empty if the sender is an old gregor of
-	// format version 1.
+	// Offsets contains the log offsets that correspond to the Raft indexes of each message. It is
+	// empty if the sender is an old gregor release (format version 1).
 	Offsets []Offsets
 }
 

@@ -27,24 +27,24 @@ import (
 type leaderCheck struct {
 	// seen is the newest batch of metadata records that is known to be committed.
 	seen journal.Mark
-	// withheld is true while the handler must not see the local log, because the log lacks the
-	// batch seen.
+	// withheld is true while the local log is hidden from the handler, because the log lacks a
+	// batch that is known to be committed (the field seen).
 	withheld bool
 	// leaderCommitted is the value of Status.LeaderCommitted.
 	leaderCommitted int64
 
 	// probes lists the batches that the leader on the current connection must still prove to have.
 	probes []metalog.BatchID
-	// hasSeen is true if the log is withheld and the current leader has passed the probe for the
-	// batch seen.
+	// hasSeen is true if the current leader has shown that it has the committed batch that the
+	// local log lacks (the field seen).
 	hasSeen bool
 	// shared is true if a batch of the current leader has matched a local batch by timestamp or
 	// checksum, and not merely by offset and epoch.
 	shared bool
 	passed bool
 
-	// round counts how often a leader has passed the check, so that outdated reminders stop. The
-	// fields below are reset with each round.
+	// round is incremented each time a leader passes the check, which cancels the scheduled
+	// warnings about a missing leader. The fields below are reset at the same time.
 	round     int
 	reminding bool
 	// differs describes how the log of the last rejected leader differed, and differsIn is that
@@ -89,9 +89,9 @@ func (e *Observer) lowestEpoch() int32 {
 func (e *Observer) beginCheck() {
 	c, end := &e.check, e.ownCommitted()
 	c.probes, c.hasSeen, c.shared = nil, false, false
-	// Probing the last committed batch of the log normally suffices, because a leader that has it
-	// also has all earlier batches. Probe the batch seen as well if the log lacks it, or if the
-	// last batch is in a snapshot, where only its offset and epoch can be compared.
+	// Asking the leader for the log's last committed batch normally suffices, because a leader that
+	// has it also has all earlier batches. Also ask for the batch c.seen if the local log lacks it,
+	// or if the last batch is in a snapshot, where only its offset and epoch can be compared.
 	if !c.seen.IsZero() && (c.withheld || c.seen.Offset >= end || end <= e.log.Snapshot().End) {
 		c.probes = append(c.probes, metalog.IDOfMark(c.seen))
 	}
@@ -104,8 +104,8 @@ func (e *Observer) beginCheck() {
 	}
 }
 
-// probeRequest builds a Fetch for the single batch of the next probe. It uses the replica id -1, so
-// that the leader does not record the offset as this observer's progress.
+// probeRequest builds a Fetch for the next batch that the leader must prove to have. It uses the
+// replica id -1, so that the leader does not record the offset as this observer's progress.
 func (e *Observer) probeRequest() *kmsg.FetchRequest {
 	probe := e.check.probes[0]
 	req := fetchRequest(&e.o.Options, e.epoch, journal.FetchPosition{Offset: probe.End - 1, LastEpoch: min(probe.Epoch, e.epoch)}, 0)
@@ -157,8 +157,9 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	c.probes = c.probes[1:]
 	if c.withheld && !c.hasSeen {
 		c.hasSeen = true
-		// The leader has the batch that the local log lacks. If the local log has other records in
-		// its place, or a later epoch before it, the local log belongs to another history.
+		// The leader has the committed batch that the local log lacks. If the local log has other
+		// records in its place, or a later epoch before it, the local log is wrong and must be
+		// replaced.
 		if e.log.EndOffset() > c.seen.Offset || e.log.IDAt(probe.End).Excludes(probe) {
 			return e.startOver(to, differsAt(probe))
 		}
@@ -207,7 +208,8 @@ func (e *Observer) acceptLeader(highWatermark int64) error {
 	return nil
 }
 
-// endCheck invalidates a passed check, and notifies the handler that no leader is known.
+// endCheck forgets that the leader's log was verified, and notifies the handler that no leader is
+// known.
 func (e *Observer) endCheck() {
 	if e.check.passed {
 		e.check.passed = false
@@ -266,7 +268,8 @@ func (e *Observer) rejectLeader(to target) {
 }
 
 // retryInOlderEpoch handles a controller that leads an older epoch than this node requested. If the
-// local log allows that epoch, it restarts the check in that epoch and returns true.
+// local log is consistent with that epoch, the observer adopts the epoch and verifies the leader's
+// log again, and the result is true.
 func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 	if leader < 0 || to.id >= 0 && leader != to.id || epoch >= e.epoch {
 		return false
@@ -276,7 +279,7 @@ func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 		return false
 	}
 	// The local log has no batch of the newer epoch, so this node may have learned that epoch from
-	// controllers of another history.
+	// controllers with a wrong log.
 	e.endCheck()
 	e.epoch, e.leader = epoch, -1
 	e.beginCheck()
@@ -284,8 +287,8 @@ func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 	return true
 }
 
-// startOver sets a withheld log aside, and continues with an empty log. This is safe only because
-// the handler has received nothing from the old log.
+// startOver moves a wrong local log to a backup directory, and continues with an empty log. This is
+// safe only because the handler has received nothing from the old log.
 func (e *Observer) startOver(to target, how string) error {
 	name := metalog.AsideName(e.dir) + logfile.StrayDirSuffix
 	if err := e.o.FS.Rename(e.dir, name); err != nil {
@@ -361,9 +364,9 @@ func (e *Observer) remind(round, times int) {
 // list each other in their old logs, and their messages would turn each other back into voters.
 func (e *Observer) lacksRemoval() bool { return e.Status().EndOffset < e.o.removalEnd }
 
-// returnToVoters turns a Member's observer into a voter once it has caught up and is in the current
-// voter set. Such a node was an observer because its log lacked the batch Options.Seen, because a
-// node of another history reported its removal, or because it was only just added.
+// returnToVoters turns a controller from an observer into a voter once it has caught up and is in
+// the current voter set. Such a node was an observer because its log lacked the batch Options.Seen,
+// because a node with a wrong log reported its removal, or because it was only just added.
 func (e *Observer) returnToVoters(highWatermark int64) error {
 	if e.o.added == nil || highWatermark < 0 || e.log.EndOffset() < highWatermark || e.log.LastEpoch() != e.epoch || e.lacksRemoval() {
 		return nil

@@ -22,8 +22,9 @@ import (
 // errAnswer reports an invalid response to a fetch of the metadata log.
 var errAnswer = errors.New("not an answer to a fetch of the metadata log")
 
-// request builds the next Fetch: a probe, the next step of a takeover, or a request for the records
-// after the end of the log (KIP-595).
+// request builds the observer's next Fetch (KIP-595). While the leader's log is still being
+// compared with the local log, it asks for the batches to compare. Afterwards it asks for the
+// records after the end of the local log.
 func (e *Observer) request() *kmsg.FetchRequest {
 	if len(e.check.probes) > 0 {
 		return e.probeRequest()
@@ -34,8 +35,8 @@ func (e *Observer) request() *kmsg.FetchRequest {
 	}
 	from := journal.FetchPosition{Offset: e.log.EndOffset(), LastEpoch: e.log.LastEpoch()}
 	if e.takeover != nil {
-		// Do not long-poll: the node is waiting for the comparison, which needs a response even if
-		// there are no records.
+		// Do not long-poll: the comparison of the local log with the leader's log needs a response
+		// even if there are no records.
 		from, wait = e.takeover.from, 0
 	}
 	return fetchRequest(&e.o.Options, e.epoch, from, wait)

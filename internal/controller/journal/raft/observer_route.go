@@ -51,7 +51,7 @@ const (
 	maxLogged    = 100
 )
 
-// connect connects to the leader, or to the next candidate.
+// connect connects to the leader or, if no leader is known, to the next known controller.
 func (e *Observer) connect() {
 	e.startReminding()
 	to, ok := e.nextTarget()
@@ -75,9 +75,9 @@ func (e *Observer) connect() {
 	})
 }
 
-// countAttempt counts a connection attempt, and stops skipping the slow controller after a few
-// rounds: it may have recovered, and may be the leader. There is also a time limit, because after a
-// long outage the attempts are far apart.
+// countAttempt counts a connection attempt. Once all controllers have been tried a few times, it
+// stops skipping the controller that timed out, which may have recovered and may be the leader. The
+// skipping also has a time limit, because after a long outage the attempts are far apart.
 func (r *route) countAttempt(candidates int) {
 	r.avoided++
 	if r.avoided > 4*candidates || time.Since(r.slowAt) >= maxAvoidance {

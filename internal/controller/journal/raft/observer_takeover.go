@@ -41,8 +41,9 @@ type takeover struct {
 
 const comparePause = 100 * time.Millisecond
 
-// openTakeover starts a takeover, unless the log is new or quorum-state shows that an observer
-// wrote it.
+// openTakeover arranges for the local log to be compared with the leader's log, because it may end
+// with uncommitted batches. That is unnecessary if the log is new, or if quorum-state shows that an
+// observer wrote it.
 func (e *Observer) openTakeover() error {
 	state, found, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil || state.Observer {
@@ -77,8 +78,8 @@ func (e *Observer) committedEnd() int64 {
 	return e.log.EndOffset()
 }
 
-// visibleLeader returns the leader to report to the handler and in Status, or -1 if the leader has
-// not passed the check.
+// visibleLeader returns the leader to report to the handler and in Status, or -1 until the leader's
+// log has been verified against the local log.
 func (e *Observer) visibleLeader() int32 {
 	if !e.check.passed {
 		return -1
@@ -86,8 +87,8 @@ func (e *Observer) visibleLeader() int32 {
 	return e.leader
 }
 
-// compare compares the batches in a Fetch response with the local log, and ends the takeover once
-// all local batches are confirmed.
+// compare compares the batches in a Fetch response with the local log. Once the leader has
+// confirmed all local batches, the observer starts to fetch normally.
 func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopicPartition) error {
 	t := e.takeover
 	if p.SnapshotID.EndOffset >= 0 {
@@ -146,8 +147,8 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	return e.endTakeover(conn, -1)
 }
 
-// replaceEnd handles a batch of the leader that conflicts with the local log. It ends the takeover
-// if Raft can explain the conflict, and rejects the leader otherwise.
+// replaceEnd handles a batch of the leader that conflicts with the local log. If Raft's rules allow
+// such a conflict, it truncates the local log. Otherwise it rejects the leader.
 func (e *Observer) replaceEnd(conn *peer.Conn, to target, b metalog.BatchID) error {
 	// In Raft, only a leader of a later epoch replaces batches. It never replaces a committed
 	// batch, and never with a batch of the same epoch. Any other conflict means that the leader has
@@ -162,10 +163,9 @@ func (e *Observer) replaceEnd(conn *peer.Conn, to target, b metalog.BatchID) err
 // ordinary observer.
 func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 	end := max(e.takeover.from.Offset, e.committedEnd())
-	// Copy the log first if the truncation removes metadata records. Also copy it if only offsets
-	// and epochs could be compared, because the batches appended next might belong to another
-	// history. The second case does not apply if this process was following the quorum as a voter
-	// just before.
+	// Make a backup copy of the log if the truncation removes metadata records. Also make a copy if
+	// only offsets and epochs could be compared, because the leader's log may differ unnoticed. The
+	// second case does not apply if this process was following the quorum as a voter just before.
 	unconfirmed := e.log.HasRecords(end, e.log.EndOffset()) || !e.check.shared && e.o.committed == 0 && e.log.HasMetadata()
 	if unconfirmed && !e.setAside(conn, "the leader could not confirm all of it") {
 		return nil

@@ -35,8 +35,9 @@ type unsaved struct {
 	batches []record.Batch
 }
 
-// appended is the end of the last append that was passed to Raft since the last step. An append
-// that continues from this position can be numbered without first syncing the log.
+// appended is the end position of the last MsgApp that Raft has received but that is not stored
+// yet. If the next MsgApp continues from this position, its offsets can be translated to Raft
+// indexes without first syncing the log.
 type appended struct {
 	term, index uint64
 	offset      int64
@@ -98,8 +99,8 @@ func (e *eventLoop) matching(offset int64, epoch int32) (index uint64, ok bool) 
 	return index, ok && end == offset && has == epoch
 }
 
-// handleAt checks a message with the guard, replaces its indexes with the local indexes for the
-// offsets in at, and passes it to handle.
+// handleAt passes an incoming Raft message to handle, if admits allows it. It first replaces the
+// sender's Raft indexes with the local indexes for the given offsets.
 func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	if ok, err := e.admits(m, at); !ok || err != nil {
 		return err

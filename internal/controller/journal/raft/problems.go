@@ -11,7 +11,8 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// notVoting is the subject of the health problem that is reported while this controller is joining.
+// notVoting is the subject of the health problem that is reported while this controller must catch
+// up before it may vote.
 const notVoting = "this controller"
 
 func (e *Engine) reportProblems(report health.Report) {
@@ -80,7 +81,8 @@ func (e *eventLoop) otherHistory() string {
 	return ""
 }
 
-// noteCheck updates the health problem MetadataLogDiffers from the result of the leader check.
+// noteCheck sets or clears the health problem MetadataLogDiffers, depending on whether the leader's
+// log was found to conflict with the local log.
 func (e *Observer) noteCheck() {
 	c := &e.check
 	switch {

@@ -22,7 +22,7 @@ type replica struct {
 	followsIn      int32 // followsIn is the last epoch in which the voter accepted entries.
 }
 
-// observerMs is how long a silent observer is still listed, as in Kafka.
+// observerMs is how long DescribeQuorum still lists an observer after its last fetch, as in Kafka.
 const observerMs = 5 * 60 * 1000
 
 // noteProgress updates a follower's progress if m responds to this leader's append or heartbeat.
@@ -124,8 +124,8 @@ func (e *Engine) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogR
 	return r, err
 }
 
-// observersBytes limits the combined size of one response to each observer. After a large change
-// all observers fetch at once.
+// observersBytes is the byte budget for fetch responses, which is divided evenly among the
+// observers. The budget is shared because all observers fetch at once after a large change.
 const observersBytes = 64 << 20
 
 // observerShare returns the size limit for a response to one observer. The response's first batch

@@ -31,8 +31,8 @@ func opensAsVoter(o *Options, l *metalog.Log) bool {
 		return false
 	}
 	state, _, err := metalog.ReadQuorumState(o.FS, o.logDir())
-	// In an observer's log the removal is committed. A read error is left for OpenObserver to
-	// report.
+	// An observer stores only committed batches, so if it wrote this log, this node's removal is
+	// committed. A read error is left for OpenObserver to report.
 	return err == nil && !state.Observer
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // Report accompanies a Raft message and describes the sender's log, so that the receiver can check
-// that both nodes have the same history. Older releases neither send nor read reports.
+// that both logs contain the same committed batches. Older releases neither send nor read reports.
 type Report struct {
 	Flags uint8
 	// Epoch, TimestampMs and CRC describe the batch that ends at Offsets.End in an append or vote
@@ -23,8 +23,8 @@ type Report struct {
 
 	// Committed is the newest batch of metadata records that the sender knows to be committed.
 	Committed journal.Mark
-	// Lacks echoes the receiver's Committed if the sender is the leader and does not have that
-	// batch.
+	// Lacks is set by a leader that does not have the batch which the receiver has reported in
+	// Committed. It identifies that batch.
 	Lacks journal.Mark
 	// HighWatermark is -1 unless the sender is a leader that has committed a batch of its own
 	// epoch.
@@ -110,8 +110,8 @@ type voterReport struct {
 	hasLog    bool
 	joining   bool
 
-	// checkedIn is the term in which this node, as the leader, searched its log for the batch
-	// committed, or 0. lacking is true if the batch was missing.
+	// checkedIn is the term in which this node, as the leader, searched its own log for the batch
+	// that the voter reports as committed, or 0. lacking is true if the batch was missing.
 	checkedIn uint64
 	lacking   bool
 }

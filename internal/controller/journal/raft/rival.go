@@ -8,9 +8,10 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// At startup, a recovered node asks the former voters whether one of them was recovered too. If the
-// network is partitioned at that time, two recovered nodes can both become leaders. Each keeps
-// looking for its former voters in takeBack, and so discovers its rival when the partition heals.
+// A node whose log was rebuilt by gregor recover asks the former voters at startup whether one of
+// them was recovered too. If the network is partitioned at that time, two recovered nodes can both
+// become leaders. Each keeps looking for its former voters in takeBack, and so discovers the other
+// leader when the partition heals.
 
 var (
 	errTwoLeaders = errors.New("the cluster has two leaders")

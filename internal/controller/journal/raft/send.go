@@ -15,8 +15,8 @@ func needsSync(t pb.MessageType) bool {
 	return t == pb.MsgAppResp || t == pb.MsgVoteResp || t == pb.MsgPreVoteResp
 }
 
-// send sends the messages that need a sync if promising is true, and all other messages if it is
-// false.
+// send sends a subset of messages. If promising is true, it sends the votes and acknowledgements,
+// which require a prior sync. Otherwise it sends all other messages.
 func (e *eventLoop) send(messages []*pb.Message, promising bool) error {
 	for _, m := range messages {
 		if needsSync(m.GetType()) != promising {

@@ -53,7 +53,7 @@ func (e *eventLoop) handleOffer(m *pb.Message) error {
 	if err := e.drain(); err != nil {
 		return err
 	}
-	c, _ := snapshotOf(m.GetSnapshot()) // The offer was validated on arrival.
+	c, _ := snapshotOf(m.GetSnapshot()) // The message was validated on arrival.
 	now := e.node.BasicStatus()
 	_, have := e.numberSnapshot(c)
 	switch {
@@ -62,8 +62,8 @@ func (e *eventLoop) handleOffer(m *pb.Message) error {
 	case e.fetched != nil && e.fetched.ID() == c.ID():
 		return e.stepOffer(m)
 	case m.GetTerm() > now.GetTerm() || now.Lead != m.GetFrom():
-		// The offer is held back during the download, so pass Raft a heartbeat to make it follow
-		// the sender.
+		// Raft sees the MsgSnap only after the download, so pass it a heartbeat now to make it
+		// follow the sender.
 		hello := &pb.Message{Type: new(pb.MsgHeartbeat), From: m.From, To: m.To, Term: m.Term, Commit: new(uint64(0))}
 		if err := e.node.Step(hello); err != nil {
 			return nil
@@ -98,7 +98,7 @@ func (e *eventLoop) stepOffer(m *pb.Message) error {
 	c, _ := snapshotOf(m.GetSnapshot())
 	index, have := e.numberSnapshot(c)
 	if !have && m.GetTerm() >= e.node.BasicStatus().GetTerm() && !e.admitsSnapshot(c) {
-		return nil // The leader will repeat the offer.
+		return nil // The leader will send its MsgSnap again.
 	}
 	m.Snapshot.Metadata.Index = &index
 	cs := m.GetSnapshot().GetMetadata().GetConfState()
@@ -113,7 +113,7 @@ func (e *eventLoop) stepOffer(m *pb.Message) error {
 	if err := e.node.Step(m); err != nil {
 		e.o.Logger.Debug("ignored the offer of a snapshot", "error", err)
 	}
-	return e.drain() // Install the snapshot before the next message is numbered.
+	return e.drain() // Install the snapshot now, because the next message's indexes depend on it.
 }
 
 // writePart appends downloaded bytes to the file. sizeBytes is the size of the whole snapshot, and
@@ -135,8 +135,8 @@ func (f *download) writePart(data []byte, sizeBytes int64) (done bool, err error
 	return true, f.file.Sync()
 }
 
-// endFetch verifies a finished download, and passes its offer to Raft. After a failure it discards
-// the file, and the leader's next offer restarts the download.
+// endFetch verifies a downloaded snapshot, and passes the leader's MsgSnap to Raft. After a failure
+// it discards the file, and the leader's next MsgSnap restarts the download.
 func (e *eventLoop) endFetch(f *download, err error) error {
 	if e.fetch != f {
 		return nil
@@ -158,7 +158,7 @@ func (e *eventLoop) endFetch(f *download, err error) error {
 	}
 	e.fetched = &f.c
 	if f.offer.Load().GetTerm() != e.node.BasicStatus().GetTerm() {
-		return nil // The term has changed, so wait for the new leader's offer.
+		return nil // The term has changed, so wait for the new leader's MsgSnap.
 	}
 	return e.stepOffer(f.offer.Load())
 }

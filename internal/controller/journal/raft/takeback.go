@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// takeBack adds the voters that a recovery has left out to the quorum again, each as soon as it
+// takeBack re-adds the voters that gregor recover has left out of the quorum, each as soon as it
 // runs and has caught up as an observer. A voter is deleted from the list of former voters once a
 // committed voter set contains it, so a later removal by the operator is not undone.
 func (s *links) takeBack(ctx context.Context) {
@@ -79,7 +79,8 @@ func missingVoter(v journal.Voter) string {
 	return fmt.Sprintf("former voter %d is missing since the recovery", v.ID)
 }
 
-// addFormerVoter looks for a former voter, and asks the leader to add it.
+// addFormerVoter locates a voter that gregor recover has left out, and asks the leader to add it
+// again.
 func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Voter) error {
 	e := s.e
 	v, err := e.findFormerVoter(ctx, v)

@@ -23,7 +23,9 @@ import (
 // all voters have been present for deferTicks without electing a leader. The witness may be left
 // over from an earlier cluster with the same id, and it refuses a leader without its batch anyway.
 
-// Witness is another node of this cluster that has been in contact within the last few seconds.
+// Witness is another node of this cluster that has been in contact within the last few seconds. A
+// restarted voter avoids electing a candidate that lacks a batch which a witness knows to be
+// committed.
 type Witness struct {
 	NodeID int32
 	Seen   journal.Mark // Seen is a batch that the node knows to be committed, or zero.
@@ -33,7 +35,8 @@ type Witness struct {
 // a leader makes an attempt at least every half second.
 const ListenForCallers = 700 * time.Millisecond
 
-// heedsWitnesses reports whether witnesses can keep this voter from electing a leader.
+// heedsWitnesses reports whether this voter still refuses candidates that lack a batch which
+// another node, a witness, reports as committed.
 func (e *eventLoop) heedsWitnesses() bool {
 	return e.o.Self.Witnesses != nil && e.guard.leaderCommitted < 0 && e.guard.allHeardTicks < deferTicks && e.log.HasMetadata()
 }
@@ -47,14 +50,15 @@ func (e *eventLoop) hasHeardAllVoters() bool {
 	})
 }
 
-// witnessesAllow reports whether the witnesses permit the election of a candidate whose log has the
-// given last epoch and end offset. end is -1 if it is unknown.
+// witnessesAllow reports whether a candidate may be elected, given the batches that other nodes
+// report as committed. epoch and end are the last epoch and the end offset of the candidate's log;
+// end is -1 if it is unknown.
 func (e *eventLoop) witnessesAllow(epoch int32, end int64) bool {
 	if !e.heedsWitnesses() {
 		return true
 	}
 	running := time.Duration(e.guard.ticks) * e.o.ElectionTimeout / electionTicks
-	// Shortly after the start, the witnesses may not have reported yet.
+	// Shortly after the start, other nodes may not have reported their committed batches yet.
 	if running < ListenForCallers && !e.hasHeardAllVoters() {
 		return false
 	}
@@ -62,8 +66,9 @@ func (e *eventLoop) witnessesAllow(epoch int32, end int64) bool {
 	return !found
 }
 
-// witnessAgainst returns a witness whose batch cannot be in a log with the given last epoch and end
-// offset. It ignores witnesses from another history.
+// witnessAgainst returns a node that reports a committed batch which a log with the given last
+// epoch and end offset cannot contain. It ignores nodes whose batch belongs to a different metadata
+// log.
 func (e *eventLoop) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 	for _, w := range e.o.Self.Witnesses() {
 		lacks := epoch < w.Seen.Epoch || end >= 0 && end <= w.Seen.Offset
@@ -85,8 +90,9 @@ func (e *eventLoop) isOfEarlierCluster(w Witness) bool {
 	return !own.IsZero() && w.Seen.TimestampMs != 0 && w.Seen.TimestampMs < own.TimestampMs-maxClockDifference.Milliseconds()
 }
 
-// tickWitnesses counts the ticks during which all voters are present, and periodically warns if a
-// witness blocks this voter's election.
+// tickWitnesses counts the ticks during which all voters are present. It also warns periodically if
+// this voter cannot be elected because another node reports a committed batch that the local log
+// lacks.
 func (e *eventLoop) tickWitnesses() {
 	if !e.heedsWitnesses() {
 		return
@@ -118,9 +124,9 @@ func (e *eventLoop) noteFollower(r *replica) {
 }
 
 // MayLackRecords reports whether this leader might lack committed records. That can happen if a
-// restored voter helped to elect it and no witness objected. The doubt ends when every voter has
-// accepted the leader's entries. It remains if a voter had an empty log at the election, because
-// such a voter accepts any leader.
+// voter that was restored from a backup helped to elect it, and no other node reported the missing
+// records. The result becomes false once every voter has accepted the leader's entries. It stays
+// true if a voter had an empty log at the election, because such a voter accepts any leader.
 func (m *Member) MayLackRecords() bool {
 	e, _ := m.current()
 	if e == nil {

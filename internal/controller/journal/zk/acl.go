@@ -46,7 +46,8 @@ func publicPermsFor(p string) int32 {
 	return gozk.PermRead
 }
 
-// aclFor returns the ACL of a znode. owners is nil in an open cluster.
+// aclFor returns the ACL for the znode p. owners are the identities that get full access; if owners
+// is nil, everybody does.
 func aclFor(p string, owners []gozk.ACL) []gozk.ACL {
 	if owners == nil || p == openPath {
 		return openACL
@@ -154,8 +155,9 @@ func (s *session) setACL(ctx context.Context, p string, acl []gozk.ACL) (*gozk.S
 	return ask(ctx, s, func() (*gozk.Stat, error) { return s.conn.SetACL(s.c.path(p), acl, anyVersion) })
 }
 
-// readOwners reads the owners of the cluster, and uses them in the ACL of new znodes from now on.
-// An unauthenticated client always creates open znodes.
+// readOwners reads which identities have full access to the cluster's znodes, and uses them in the
+// ACL of new znodes from now on. An unauthenticated client always creates znodes that everybody may
+// change.
 func (s *session) readOwners(ctx context.Context) error {
 	if !s.c.o.Identified && !s.c.o.OwnZnodes {
 		return nil
@@ -167,7 +169,8 @@ func (s *session) readOwners(ctx context.Context) error {
 	return err
 }
 
-// findOwners returns the owners that the cluster has now, or nil if the cluster is open.
+// findOwners returns the identities that currently have full access to the cluster's znodes, or nil
+// if everybody has.
 func (s *session) findOwners(ctx context.Context) ([]gozk.ACL, error) {
 	o := &s.c.o
 	found, err := s.getACL(ctx, ownPath)

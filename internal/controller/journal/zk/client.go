@@ -22,10 +22,12 @@ import (
 
 // Options are the settings of a Client. For all fields except Connect, the zero value means Kafka's default.
 type Options struct {
-	Connect           string        // zookeeper.connect: "host:port,host:port/chroot"
-	SessionTimeout    time.Duration // zookeeper.session.timeout.ms; ZooKeeper may change it
-	ConnectionTimeout time.Duration // zookeeper.connection.timeout.ms: how long Connect waits; 0: SessionTimeout
-	MaxInFlight       int           // zookeeper.max.in.flight.requests
+	Connect        string        // zookeeper.connect: "host:port,host:port/chroot"
+	SessionTimeout time.Duration // zookeeper.session.timeout.ms; ZooKeeper may change it
+	// ConnectionTimeout is how long Connect waits (zookeeper.connection.timeout.ms). The default is
+	// SessionTimeout.
+	ConnectionTimeout time.Duration
+	MaxInFlight       int // zookeeper.max.in.flight.requests
 	// OwnZnodes is zookeeper.set.acl. If it is set, a new cluster is created with protected znodes,
 	// and the znodes of an open cluster become protected.
 	OwnZnodes bool
@@ -37,8 +39,9 @@ type Options struct {
 	// Dial.
 	DialWithoutLogin func(ctx context.Context, addr string) (net.Conn, error)
 	Logger           *slog.Logger
-	// OnDrop, if not nil, is called when this client has dropped pending requests that anybody
-	// could have written. Tools, which have no logger, print the warning.
+	// OnDrop, if not nil, is called when this client has deleted pending requests from ZooKeeper
+	// because an unauthorized client could have written them. Command line tools, which have no
+	// logger, use it to print the warning.
 	OnDrop   func(warning string)
 	Problems *health.Board
 	// Now returns the time for the timestamps in znodes.

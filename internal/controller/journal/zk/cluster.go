@@ -11,8 +11,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// kafkaPaths are the persistent znodes that Kafka 3.9 creates at the start (ZkData.PersistentZkPaths, and the kinds
-// of configuration).
+// kafkaPaths are the persistent znodes that Kafka 3.9 creates at startup: ZkData.PersistentZkPaths,
+// including a parent below /config for each entity type.
 var kafkaPaths = []string{
 	"/consumers", brokerIDsPath, topicsPath, changesPath, deleteTopicsPath, seqIDPath, "/isr_change_notification",
 	"/latest_producer_id_block", "/log_dir_event_notification",
@@ -52,7 +52,7 @@ func (c *Client) prepare(ctx context.Context) error {
 	if err := s.refuseMoved(ctx); err != nil {
 		return err
 	}
-	// Read the owners again, because another broker may have created the log meanwhile.
+	// Read the log's ACL again, because another broker may have created the log meanwhile.
 	if err := s.readOwners(ctx); err != nil {
 		return err
 	}

@@ -12,13 +12,14 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// waitingChanges is the context in which one round of pending announcements is applied.
+// waitingChanges contains the state that is needed to apply a list of pending change notifications
+// from /config/changes.
 type waitingChanges struct {
-	// zxids contains the zxid at which each announcement was created. gregor's kafka-configs writes
-	// the znode of the user or broker in the same transaction.
+	// zxids contains the zxid at which each change notification was created. gregor's kafka-configs
+	// writes the znode of the user or broker in the same transaction.
 	zxids map[int64]bool
-	// inherited is true in the first round after an election, when this controller has not yet
-	// written to the znodes below /config.
+	// inherited is true if these are the first notifications to be applied after an election, so
+	// that this controller has not yet written to the znodes below /config.
 	inherited  bool
 	distrusted subtrees
 
@@ -39,15 +40,15 @@ func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err er
 	return w, err
 }
 
-// overwritten reports whether a controller of an older release may have replaced the values of a
-// change in the znode of its user or broker. Such a controller ignores announcements, so values
-// that it wrote after the announcement are newer and must win. This release records newer values
-// with stamps instead (see overtakenPath).
+// overwritten reports whether a controller of an older release may have overwritten a pending
+// change in the znode of its user or broker. Such a controller ignores change notifications, so
+// values that it wrote after the notification are newer and must win. This release records newer
+// values below overtakenPath instead.
 func (w waitingChanges) overwritten(entity znode, change configChange, announcement request) bool {
 	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
 	}
-	values, _ := zkdata.ParseConfig(entity.data) // invalid data has no values
+	values, _ := zkdata.ParseConfig(entity.data) // malformed JSON counts as no settings
 	if prints := fingerprintsOf(values); prints.after(change).equal(prints) {
 		return false
 	}
@@ -65,8 +66,8 @@ type announcedChange struct {
 
 var errSkipped = errors.New("its znode below " + changesPath + " was locked, and it could undo later changes; repeat the command if it is still needed")
 
-// readChange determines which change the announcement r requests. It returns nil if there is
-// nothing to apply.
+// readChange determines which settings the change notification r sets or deletes. It returns nil if
+// there is nothing to apply.
 func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange, error) {
 	if !r.isReadable() {
 		return nil, gozk.ErrNoAuth
@@ -123,8 +124,8 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 	return m.withValuesOfZnode(change, entity, r)
 }
 
-// withOwnValues is the part of readChange for an announcement of gregor's kafka-configs, which
-// contains the changed values.
+// withOwnValues handles a change notification from gregor's kafka-configs, which contains the
+// changed values itself. It returns the change to apply, or nil if a newer write has superseded it.
 func (m *Mirror) withOwnValues(change configChange, entity znode, r request, waiting waitingChanges) (*announcedChange, error) {
 	if waiting.overwritten(entity, change, r) {
 		m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
@@ -141,18 +142,19 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r request, wai
 	if entity.stat == nil {
 		m.entities.spared[b.path] = unexpectedData{since: time.Now(), urgent: true} // the tool may not have written the znode
 	} else if entity.stat.Mzxid < r.created || entity.stat.Mzxid == b.zxid {
-		// The change is not in the znode, so the baseline stays. Either the tool skipped a
-		// distrusted znode, or a controller has overwritten the znode since.
+		// The znode does not contain the change, so the record of its known values (the baseline)
+		// needs no update. Either the tool skipped the znode because of a wrong ACL, or a
+		// controller has overwritten the znode since.
 		return announced, nil
 	}
-	// Add only this change to the baseline. The znode may differ in other values too, which Apache
-	// Kafka's kafka-configs may be about to announce.
+	// Add only this change to the baseline, the record of the znode's known values. Other values in
+	// the znode may differ too, and Apache Kafka's kafka-configs may be about to announce them.
 	announced.baseline = b.updateWith(r.under.s, change, b.prints.after(change))
 	return announced, nil
 }
 
-// withValuesOfZnode is the part of readChange for an announcement of Apache Kafka's kafka-configs,
-// which only names a znode. The change is derived from the data of that znode.
+// withValuesOfZnode handles a change notification from Apache Kafka's kafka-configs, which only
+// names a znode. It derives the change from the data of that znode.
 func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request) (*announcedChange, error) {
 	s := r.under.s
 	p := change.path()
@@ -173,8 +175,9 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request)
 	var next fingerprints
 	if entity.stat != nil {
 		next = fingerprintsOf(values)
-		// Skip the settings that a later request has changed. The baseline normally hides them, but
-		// not if it was rebuilt after a controller of an older release.
+		// Skip the settings that a client's request has changed since the znode was written. The
+		// comparison with the baseline normally excludes them, but not if the baseline was rebuilt
+		// after a controller of an older release.
 		if change, err = m.withoutOvertaken(s, change, entity.stat.Mzxid); err != nil {
 			return nil, err
 		}
@@ -210,9 +213,9 @@ func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r
 	}
 }
 
-// withoutZnode handles a change whose user's or broker's znode cannot be used. It accepts the
-// change if the announcement itself contains the values. Otherwise it logs a refusal and returns
-// nil.
+// withoutZnode handles a change notification when the znode of its user or broker is unreadable or
+// cannot be trusted. It accepts the change if the notification itself contains the values.
+// Otherwise it logs a refusal and returns nil.
 func (m *Mirror) withoutZnode(change configChange) *announcedChange {
 	if change.hasValues() {
 		return &announcedChange{configChange: change}

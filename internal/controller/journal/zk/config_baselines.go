@@ -46,13 +46,13 @@ func fingerprintsOf(values map[string]string) fingerprints {
 	return prints
 }
 
-// fingerprintsAt returns the fingerprints of the znode with the path p.
+// fingerprintsAt returns the hashes of the settings in znodes[p], or nil if there is no such znode.
 func fingerprintsAt(znodes map[string][]byte, p string) fingerprints {
 	data, exists := znodes[p]
 	if !exists {
 		return nil
 	}
-	values, _ := zkdata.ParseConfig(data) // invalid data has no values
+	values, _ := zkdata.ParseConfig(data) // malformed JSON counts as no settings
 	return fingerprintsOf(values)
 }
 
@@ -76,7 +76,7 @@ func (f fingerprints) changeTo(values map[string]string) (set map[string]string,
 	return set, deleted
 }
 
-// after returns the fingerprints of a znode in which a change has been made.
+// after returns a copy of f with change applied.
 func (f fingerprints) after(change configChange) fingerprints {
 	next := fingerprints{}
 	maps.Copy(next, f)
@@ -174,14 +174,15 @@ func (b baseline) updateWith(s *session, change configChange, next fingerprints)
 	return baselineUpdate{beforeLog: before, afterLog: between.update(s, next).ops}
 }
 
-// writeBaseline changes the baseline of the entity with the path p.
+// writeBaseline performs the operations in step, which update the record of the known values (the
+// baseline) of the user or broker whose znode is p.
 func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 	if step == nil {
 		return nil
 	}
 	err := f.write(ctx, step...)
-	// Do not fail if the baseline is locked. The announcement would stay, and be applied
-	// repeatedly.
+	// Do not fail if an ACL forbids the write. The change notification would then stay in
+	// ZooKeeper, and be applied repeatedly.
 	if isStuck(err) {
 		return f.s.distrust(ctx, p)
 	}

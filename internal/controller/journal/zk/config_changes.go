@@ -42,7 +42,8 @@ type ConfigStore struct {
 	CheckBroker func(values map[string]string, perBroker bool) error
 }
 
-// AwaitConfigChanges waits briefly until the changes that were made before the start are applied, if this node leads.
+// AwaitConfigChanges waits briefly until the changes that kafka-configs --zookeeper made before
+// this broker started are applied. It returns at once unless this node is the active controller.
 func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 	if m.e.leading() != nil {
 		awaitBriefly(ctx, m.changesApplied)
@@ -51,8 +52,9 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 
 // takeChanges checks for new announcements below /config/changes, and applies them.
 func (m *Mirror) takeChanges(f *fence) error {
-	// Ensure the baselines first, because they assume that the mirrored znodes are up to date. The
-	// steps below may fail on a locked znode for a long time, during which the znodes become stale.
+	// Create the baselines (see baselinesPath) first, because their creation assumes that the
+	// znodes below /config match the metadata. A wrong ACL can make the steps below fail for a long
+	// time, during which those znodes become stale.
 	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
 		m.ordering.Lock()
 		err := m.ensureBaselines(f)
@@ -116,8 +118,10 @@ func announcementPaths(names []string) []string {
 	return paths
 }
 
-// applyChanges applies and confirms all announcements, in their order, and sets a watch for the next. After a failure it sets
-// a new watch, because ZooKeeper may have dropped the old one. The unused watches end with the next announcement.
+// applyChanges applies all change notifications below /config/changes in order, schedules their
+// deletion, and watches for new notifications. A retry after a failure sets another watch, because
+// ZooKeeper may have dropped the previous watch. Surplus watches end when the next notification
+// fires them.
 func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -154,7 +158,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 		// Apply the announcement only if it can be deleted afterwards. Otherwise it would be
 		// applied repeatedly, and undo later changes.
 		err := f.s.checkDeletable(m.ctx, p)
-		if errors.Is(err, gozk.ErrNoAuth) { // the parent is locked, so all announcements wait, and keep their order
+		if errors.Is(err, gozk.ErrNoAuth) { // the parent's ACL blocks all notifications, so they stay pending in order
 			return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
 		}
 		if err == nil {
@@ -178,7 +182,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 		return err
 	}
 	if slices.ContainsFunc(left, func(r request) bool { return !slices.Contains(open, r) }) {
-		m.signal() // somebody has written into an announcement, which fires no watch
+		m.signal() // a notification's data has changed, which the watch does not report
 		return errChangesWaiting
 	}
 	m.e.c.noteResult(changesPath, stuck)

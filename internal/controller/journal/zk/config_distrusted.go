@@ -25,9 +25,11 @@ const distrustedPath = ownPath + "/distrusted"
 var ErrDistrusted = errors.New("the znode was locked against the brokers, and its data does not count until the controller has corrected it; " +
 	"repeat the command with --bootstrap-server, and see gregor doctor for the znodes that a super user of ZooKeeper must free")
 
+// markerPath returns the path of the znode that marks p as distrusted; see distrustedPath.
 func markerPath(p string) string { return distrustedPath + "/" + flatName(p) }
 
-// flatName returns the name of a marker or a baseline. It is users:ann for /config/users/ann.
+// flatName turns a path below /config into a single znode name, such as users:ann for
+// /config/users/ann.
 func flatName(p string) string {
 	return strings.Replace(strings.TrimPrefix(p, configsPath+"/"), "/", ":", 1)
 }
@@ -59,7 +61,8 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 	return paths, nil
 }
 
-// distrust marks the locked znode p as distrusted. It does nothing outside /config/users and
+// distrust records that the ACL of the znode p has excluded the brokers, so that its data is
+// ignored until the controller has corrected it. It does nothing outside /config/users and
 // /config/brokers.
 func (s *session) distrust(ctx context.Context, p string) error {
 	if !isInEntityTree(p) {

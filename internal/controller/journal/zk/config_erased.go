@@ -15,8 +15,8 @@ type erasedCredentials map[erasedCredential]time.Time
 
 type erasedCredential struct{ path, fingerprint string }
 
-// note records the credentials that are in before but not in after. The mirror calls note before it
-// writes the znode p.
+// note records the credentials that the mirror is about to remove from the znode p. before and
+// after describe the znode's old and new data.
 func (e erasedCredentials) note(p string, before, after fingerprints, now time.Time) {
 	for _, key := range zkdata.ScramNames {
 		if old, had := before[key]; had && old != after[key] {

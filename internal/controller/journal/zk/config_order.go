@@ -32,12 +32,12 @@ type ClientRequest struct {
 }
 
 const (
-	// passWait limits two waits for the mirror. A request waits until earlier announcements are
-	// applied. Its response waits until the change is in the znodes, where the next tool will read
-	// it.
+	// passWait limits each of the two waits of a client request that changes a user or a broker.
+	// First the request waits until earlier changes by kafka-configs --zookeeper are applied. Then
+	// its response waits until the change is in the znodes, where that tool will read it.
 	passWait = 100 * time.Millisecond
-	// manyAnnouncements is the largest number of pending announcements that is read before a
-	// request.
+	// manyAnnouncements limits how many pending change notifications are read to check a client
+	// request for conflicts. With more notifications, a conflict is assumed.
 	manyAnnouncements = 64
 	// readingWait limits the time for reading znodes in beginOvertaking, if the requests change
 	// more than fewEntities users and brokers.
@@ -48,8 +48,9 @@ const (
 var errSlowReading = fmt.Errorf("changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
 	"nothing was changed, so try again later, or change at most %d in all concurrent requests together", fewEntities)
 
-// requestQueue queues the client requests that must be checked against pending announcements. The
-// requests keep their order, and all queued requests share one check.
+// requestQueue queues the client requests that must be checked against pending changes by
+// kafka-configs --zookeeper. The requests keep their order, and all queued requests share one
+// check.
 type requestQueue struct {
 	mu       sync.Mutex
 	requests []ClientRequest
@@ -119,8 +120,8 @@ func refuseAllButFew(requests []ClientRequest) (kept []ClientRequest) {
 	return kept
 }
 
-// serveRequests handles one round of requests. It fails with errSlowReading, or if this node does
-// not lead. After a failure, no request has been answered.
+// serveRequests handles a batch of queued client requests. It fails with errSlowReading, or if this
+// node does not lead. After a failure, no request has been answered.
 func (m *Mirror) serveRequests(requests []ClientRequest) error {
 	f := m.e.leading()
 	if f == nil {
@@ -146,8 +147,9 @@ func (m *Mirror) serveRequests(requests []ClientRequest) error {
 	return nil
 }
 
-// findAnnounced returns the subset of entities with a pending announcement. If the announcements
-// cannot all be read, it returns all entities, and certain is false.
+// findAnnounced returns the users and brokers among entities that have a pending change
+// notification. If the notifications cannot all be read, it returns all of entities, and certain is
+// false.
 func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees, certain bool) {
 	if f.s.sync(m.ctx) != nil {
 		return entities, false
@@ -166,7 +168,7 @@ func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees,
 			return entities, false
 		}
 		var change configChange
-		_ = json.Unmarshal([]byte(r.data), &change) // an invalid announcement names no entity
+		_ = json.Unmarshal([]byte(r.data), &change) // a malformed notification matches no user or broker
 		if entities[change.path()] {
 			announced[change.path()] = true
 		}

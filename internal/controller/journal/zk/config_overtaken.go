@@ -40,8 +40,9 @@ type overtakenEntity struct {
 	unreadable bool
 }
 
-// beginOvertaking reads the current zxid, and the znodes and baselines of entities. The caller must
-// hold m.ordering until it has called record on the result.
+// beginOvertaking prepares to handle client requests ahead of pending change notifications. It
+// reads the current zxid, and the state in ZooKeeper of the given users and brokers. The caller
+// must hold m.ordering until it has called record on the result.
 func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, error) {
 	before, err := m.newestImage(f)
 	if err != nil {
@@ -76,15 +77,16 @@ func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, erro
 	return o, err
 }
 
-// readOvertaken reads the baseline of p, and then the znode p. Because of this order, the version
-// of the baseline reveals any correction that the mirror makes after the znode was read.
+// readOvertaken reads the znode p of a user or broker, and the record of its known values (the
+// baseline). It reads the baseline first. If the mirror rewrites the znode after it was read, the
+// baseline's version therefore reveals that.
 func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntity, err error) {
 	var n znode
 	e.baseline, err = s.readBaseline(ctx, p)
 	if err == nil {
 		n, err = s.find(ctx, p)
 	}
-	values, _ := zkdata.ParseConfig(n.data) // invalid data has no values
+	values, _ := zkdata.ParseConfig(n.data) // malformed JSON counts as no settings
 	e.actual = fingerprintsOf(values)
 	e.unreadable = errors.Is(err, gozk.ErrNoAuth)
 	if e.unreadable || errors.Is(err, gozk.ErrInvalidPath) { // no tool can have written an invalid path
@@ -106,7 +108,8 @@ func (o *overtaking) keysOfBrokers() entityKeys {
 	return known
 }
 
-// record makes the earlier announcements skip the settings that the requests have changed.
+// record stores in ZooKeeper which settings the client requests have changed, so that older change
+// notifications cannot undo them.
 func (o *overtaking) record(ctx context.Context, changed entityKeys) error {
 	stamped := entityKeys{}
 	markers := subtrees{}
@@ -138,7 +141,8 @@ func (o *overtaking) record(ctx context.Context, changed entityKeys) error {
 	)
 }
 
-// takeOver returns a copy of f in which the given keys are set or absent as in other.
+// takeOver returns a copy of f in which the given keys have their values from other. A key that
+// other lacks is deleted.
 func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 	next := fingerprints{}
 	maps.Copy(next, f)
@@ -152,8 +156,8 @@ func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 }
 
 // warnUnlessDeposed returns err if it means that this node no longer leads, and only logs any other
-// error. err is the result of recording that an announcement is superseded, which on a leader fails
-// only if znodes below /gregor are locked. The newer change must go ahead even then, because it may
+// error. err comes from marking a change notification as superseded, which on a leader fails only
+// because of a wrong ACL below /gregor. The newer change must go ahead even then, because it may
 // delete a credential.
 func (m *Mirror) warnUnlessDeposed(err error) error {
 	if err == nil || isDeposed(err) {

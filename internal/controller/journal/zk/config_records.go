@@ -25,7 +25,7 @@ type configChange struct {
 	Delete []string          `json:"delete,omitempty"`
 }
 
-// path returns the znode of the entity.
+// path returns the path of the changed znode, such as /config/users/ann.
 func (c configChange) path() string { return configsPath + "/" + c.Entity }
 
 // hasValues reports whether the announcement itself contains the change. Only gregor's

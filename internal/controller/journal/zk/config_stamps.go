@@ -13,8 +13,8 @@ import (
 // client changed a setting while earlier announcements were still pending.
 const overtakenPath = ownPath + "/overtaken"
 
-// stampPath returns the path of the stamp for one setting. The name is a hash, because a key may
-// contain any characters.
+// stampPath returns the path of the znode that records when a client last changed one setting of a
+// user or broker. The name is a hash, because a key may contain any characters.
 func stampPath(entity, key string) string {
 	sum := sha256.Sum256([]byte(entity + "\n" + key))
 	return fmt.Sprintf("%s/%x", overtakenPath, sum[:12])
@@ -30,8 +30,8 @@ func (f *fence) writeStamps(ctx context.Context, changed entityKeys, zxid int64)
 	return f.putAll(ctx, overtakenPath, stamps, strconv.AppendInt(nil, zxid, 10))
 }
 
-// stampAnnouncement marks the whole announcement at p as superseded. For this stamp, readStamp
-// returns the zxid at which the stamp was written.
+// stampAnnouncement marks the whole change notification at p as superseded. With the key
+// wholeAnnouncement, readStamp then returns the zxid at which the mark was written.
 func (f *fence) stampAnnouncement(ctx context.Context, p string) error {
 	return f.writeStamps(ctx, entityKeys{p: {wholeAnnouncement}}, math.MaxInt64)
 }
@@ -47,7 +47,8 @@ func (m *Mirror) withoutOvertaken(s *session, change configChange, zxid int64) (
 	return change.without(overtaken), err
 }
 
-// splitByStamps returns the keys whose stamps are newer than a zxid, and the others.
+// splitByStamps splits keys into the settings that a client request is recorded to have changed
+// after zxid, and all other settings.
 func (s *session) splitByStamps(ctx context.Context, entity string, keys []string, zxid int64) (newer, others []string, err error) {
 	stamps := make([]int64, len(keys))
 	err = parallel(len(keys), window, func(i int) (err error) {
@@ -76,8 +77,9 @@ func (s *session) readStamp(ctx context.Context, entity, key string) (int64, err
 	return min(zxid, n.stat.Mzxid), nil
 }
 
-// sweepStamps deletes the stamps below overtakenPath if no announcement is pending. Leftover stamps
-// do no harm, so errors are ignored, and the next poll tries again.
+// sweepStamps deletes the znodes below overtakenPath, which are needed only while change
+// notifications are pending. Leftovers do no harm, so errors are ignored, and the next poll tries
+// again.
 func (m *Mirror) sweepStamps(f *fence) {
 	names, _ := f.s.list(m.ctx, overtakenPath)
 	for some := range slices.Chunk(childPaths(overtakenPath, names), maxDeletes) {

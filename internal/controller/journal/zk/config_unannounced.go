@@ -7,10 +7,12 @@ import "time"
 // the change would be lost. So when the mirror finds unexpected data, it waits for an announcement
 // before it corrects the znode.
 const (
-	// lateAnnouncementWait is the usual wait: twice the session timeout of Apache Kafka's tool.
+	// lateAnnouncementWait is how long the mirror normally waits for a change notification before
+	// it overwrites unexpected data. It is twice the session timeout of Apache Kafka's
+	// kafka-configs.
 	lateAnnouncementWait = time.Minute
-	// announcementWait is the wait before an urgent correction: the data may come from an
-	// unauthorized client, or the metadata has a newer value.
+	// announcementWait replaces lateAnnouncementWait if the correction is urgent: the data may come
+	// from an unauthorized client, or the metadata has a newer value.
 	announcementWait = time.Second
 )
 
@@ -18,8 +20,8 @@ const (
 // yet, because an announcement may follow.
 type unannounced map[string]unexpectedData
 
-// unexpectedData records values that somebody else wrote to the znode of a user or a broker, and when the mirror first
-// saw it.
+// unexpectedData records the values that another ZooKeeper client wrote to the znode of a user or a
+// broker, and when the mirror first saw them.
 type unexpectedData struct {
 	prints fingerprints
 	since  time.Time
@@ -51,7 +53,8 @@ func (u unannounced) spares(p string, latest unexpectedData, appliedUntil time.T
 	return true
 }
 
-// overdue returns the znodes whose announcements have not come in time.
+// overdue returns the znodes with unexpected data for which no change notification has arrived in
+// time.
 func (u unannounced) overdue(appliedUntil time.Time) subtrees {
 	paths := subtrees{}
 	for p, s := range u {

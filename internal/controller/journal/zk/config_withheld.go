@@ -18,9 +18,9 @@ import (
 // announcement would delete them from the metadata too.
 const withheld = "unknown until a broker runs"
 
-// numericSetting is set to the placeholder withheld in each broker's znode. Older releases cannot
-// parse that as a number, so they refuse the whole znode instead of applying the placeholders as
-// real values.
+// numericSetting is a numeric broker setting that gets the placeholder text (see withheld) in each
+// broker's znode. Older releases cannot parse that text as a number, so they refuse the whole znode
+// instead of applying its placeholders as real values.
 const numericSetting = "log.index.interval.bytes"
 
 // listEntities returns the paths of the znodes of users and brokers, as far as their parents are readable.
@@ -36,7 +36,8 @@ func (s *session) listEntities(ctx context.Context) (paths []string, err error) 
 }
 
 // withholdValues replaces the credentials of all users and the settings of all brokers below
-// /config with the placeholder withheld. Each write is a multi that includes the operation check.
+// /config with a placeholder; see withheld. check is a precondition that is sent in the same multi
+// as each write.
 func (s *session) withholdValues(ctx context.Context, check any) error {
 	for _, parent := range entityParents {
 		if err := s.ensure(ctx, parent, nil); err != nil {
@@ -77,7 +78,7 @@ func (s *session) withholdValuesOf(ctx context.Context, p string, check any) err
 }
 
 func withheldData(p string, data []byte) []byte {
-	found, _ := zkdata.ParseConfig(data) // invalid data has no values
+	found, _ := zkdata.ParseConfig(data) // malformed JSON counts as no settings
 	values := map[string]string{}
 	if path.Dir(p) == brokerConfigsPath {
 		values[numericSetting] = withheld

@@ -16,12 +16,13 @@ import (
 // nothing. The wait runs in its own goroutine, so that a hung broker delays neither other requests
 // nor the mirror.
 
-// brokerWait is how long a confirmation waits for the broker of this node, whose disk may hang.
+// brokerWait limits how long the deletion of a finished request's znode waits for the local broker
+// to apply the change. The limit is needed because the broker's disk may hang.
 const brokerWait = 4 * time.Second
 
-// confirmEmptied reads the requests at paths. A request whose data equals empty is finished, and
-// confirmEmptied schedules its deletion, once. The unfinished requests are returned in the given
-// order.
+// confirmEmptied reads the request znodes at paths, schedules the deletion of each finished request
+// once, and returns the unfinished requests in order. The parameter empty is the data that marks a
+// request as finished.
 func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []request, err error) {
 	requests, err := m.readRequests(f, paths)
 	if err != nil {

@@ -61,7 +61,8 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	return 0, e.campaign(s, takeOver)
 }
 
-// recheckAfter is how often a node checks whether another process that leads with the same id is dead.
+// recheckAfter is the interval at which this node checks whether the leader is dead, if the leader
+// is another process with the same node id.
 const recheckAfter = time.Second
 
 // isDead reports whether the leader, which has this node's id, is certainly dead. That is the case
@@ -87,8 +88,8 @@ func (e *Engine) takeEnded() int32 {
 	return gone
 }
 
-// followController catches up with the log, and reports the leader and the epoch in the head to the
-// handler.
+// followController catches up with the log, and notifies the handler of the leader and the epoch
+// that /gregor/head names.
 func (e *Engine) followController(s *session) error {
 	n, err := s.get(e.ctx, headPath)
 	if err != nil {
@@ -198,7 +199,8 @@ func (e *Engine) readEpoch(s *session) (epoch, version int32, err error) {
 	}
 }
 
-// becomeLeader starts to lead after an election. n is the head that this node wrote.
+// becomeLeader starts to lead after this node has won an election. n is the znode /gregor/head as
+// the election wrote it.
 func (e *Engine) becomeLeader(s *session, n znode, epochVersion int32) error {
 	// Deliver the whole log before Lead is called, so that the controller decides on complete
 	// metadata.

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// EngineOptions describe this member of the log.
+// EngineOptions configures an Engine.
 type EngineOptions struct {
 	NodeID int32
 	// Endpoint is the address (host:port) where this node answers requests for the active controller: its
@@ -45,7 +45,7 @@ type Engine struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	// watchedHead is the zxid that the head had when the last watch was set on it.
+	// watchedHead is the zxid that /gregor/head had when the last watch was set on it.
 	watchedHead atomic.Int64
 
 	mu        sync.Mutex // guards the following fields
@@ -149,7 +149,8 @@ func (e *Engine) Append(epoch int32, offset, timestampMs int64, values [][]byte)
 	return nil
 }
 
-// Campaign implements journal.Journal. If there is no leader, all members campaign anyway.
+// Campaign implements journal.Journal. Even without this call, a node campaigns whenever there is
+// no leader.
 func (e *Engine) Campaign() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -214,7 +215,8 @@ func (e *Engine) Close() error {
 	return nil
 }
 
-// expired is called when a session ends, before the next one starts. A leader in that session cannot append any more.
+// expired revokes a leadership that was won in the session s, so that further appends fail. The
+// Client calls it when s ends, before the next session starts.
 func (e *Engine) expired(s *session) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

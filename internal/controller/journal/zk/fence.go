@@ -23,7 +23,8 @@ type fence struct {
 	epoch        int32
 	epochVersion int32 // version of controllerEpochPath
 
-	// baselinesSince is the value of head.BaselinesSince at the election.
+	// baselinesSince is the epoch since which all leaders have maintained baselinesPath. It is
+	// copied from head.BaselinesSince at the election.
 	baselinesSince int32
 }
 
@@ -36,8 +37,8 @@ func (f *fence) write(ctx context.Context, o ...any) error {
 	return f.s.multi(ctx, append(ops{f.check()}, o...))
 }
 
-// verify returns errLeadershipLost if another leader has been elected. After a failed write, verify shows
-// whether the fence or another operation caused the failure.
+// verify returns errLeadershipLost if another leader has been elected. After a failed write, it
+// shows whether a lost leadership was the cause.
 func (f *fence) verify(ctx context.Context) error { return lostIfRefused(f.write(ctx)) }
 
 // isDeposed reports whether an error says that this node no longer leads.
@@ -87,8 +88,8 @@ func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data 
 	return f.writeAll(ctx, writes, func(o mirrorOp) error { return f.put(ctx, o.path, data) })
 }
 
-// writeAll groups writes into few multis. If a multi fails, writeAll calls alone for each write in
-// that multi.
+// writeAll groups writes into few multis. If a multi fails, writeAll passes each of its writes to
+// the fallback function alone.
 func (f *fence) writeAll(ctx context.Context, writes []mirrorOp, alone func(mirrorOp) error) error {
 	var batch opBatch
 	for i, o := range writes {

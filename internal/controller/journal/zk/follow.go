@@ -29,7 +29,7 @@ type place struct{ entry, offset int64 }
 
 func corrupt(err error) error { return fmt.Errorf("%w: %w", journal.ErrCorrupt, err) }
 
-// readHead reads and parses the head. A missing or invalid head is reported as a corrupt log.
+// readHead reads and parses /gregor/head. A missing or invalid znode is reported as a corrupt log.
 func (e *Engine) readHead(s *session) (head, znode, error) {
 	n, err := s.get(e.ctx, headPath)
 	if err != nil {
@@ -42,7 +42,7 @@ func (e *Engine) readHead(s *session) (head, znode, error) {
 	return h, n, nil
 }
 
-// watchHead sets a watch on the head, and catches up with it.
+// watchHead sets a watch on /gregor/head, and delivers the newly committed batches to the handler.
 func (e *Engine) watchHead(s *session) (<-chan gozk.Event, error) {
 	n, err := s.getW(e.ctx, headPath)
 	if err != nil {
@@ -52,16 +52,17 @@ func (e *Engine) watchHead(s *session) (<-chan gozk.Event, error) {
 	return n.watch, e.catchUp(s, n)
 }
 
-// pollHead periodically reads the head, and signals missed if a follower's watch has missed a
-// change. ZooKeeper drops a watch without an event if the client may not read the znode at the time
-// of a change. Without polling, an ACL that was wrong for a moment would cut a broker off from the
-// metadata forever.
+// pollHead periodically reads /gregor/head, and signals the channel missed if a follower's watch
+// has not reported a change. ZooKeeper drops a watch without an event if the client may not read
+// the znode at the time of a change. Without polling, an ACL that was wrong for a moment would cut
+// a broker off from the metadata forever.
 func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{}) {
 	for clock.Sleep(ctx, retryAfter) {
 		n, err := s.get(ctx, headPath)
 		if e.leading() != nil {
-			// The leader also tracks its access. If an ACL locks all brokers out, the controller
-			// must not fence them when access returns.
+			// The leader also records whether it may read the log. If a wrong ACL has locked all
+			// brokers out, the controller must not fence them for their silence once the ACL is
+			// repaired.
 			e.c.noteAccess(err)
 			continue
 		}
@@ -71,7 +72,8 @@ func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{})
 	}
 }
 
-// catchUp delivers everything up to the head that this node does not have yet.
+// catchUp delivers the committed batches that the handler does not have yet. n is the znode
+// /gregor/head, which stores where the log ends.
 func (e *Engine) catchUp(s *session, n znode) error {
 	for {
 		h, err := parseHead(n.data)
@@ -100,7 +102,8 @@ func (e *Engine) catchUp(s *session, n znode) error {
 	}
 }
 
-// setHead records a head that was delivered completely.
+// setHead makes h the current head of the log. All batches up to h must have been delivered to the
+// handler.
 func (e *Engine) setHead(h head, version int32) {
 	e.head, e.headVersion = h, version
 	for len(e.position.begins) > 1 && e.position.begins[1].entry <= h.First {
@@ -168,10 +171,11 @@ func (e *Engine) deliver(s *session, h head) (missed bool, err error) {
 	return false, nil
 }
 
-// window is how many znodes are read at the same time.
+// window is the largest number of log or snapshot znodes that are read or written concurrently.
 const window = 64
 
-// begins records that a znode starts with a batch.
+// begins records that the log znode with the number entry starts at a batch boundary, so that the
+// log can be trimmed there after a snapshot.
 func (e *Engine) begins(entry int64, data []byte) {
 	if len(data) < record.HeaderSize {
 		return // decode returns the error
@@ -230,7 +234,7 @@ func (e *Engine) decode(data []byte, entry int64, batches []journal.Batch) (rest
 		}
 		data = data[size:]
 		if b == nil {
-			continue // included in the snapshot
+			continue // the snapshot already covers this batch
 		}
 		if first {
 			b.SizeBytes, first = b.SizeBytes+znodeCostBytes, false

@@ -55,7 +55,7 @@ func aboutJSON(p Phase) []byte {
 
 func phaseOf(data []byte) Phase {
 	var a about
-	// Invalid data counts as PhaseDone. The head then decides whether there is a log.
+	// Invalid data counts as PhaseDone. Whether there is a log then depends on /gregor/head alone.
 	_ = json.Unmarshal(data, &a)
 	return a.Migration
 }
@@ -99,7 +99,7 @@ type snapshotRef struct {
 	Bytes       int64  `json:"bytes"`
 }
 
-// version returns the version with which the head is stored.
+// version returns the format version with which h is stored.
 func (h head) version() int {
 	if h.Move != nil {
 		return movedVersion

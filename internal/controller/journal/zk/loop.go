@@ -161,7 +161,7 @@ func (e *Engine) wantsElection() bool {
 	return wanted
 }
 
-// work runs the queued tasks and, on the leader, writes what was appended.
+// work runs the queued tasks. On the leader, it also writes the batches from Append to ZooKeeper.
 func (e *Engine) work() error {
 	for {
 		e.mu.Lock()
@@ -219,7 +219,8 @@ func (e *Engine) readControllerOnce(s *session) error {
 	return nil
 }
 
-// explain adds the path of the znode to an error. If a znode of the log is missing, the log is lost.
+// explain adds the path of the znode to an error. It reports a missing znode of the log as
+// journal.ErrCorrupt.
 func (e *Engine) explain(p string, err error) error {
 	if ended(err) {
 		return err

@@ -17,8 +17,8 @@ type Phase string
 
 // A migration passes through these phases in this order.
 const (
-	PhaseNone    Phase = "none"    // nothing of gregor is in ZooKeeper
-	PhaseWaiting Phase = "waiting" // gregor's brokers may wait for the switch; Apache Kafka is not affected
+	PhaseNone    Phase = "none"    // ZooKeeper contains no znodes of gregor
+	PhaseWaiting Phase = "waiting" // gregor's brokers may wait on standby; Apache Kafka runs as usual
 	PhaseFrozen  Phase = "frozen"  // Apache Kafka's controller is fenced, and its brokers cannot start
 	PhaseDone    Phase = ""        // the cluster belongs to gregor
 )
@@ -56,8 +56,8 @@ func (m *Migration) Close() { m.c.Close() }
 // MigrationState is the state of a migration at one moment.
 type MigrationState struct {
 	Phase Phase
-	// Step is the zxid of the last change of the phase. It distinguishes two visits of the same
-	// phase.
+	// Step is the zxid of the last change of Phase. It shows whether the migration has left a phase
+	// and entered it again.
 	Step      int64
 	ClusterID string // "" if there is no cluster
 
@@ -89,7 +89,8 @@ func (m *Migration) State(ctx context.Context) (st MigrationState, err error) {
 	return st, err
 }
 
-// Frozen reports whether this connection has frozen the cluster, and no controller was elected since.
+// Frozen reports whether this connection has fenced Apache Kafka's controller with Freeze, and no
+// controller was elected since.
 func (st MigrationState) Frozen() bool {
 	return st.Phase == PhaseFrozen && st.controller.stat != nil && st.controller.stat.EphemeralOwner == st.s.id()
 }
@@ -119,7 +120,8 @@ func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, 
 			return st, err
 		}
 		if _, err = st.s.try(ctx, o); err == nil {
-			// This error is returned only if no attempt is left.
+			// The next iteration checks the result. This error is returned only if there is no next
+			// iteration.
 			err = ErrOvertaken
 		}
 	}
@@ -169,7 +171,8 @@ func (m *Migration) Freeze(ctx context.Context) (MigrationState, error) {
 	})
 }
 
-// Thaw ends a freeze, unless the migration has taken another step since. It returns the resulting state.
+// Thaw undoes the call of Freeze that returned frozen, unless the phase has changed since. It
+// returns the resulting state.
 func (m *Migration) Thaw(ctx context.Context, frozen MigrationState) (MigrationState, error) {
 	return m.change(ctx, func(st MigrationState) (ops, error) {
 		if st.Step != frozen.Step && !st.Frozen() {

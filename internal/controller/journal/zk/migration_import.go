@@ -22,8 +22,8 @@ func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys 
 	}
 	s, end := frozen.s, int64(len(records))
 	f := &fence{s: s, epoch: epoch, epochVersion: frozen.epoch.stat.Version}
-	// The random name avoids the chunks of an earlier attempt, which are deleted after the next
-	// snapshot.
+	// The random suffix avoids a collision with the snapshot znodes of an earlier attempt. Those
+	// znodes are deleted after the next snapshot.
 	ref := &snapshotRef{Name: fmt.Sprintf("%019d-%010d-%s", end, epoch, randomID()), LastOffset: end - 1, Epoch: epoch, TimestampMs: m.c.o.Now().UnixMilli()}
 	err = f.writeChunks(ctx, ref, journal.Snapshot{Values: func(yield func([]byte, error) bool) {
 		for _, r := range records {

@@ -17,8 +17,8 @@ type Standby struct {
 	ID          int32         `json:"id"`
 	Incarnation metadata.UUID `json:"incarnation"`
 
-	// Released is 0 until Apache Kafka's broker has unlocked its directories. Then it is the
-	// MigrationState.Step of the current freeze.
+	// Released is 0 until Apache Kafka's broker has unlocked its log directories. It is then set to
+	// the current MigrationState.Step, which identifies the call of Freeze.
 	Released int64 `json:"released"`
 	// Clean is true if Apache Kafka's broker has flushed and closed all its logs.
 	Clean bool `json:"clean"`
@@ -85,7 +85,8 @@ func (m *Migration) Standbys(ctx context.Context) (all map[int32]Standby, err er
 	return all, err
 }
 
-// HasStarted reports whether a standby has become a broker. It stays a standby until its start has succeeded or failed.
+// HasStarted reports whether the standby b has finished starting as a broker. The process counts as
+// a standby until its start has succeeded or failed.
 func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		if stat, err := s.exists(ctx, b.path()); err != nil || stat != nil {

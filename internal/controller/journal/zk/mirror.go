@@ -29,21 +29,23 @@ type Mirror struct {
 	helpers sync.WaitGroup
 
 	// ordering serializes the changes of kafka-configs --zookeeper with client requests. It is held
-	// while an announcement is applied, and while requests are handled ahead of pending
-	// announcements. So an announcement either reaches the log before such a request, or sees the
-	// request's stamps. ordering is locked before mu.
+	// while a change notification is applied, and while requests are handled ahead of pending
+	// notifications. So a notification either reaches the log before such a request, or finds the
+	// request recorded below overtakenPath. ordering is locked before mu.
 	ordering sync.Mutex
-	// rereadMarkers is true if overtake may have marked more znodes as distrusted. It is guarded by
-	// ordering.
+	// rereadMarkers is true if the list below distrustedPath must be read again, because the method
+	// overtake may have added to it. It is guarded by ordering.
 	rereadMarkers bool
 
 	queue requestQueue
 	// confirming is the set of finished requests whose znodes are scheduled for deletion.
 	confirming sync.Map
-	// foundOpen notifies the protector that everybody can write below /admin.
+	// foundOpen notifies the goroutine of ProtectZnodes that everybody can write below /admin.
 	foundOpen chan struct{}
 
-	changesApplied     chan struct{} // closed by noteChangesApplied
+	// changesApplied is closed, by noteChangesApplied, when the pending changes of kafka-configs
+	// --zookeeper have been applied for the first time.
+	changesApplied     chan struct{}
 	noteChangesApplied func()
 
 	// mu guards the following fields. It is locked before Engine.mu.
@@ -56,12 +58,14 @@ type Mirror struct {
 	settled *metadata.Image
 	// stale is true if somebody else may have changed the znodes, so that all must be compared.
 	stale bool
-	// pass is the next pass of the mirror, for which callers can wait.
+	// pass lets callers wait for the mirror's next attempt to synchronize the settings below
+	// /config.
 	pass mirrorPass
 
 	// Only the goroutine uses the following fields.
 
-	// under is the fence of the last step, or nil if this node did not lead.
+	// under identifies the leadership in which the mirror last ran. It is nil if this node did not
+	// lead.
 	under *fence
 	// applying is the task that writes announced changes to the metadata log.
 	applying mirrorTask
@@ -82,8 +86,8 @@ type Mirror struct {
 	changesUnder *fence // the leadership in which the watch on changesPath was set
 	// listed contains the paths of the announcements that existed when the watch was set.
 	listed []string
-	// nextPoll fires when the announcements and their ACLs must be checked again. It is nil while
-	// that check is due.
+	// nextPoll fires when /config/changes and its ACLs must be checked again. It is nil while that
+	// check is due.
 	nextPoll <-chan time.Time
 	// closingZxid is the zxid at which /config was last protected after being found open. Older
 	// announcements are ignored.
@@ -120,7 +124,7 @@ func (m *Mirror) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if m.e.leading() != nil {
 		for t := range delta.Topics() {
 			m.topics[t.Name()] = struct{}{}
-			if t.Old == nil || t.New == nil { // the znode of the settings comes and goes with its topic
+			if t.Old == nil || t.New == nil { // a topic's znode below /config is created and deleted with the topic
 				m.configs[metadata.ConfigResource{Kind: metadata.TopicConfig, Name: t.Name()}] = struct{}{}
 			}
 		}
@@ -226,7 +230,8 @@ func (m *Mirror) step() {
 		// yet.
 		m.configsCopy.written = nil
 	}
-	// After a failure no timer is needed here, because the retry starts the next step.
+	// Wake up when the next wait for a change notification ends. After a failure this timer is not
+	// needed, because the retry wakes the mirror.
 	if m.configsCopy.written != nil {
 		m.sparingEnds = m.entities.spared.nextDeadline()
 	}

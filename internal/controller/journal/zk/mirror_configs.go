@@ -42,7 +42,8 @@ func configZnodes(image *metadata.Image, clients zkdata.ClientZnodes) map[string
 	return all
 }
 
-// copyConfigs writes the settings that have changed since an older image. If that image is nil, it compares all znodes.
+// copyConfigs writes the settings that differ between old and image to the znodes below /config. If
+// old is nil, it compares all these znodes with image.
 func (w *mirrorWrite) copyConfigs(old, image *metadata.Image, configs map[metadata.ConfigResource]struct{}) (err error) {
 	if old == nil {
 		err = w.reconcileConfigs(image)
@@ -63,8 +64,8 @@ func (w *mirrorWrite) changeConfigs(old, image *metadata.Image, configs map[meta
 	if err != nil {
 		return err
 	}
-	// Secrets must not be written to a znode that was marked as distrusted since the last full
-	// comparison.
+	// Never write secrets to a znode with a wrong ACL. Check whether such a znode has been found
+	// since all znodes were last compared.
 	if len(entities) > 0 {
 		damaged, err := w.m.findDamage(w.f)
 		if err != nil {
@@ -153,8 +154,8 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 	return w.trustAgain(distrusted)
 }
 
-// follow creates, updates and deletes znodes to get from old to now. Both maps contain the data by
-// path.
+// follow creates, updates and deletes znodes, so that ZooKeeper changes from the state in the map
+// old to the state in the map now. Both maps contain the data by path.
 func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 	for _, p := range slices.Sorted(maps.Keys(now)) { // parents first
 		was, there := old[p]
@@ -176,7 +177,8 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 			}
 		}
 	}
-	// The remaining baselines belong to znodes that needed no write.
+	// Send the remaining baseline updates. They belong to users and brokers whose own znodes needed
+	// no write.
 	for _, baseline := range w.baselines {
 		if err := w.add(baseline); err != nil {
 			return err

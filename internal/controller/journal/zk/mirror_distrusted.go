@@ -6,9 +6,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// reclaimDistrusted prepares the distrusted znodes for the comparison with the metadata. In a
-// protected cluster it replaces their ACLs, and excludes the znodes that are still locked. In an
-// open cluster the ACLs stay, because replacing them would open the znodes to everybody.
+// reclaimDistrusted prepares the znodes whose ACLs once excluded the brokers for the comparison
+// with the metadata. If the cluster uses ACLs, it resets their ACLs, and skips the znodes where
+// that fails. Otherwise their ACLs stay, because a reset would open the znodes to everybody.
 func (w *mirrorWrite) reclaimDistrusted(distrusted subtrees) error {
 	if len(distrusted) == 0 {
 		return nil
@@ -46,7 +46,8 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 	if len(c.Locked) == 0 {
 		return nil
 	}
-	// The walk has already marked these znodes as distrusted.
+	// Stop mirroring the znodes whose ACLs could not be reset. c.walk has already marked them as
+	// distrusted.
 	for locked := range c.lockedTrees() {
 		w.leftOut[itemOf(locked)] = true
 	}
@@ -58,7 +59,8 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 // and may still write them back.
 const distrustAfterCorrection = 3 * time.Second
 
-// correction says when a distrusted znode was first corrected.
+// correction records when the mirror first restored the data of a znode whose ACL had excluded the
+// brokers.
 type correction struct {
 	markerVersion int32
 	at            time.Time

@@ -38,11 +38,13 @@ type copiedEntities struct {
 	touched subtrees
 	spared  unannounced
 	erased  erasedCredentials
-	// appliedUntil is the time before which all announcements have been applied.
+	// appliedUntil is a time such that all change notifications created before it have been
+	// applied.
 	appliedUntil time.Time
 
-	// doubtful is true if unexpected data probably does not come from kafka-configs, and must be
-	// corrected soon. The next full comparison clears it.
+	// doubtful is true if unexpected data in the znodes probably does not come from kafka-configs,
+	// and so must be corrected soon. It is cleared when all znodes are next compared with the
+	// metadata.
 	doubtful     bool
 	usersCreated int64 // the zxid of the creation of usersPath
 
@@ -50,7 +52,8 @@ type copiedEntities struct {
 	// newAndUnreadable contains the unreadable znodes of users and brokers that have no settings in
 	// the metadata yet. Their announcements stay pending until the brokers may read the znodes.
 	newAndUnreadable subtrees
-	// corrected contains the distrusted znodes that are corrected but still marked. See trustAgain.
+	// corrected contains the znodes whose data was restored after a wrong ACL, but that are still
+	// listed below distrustedPath. See trustAgain.
 	corrected map[string]correction
 }
 
@@ -124,10 +127,11 @@ func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[st
 	return nil
 }
 
-// compareEntities decides which znodes of users and brokers the mirror may overwrite. It must run
-// before follow. A znode that a tool has changed but may still announce is removed from found and
-// want. For all other znodes, compareEntities prepares the update of the baseline. A distrusted
-// znode is always overwritten, because its data would not be accepted anyway.
+// compareEntities decides which znodes of users and brokers the mirror may overwrite. found and
+// want contain their actual and desired data. A znode that a tool has changed, and whose change
+// notification may still arrive, is removed from both maps. For all other znodes, compareEntities
+// prepares the update of the baseline. A distrusted znode is always overwritten, because its data
+// would not be accepted anyway. The caller must call compareEntities before mirrorWrite.follow.
 func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want map[string][]byte) error {
 	if w.m.store.Write == nil {
 		return nil

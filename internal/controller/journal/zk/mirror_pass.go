@@ -1,13 +1,15 @@
 package zk
 
-// mirrorPass is the part of a step that applies the announcements and copies the settings.
+// mirrorPass is one attempt to synchronize the settings: the mirror applies the pending changes of
+// kafka-configs --zookeeper, and then writes the settings to the znodes below /config.
 type mirrorPass struct {
 	done chan struct{} // closed after the attempt, also if it has failed
 	// endsPause makes the pass apply the announcements even during the backoff after a failure.
 	endsPause bool
 }
 
-// nextPass wakes the mirror, and returns a channel that is closed when its next pass has ended.
+// nextPass wakes the mirror, and returns a channel that is closed after its next attempt to
+// synchronize the settings below /config.
 func (m *Mirror) nextPass(endPause bool) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -16,7 +18,8 @@ func (m *Mirror) nextPass(endPause bool) <-chan struct{} {
 	return m.pass.done
 }
 
-// beginPass starts a pass, and returns a function that releases the callers who wait for this pass.
+// beginPass starts an attempt to synchronize the settings. The returned function ends the attempt,
+// and closes the channel from nextPass.
 func (m *Mirror) beginPass() (end func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

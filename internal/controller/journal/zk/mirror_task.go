@@ -9,7 +9,8 @@ import (
 
 const maxMirrorPause = time.Minute
 
-// mirrorTask is a part of the mirror's work. After a failure only that part pauses, so that a locked znode holds up as little as possible.
+// mirrorTask is a part of the mirror's work that has its own backoff after failures, so that a
+// znode with a wrong ACL does not delay the other parts.
 type mirrorTask struct {
 	// name identifies the task in the log and in health reports.
 	name string
@@ -44,7 +45,8 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 	return err == nil
 }
 
-// pauseAfter reports a failure. Each failure in a row doubles the pause.
+// pauseAfter reports that the task t has failed, and starts its backoff, which doubles with each
+// consecutive failure.
 func (m *Mirror) pauseAfter(t *mirrorTask, err error) {
 	pause := backoff.Doubled(time.Second, maxMirrorPause, t.failures)
 	t.failures++

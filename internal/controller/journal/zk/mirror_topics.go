@@ -36,7 +36,8 @@ func (w *mirrorWrite) topic(t *metadata.Topic) []byte {
 	return zkdata.TopicJSON(&metadata.Topic{Name: t.Name, ID: t.ID})
 }
 
-// copyTopics writes the topics that have changed since an older image. If that image is nil, it compares all znodes.
+// copyTopics writes the topics that differ between old and image to the znodes below
+// /brokers/topics. If old is nil, it compares all these znodes with image.
 func (w *mirrorWrite) copyTopics(old, image *metadata.Image, topics map[string]struct{}) (err error) {
 	if old == nil {
 		err = w.reconcileTopics(image)

@@ -13,7 +13,8 @@ type copiedTree struct {
 	// written is the image that the tree reflects, or nil if the znodes must be read and compared.
 	written *metadata.Image
 
-	// leftOut contains the znodes whose ACLs exclude the brokers. They may differ from written.
+	// leftOut contains the znodes whose ACLs exclude the brokers. The mirror cannot write them, so
+	// their data may be stale.
 	leftOut subtrees
 	// completing schedules the next attempt to write the znodes in leftOut.
 	completing mirrorTask
@@ -27,8 +28,8 @@ func newCopiedTree(name string) copiedTree {
 // before, or nil if that is unknown.
 func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, write func(w *mirrorWrite, old *metadata.Image) error) {
 	w := m.newWrite(m.under, root)
-	// Share the set, so that the locked znodes found in this attempt are remembered even if it
-	// fails.
+	// Share the set, so that the unwritable znodes found in this attempt are remembered even if the
+	// attempt fails.
 	w.leftOut = t.leftOut
 	old := t.written
 	t.written = nil
@@ -45,8 +46,8 @@ func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, 
 	}
 }
 
-// tryLeftOutAgain makes the next step retry the locked znodes. They must be polled, because no
-// watch reports a changed ACL.
+// tryLeftOutAgain makes the mirror retry the znodes whose ACLs excluded the brokers. They must be
+// polled, because no watch reports a changed ACL.
 func (t *copiedTree) tryLeftOutAgain() {
 	t.completing.pauseEnds = nil
 	t.forget()

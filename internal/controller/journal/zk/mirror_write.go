@@ -17,8 +17,8 @@ const (
 	// mirrorReaders limits the mirror's concurrent reads, to leave room for the requests of the
 	// log.
 	mirrorReaders = 4
-	// manyLocked is the number of locked znodes after which the mirror yields to pending
-	// announcements.
+	// manyLocked is the number of unwritable znodes after which the mirror interrupts its writes to
+	// apply pending change notifications.
 	manyLocked = 100
 )
 
@@ -30,7 +30,8 @@ type mirrorWrite struct {
 	s     *session
 	ctx   context.Context
 	batch opBatch
-	// root is the top-level znode of the tree. It is verified before each multi.
+	// root is the top-level znode of the tree. Before each multi, the mirror verifies that no other
+	// client has replaced it.
 	root ownedRoot
 
 	// versions contains the versions of the znodes that were read, so that concurrent writes by
@@ -38,7 +39,7 @@ type mirrorWrite struct {
 	versions map[string]int32
 	// leftOut contains the znodes whose ACLs exclude the brokers. Writes to them are skipped.
 	leftOut subtrees
-	// slowItems counts the locked znodes that this attempt has found.
+	// slowItems counts the znodes found in this attempt whose ACLs exclude the brokers.
 	slowItems int
 	// baselines contains the pending baseline updates, by the path of the user or broker. Each
 	// update is sent in the same multi as the write of that znode.
@@ -77,8 +78,8 @@ func (w *mirrorWrite) add(o mirrorOp) error {
 	return w.flush()
 }
 
-// flush writes the collected operations. If the result is unknown it does not retry: the next step reads the existing
-// znodes.
+// flush sends the queued operations. It does not retry if the outcome is unknown, because the
+// mirror's next attempt reads the znodes again.
 func (w *mirrorWrite) flush() error { return w.send(w.batch.take()) }
 
 func (w *mirrorWrite) send(batch []mirrorOp) error {
@@ -129,9 +130,10 @@ func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 	return refusal
 }
 
-// yieldIfSlow counts a locked znode, each of which costs several requests. After manyLocked such
-// znodes, it interrupts the attempt if an announcement is pending. The next attempt skips the known
-// locked znodes, so the mirror still makes progress.
+// yieldIfSlow counts a znode whose ACL excludes the brokers. Each such znode costs several
+// requests, so after manyLocked of them, yieldIfSlow interrupts the attempt if a change
+// notification is pending. The next attempt skips the znodes found so far, so the mirror still
+// makes progress.
 func (w *mirrorWrite) yieldIfSlow() error {
 	w.slowItems++
 	if w.slowItems > manyLocked && len(w.m.changes) > 0 {
@@ -140,7 +142,8 @@ func (w *mirrorWrite) yieldIfSlow() error {
 	return nil
 }
 
-// leaveOut stops mirroring the topic, user, client or broker to which the locked znode p belongs.
+// leaveOut stops mirroring the topic, user, client or broker to which the unwritable znode p
+// belongs.
 func (w *mirrorWrite) leaveOut(p string) error {
 	if err := w.s.distrust(w.ctx, p); err != nil {
 		return err
@@ -149,7 +152,8 @@ func (w *mirrorWrite) leaveOut(p string) error {
 	return nil
 }
 
-// leaveOutIfStuck calls leaveOut if the error concerns only that znode. It returns all other errors.
+// leaveOutIfStuck stops mirroring the znode p if err was caused by its ACL or its children. It
+// returns all other errors.
 func (w *mirrorWrite) leaveOutIfStuck(p string, err error) error {
 	if isStuck(err) {
 		return w.leaveOut(p)

@@ -28,7 +28,8 @@ type Move struct {
 	Quorum []int32 `json:"quorum,omitempty"`
 }
 
-// Err says why the log cannot be used.
+// Err returns an error which explains that the cluster has moved from ZooKeeper to a controller
+// quorum, or is moving back.
 func (m *Move) Err() error {
 	if m.Returning {
 		return errors.New("this cluster is on its way back from controllers to ZooKeeper; " +
@@ -93,7 +94,8 @@ func (r *Rebuilder) WriteMove(ctx context.Context, st *Stored, step MoveStep) er
 	return nil
 }
 
-// WaitingOrders returns the znodes with changes of users and settings, deletions of topics and reassignments that no controller has finished.
+// WaitingOrders returns the paths of the request znodes that no controller has finished yet:
+// changes of users and settings, topic deletions and reassignments.
 func (r *Rebuilder) WaitingOrders(ctx context.Context) (paths []string, err error) {
 	s, err := r.c.live(ctx)
 	if err != nil {

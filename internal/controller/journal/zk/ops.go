@@ -212,7 +212,8 @@ func isConflict(err error) bool {
 	return errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNodeExists) || errors.Is(err, gozk.ErrNoNode)
 }
 
-// multi sends a multi until ZooKeeper answers. If an answer was lost, the error may come from the effect of the first attempt.
+// multi sends the operations as one transaction, and retries until ZooKeeper responds. If a
+// response was lost, the retry may fail precisely because the first attempt succeeded.
 func (s *session) multi(ctx context.Context, o ops) error {
 	return s.retry(ctx, func() error {
 		_, err := s.try(ctx, o)
@@ -220,7 +221,8 @@ func (s *session) multi(ctx context.Context, o ops) error {
 	})
 }
 
-// try sends a multi once. If the error is not an answer of ZooKeeper, the result is unknown.
+// try sends a multi once. After an error that does not come from the server, such as a broken
+// connection, it is unknown whether the multi was applied.
 func (s *session) try(ctx context.Context, o ops) (results []gozk.MultiResponse, err error) {
 	var got []gozk.MultiResponse
 	err = s.do(ctx, func() (err error) {

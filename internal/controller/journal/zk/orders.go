@@ -45,7 +45,8 @@ type orders struct {
 	// trusted is true if only authorized clients can have written the requests, or if
 	// zookeeper.set.acl is off.
 	trusted bool
-	// ignored lists the requests that must never be executed. See protection.leftOrders.
+	// ignored lists the requests that must never be executed, because an unauthorized client may
+	// have written them. See protection.leftOrders.
 	ignored []string
 	// invalid is the zxid of the last malformed request, so that each is logged only once.
 	invalid int64
@@ -94,7 +95,8 @@ func (m *Mirror) runOrders(ask Ask, p string, newKind func(*orders) orderKind) {
 	})
 }
 
-// ordersCheck is how often the controller checks whether work is due, and whether it still leads.
+// ordersCheck is how often the controller checks whether a request below /admin needs further work,
+// and whether this node still leads.
 const ordersCheck = 500 * time.Millisecond
 
 // serve executes one kind of request until this node is no longer the leader. It polls in addition
@@ -179,8 +181,9 @@ func (o *orders) checkTrust() error {
 	return err
 }
 
-// dropLeft removes the requests that remain from the time when /admin was open. It is needed if the
-// cluster is protected but this controller lacks zookeeper.set.acl, and so runs no protector.
+// dropLeft removes the requests that remain from the time when everybody could write below /admin.
+// It is needed if the cluster uses ACLs but this controller lacks zookeeper.set.acl, so that
+// ProtectZnodes does not remove them.
 func (o *orders) dropLeft() error {
 	c := &aclChange{s: o.f.s, ctx: o.m.ctx, hasLog: true, replace: true}
 	st, err := c.resumeClosing()

@@ -50,7 +50,7 @@ type deletion struct {
 	id metadata.UUID
 	// current is the result of bindingOf for the topic that currently has the requested name.
 	current string
-	// stuck is the error that kept the controller from writing the binding into the request's
+	// stuck is the error that kept the controller from writing the topic's id into the request's
 	// znode.
 	stuck error
 }
@@ -90,8 +90,9 @@ func (o *deleteOrders) carryOut() error {
 	return failure
 }
 
-// bindAll binds each deletion request to the topic that currently has its name, unless the request
-// is bound already.
+// bindAll ties each deletion request to the id of the topic that currently has the requested name,
+// so that the request cannot delete a later topic with that name. A request that is already tied to
+// a topic stays unchanged.
 func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 	stored, err := o.readStoredBindings(open)
 	if err != nil || len(open) == 0 {
@@ -124,8 +125,8 @@ func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 	return deletions, err
 }
 
-// bind writes binding into the znode of a deletion request, unless the request is bound already. It
-// then reads the request again.
+// bind writes binding, which identifies the topic to delete, into the znode of a deletion request,
+// unless the znode already identifies a topic. It then reads the request again.
 func (o *deleteOrders) bind(d *deletion, binding string) error {
 	if isBinding(d.data) {
 		return nil
@@ -145,7 +146,8 @@ func (o *deleteOrders) bind(d *deletion, binding string) error {
 	return err
 }
 
-// deleteTopics executes bound deletion requests, and schedules the removal of their znodes.
+// deleteTopics executes the deletion requests that bindAll has returned, and schedules the removal
+// of their znodes.
 func (o *deleteOrders) deleteTopics(deletions []deletion) error {
 	var requests []request
 	for _, d := range deletions {

@@ -58,7 +58,8 @@ func (o *deleteOrders) readStoredBindings(open []request) (map[string]string, er
 	return bindings, o.f.deleteAll(o.m.ctx, obsolete)
 }
 
-// storeBinding stores the binding of a deletion request whose own znode cannot be written.
+// storeBinding records below bindingsPath which topic a deletion request refers to. It is used if
+// the request's own znode cannot be written.
 func (o *deleteOrders) storeBinding(r request, binding string) error {
 	data, _ := json.Marshal(storedBinding{r.zxid, binding}) // numbers and strings always encode
 	s := o.f.s

@@ -23,7 +23,8 @@ import (
 // protects them.
 
 const (
-	// examineEvery is how often the servers are asked while they refuse the session.
+	// examineEvery is how often the client asks the servers for their last zxid while they refuse
+	// its session.
 	examineEvery = 2 * time.Second
 	maxSrvrBytes = 4 << 10
 )
@@ -110,7 +111,8 @@ func (c *Client) noteResult(task string, err error) {
 	c.o.Problems.Track(health.ZooKeeperRequestsFail, task, err)
 }
 
-// outdatedAction is the advice if ZooKeeper is older than what this broker has seen.
+// outdatedAction returns the advice for the operator when ZooKeeper has lost transactions that this
+// broker has already seen.
 func (c *Client) outdatedAction() string {
 	const action = "start ZooKeeper with its newest dataDir and dataLogDir; if those are lost for good, stop the brokers and run gregor recover --config FILE"
 	return strings.TrimSuffix(action+"; "+c.o.BeginAnew, "; ")

@@ -75,7 +75,8 @@ type ACLResult struct {
 	Dropped []string
 	// Locked lists the znodes that this client has no permission to change.
 	Locked []string
-	// Neighbors are the znodes of other applications in ZooKeeper's root, for whose sake the root stays open.
+	// Neighbors lists the znodes of other applications in ZooKeeper's root. If there are any, the
+	// root's ACL is not restricted.
 	Neighbors []string
 }
 
@@ -183,7 +184,8 @@ func (c *aclChange) walkAll() error {
 	return c.guardConfigs()
 }
 
-// guardConfigs calls keepConfigsClosed in a cluster that is being protected. It leaves locked znodes to the walk, which reports them.
+// guardConfigs calls keepConfigsClosed if this pass restricts the ACLs of a gregor cluster. It
+// ignores znodes that this client may not change, because the method walk reports them.
 func (c *aclChange) guardConfigs() error {
 	if !c.hasLog || c.owners == nil {
 		return nil
@@ -252,7 +254,8 @@ func (c *aclChange) visit(p string) (children []string, err error) {
 	return children, nil
 }
 
-// change gives a znode its ACL if that is necessary. The stat is nil if the znode is gone.
+// change sets the ACL of the znode p if necessary, and returns its stat. The stat is nil if the
+// znode no longer exists.
 func (c *aclChange) change(p string) (*gozk.Stat, error) {
 	found, err := c.s.getACL(c.ctx, p)
 	if err != nil {
@@ -334,7 +337,7 @@ func (c *aclChange) note(list *[]string, p string) {
 	}
 }
 
-// lockedTrees returns Locked without the chroot.
+// lockedTrees returns the paths in c.Locked, relative to the chroot.
 func (c *aclChange) lockedTrees() subtrees {
 	trees := subtrees{}
 	for _, full := range c.Locked {
@@ -428,5 +431,5 @@ func (s *session) removeTree(ctx context.Context, p string, checks ...any) (exis
 	return err == nil, err
 }
 
-// Examples returns the first few of some paths, for a message.
+// Examples formats the first five paths for a message.
 func Examples(paths []string) string { return words.Some(paths, 5) }

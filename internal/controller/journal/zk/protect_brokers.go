@@ -17,7 +17,9 @@ import (
 // are nil for a broker without zookeeper.set.acl=true.
 type runningBrokers map[int32][]gozk.ACL
 
-// readBrokers reads the ACLs of the registrations. A znode that no broker would have written does not count.
+// readBrokers returns the running brokers, with the identities in the ACLs of their registrations.
+// It skips znodes below /brokers/ids that are unreadable, persistent, or not named after a broker
+// id.
 func (s *session) readBrokers(ctx context.Context) (runningBrokers, error) {
 	names, err := s.list(ctx, brokerIDsPath)
 	if err != nil {
@@ -65,7 +67,8 @@ func (r runningBrokers) obstacle(own []gozk.ACL) string {
 	return ""
 }
 
-// absent returns the brokers of the metadata that do not run. With onlyWithReplicas it leaves out those that have no replica.
+// absent returns the brokers that are registered in image but are not running. If onlyWithReplicas
+// is true, it omits brokers without replicas.
 func (r runningBrokers) absent(image *metadata.Image, onlyWithReplicas bool) (ids []int32) {
 	for b := range image.Brokers() {
 		if _, runs := r[b.ID]; !runs && (!onlyWithReplicas || hasReplicas(image, b.ID)) {

@@ -82,16 +82,16 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 	for range maxConflicts {
 		note, open, err := s.readConfigsState(ctx)
 		switch {
-		case err != nil: // a conflict is tried again
+		case err != nil: // the loop retries after a conflict
 		case note.stat == nil && open:
-			// The znodes were never protected. The protector will do that, and keeps the
-			// announcements.
+			// /config has never been protected. ProtectZnodes will protect it, and keep the pending
+			// change notifications.
 			return 0, nil
 		case note.stat == nil:
 			err = s.createOwn(ctx, configsClosedPath, nil)
 		case open || len(note.data) > 0:
 			err = s.closeConfigsAgain(ctx, note)
-		case note.stat.Version == 0: // nobody has had to close the znodes again
+		case note.stat.Version == 0: // /config was never found open after it was first protected
 			return 0, nil
 		default:
 			return note.stat.Mzxid, nil

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// protectInterval is how often a broker looks at a cluster that is not protected yet, besides when brokers come and go.
+	// protectInterval is how often a broker checks whether the znodes can be protected with ACLs
+	// yet. It also checks whenever a broker starts or stops.
 	protectInterval = 30 * time.Second
 	// warnInterval is the interval at which the protector repeats the same warning.
 	warnInterval = 10 * time.Minute
@@ -33,8 +34,9 @@ type protector struct {
 	m       *Mirror
 	release func() // lets the start of the broker continue
 
-	brokers <-chan gozk.Event // fires when a broker comes or goes; nil: not set
-	// walked is the fence of the leadership in which all znodes were last checked.
+	// brokers is the watch that fires when a broker starts or stops, or nil if no watch is set.
+	brokers <-chan gozk.Event
+	// walked identifies the leadership in which the ACLs of all znodes were last checked.
 	walked *fence
 	// idle is the time since which the active controller, on another node, could have protected the
 	// znodes.
@@ -42,7 +44,7 @@ type protector struct {
 	warning  string
 	warnedAt time.Time
 
-	// replaced is the fence of the leadership in which all ACLs were replaced, except in
+	// replaced identifies the leadership in which all ACLs were replaced, except for the znodes in
 	// stillLocked.
 	replaced    *fence
 	stillLocked subtrees
@@ -51,8 +53,9 @@ type protector struct {
 	absentSince time.Time
 }
 
-// ProtectZnodes starts to protect the znodes that exist, if the client has OwnZnodes. The broker must be registered, and the
-// mirror must have an image. It returns when an open cluster is protected, or after startWait.
+// ProtectZnodes starts to restrict the ACLs of the existing znodes in the background, if
+// zookeeper.set.acl is true. It returns when the znodes are protected, or after startWait. The
+// broker must be registered, and the mirror must have an image.
 func (m *Mirror) ProtectZnodes(ctx context.Context) {
 	if !m.e.c.o.OwnZnodes {
 		return
@@ -88,8 +91,8 @@ func (p *protector) run(led <-chan struct{}) {
 		p.release()
 		var again <-chan time.Time
 		var foundOpen <-chan struct{}
-		// Ignore the signal while /admin cannot be protected. Otherwise it would start a walk over
-		// all znodes every few seconds.
+		// Ignore reports that /admin is open while its ACL cannot be restricted. Otherwise they
+		// would start a walk over all znodes every few seconds.
 		if done || p.ordersAreClosed(s) {
 			foundOpen = p.m.foundOpen
 		}
@@ -115,7 +118,8 @@ func (p *protector) ordersAreClosed(s *session) bool {
 	return err == nil && !st.ordersOpen
 }
 
-// protectTask is the subject of the problem that the znodes are not protected as they should be.
+// protectTask is the subject of the health problem that is reported while the znodes lack the ACLs
+// that zookeeper.set.acl requires.
 const protectTask = "zookeeper.set.acl"
 
 const stillOpen = "the znodes are still open despite zookeeper.set.acl=true: everybody who reaches ZooKeeper can read the users' keys and change the metadata"
@@ -184,8 +188,8 @@ func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
 	p.log("others than the brokers have permissions on the metadata in ZooKeeper; if that is not intended, run zookeeper-security-migration --zookeeper.acl secure", why)
 }
 
-// obstacle says why protecting an open cluster could lock a broker out, or returns "". A broker that does not run may be in the
-// middle of its restart, and come back with another certificate.
+// obstacle explains why restricting the ACLs now could lock a broker out, or returns "" if it is
+// safe. Stopped brokers count too, because they may be restarting with another certificate.
 func (p *protector) obstacle(running runningBrokers) string {
 	image, now := p.m.currentImage(), p.m.e.o.Now()
 	if absent := running.absent(image, false); !slices.Equal(absent, p.absent) {
@@ -240,8 +244,8 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	if st.ordersOpen || !st.unfinished {
 		p.replaced = nil
 	}
-	// If this leader has already replaced all ACLs, retry only the locked trees. Identities that an
-	// operator has since added elsewhere stay.
+	// If this leader has already replaced all ACLs, retry only the trees where that failed.
+	// Identities that an operator has since added elsewhere stay.
 	if p.replaced == f {
 		c.replaceIn = p.stillLocked
 	}
@@ -250,7 +254,7 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	} else if err = f.s.readOwners(c.ctx); err == nil {
 		c.owners = f.s.c.currentOwners()
 	}
-	// Without owners, zookeeper-security-migration has just opened the cluster.
+	// If c.owners is nil, zookeeper-security-migration has just opened the znodes to everybody.
 	if err != nil || c.owners == nil {
 		return false, err
 	}

@@ -23,7 +23,8 @@ func (c *aclChange) markOrdersOpen(st protection) error {
 	return c.s.multi(c.ctx, ops{c.s.delete(protectingPath, anyVersion), c.s.create(protectingPath, nil, 0)})
 }
 
-// closeOrders protects adminPath if it is open, and removes the orders that unauthorized clients may have written.
+// closeOrders restricts the ACL of /admin if everybody may write there, and removes the requests
+// that unauthorized clients may have written.
 func (c *aclChange) closeOrders(st protection) (err error) {
 	if !st.ordersOpen && len(st.leftOrders) == 0 {
 		return nil
@@ -40,8 +41,8 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 		return err
 	}
 	left, err := c.dropOrders(suspects)
-	// If a parent is still locked, unauthorized clients may keep writing requests, so the work is
-	// not recorded as done.
+	// If the ACL of a parent znode could not be changed, unauthorized clients may keep writing
+	// requests, so the work is not recorded as done.
 	if err != nil || c.isLocked(adminPath) || c.isLocked(deleteTopicsPath) {
 		return err
 	}

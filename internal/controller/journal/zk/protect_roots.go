@@ -25,7 +25,8 @@ type ownedRoot struct {
 	created int64
 }
 
-// recordPath returns the znode that has the zxid of a root's creation.
+// recordPath returns the path of the znode that stores the creation zxid of root, which is /admin
+// or /config.
 func recordPath(root string) string { return ownPath + "/created-" + path.Base(root) }
 
 // verify returns an error if the root has been replaced. Call it after reading below the root, and
@@ -90,7 +91,8 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 	return ownedRoot{}, fmt.Errorf("somebody keeps replacing the znode %s; find that client of ZooKeeper, and stop it", root)
 }
 
-// createOwn creates a znode below ownPath. The error is errNoLog if the cluster is new or Apache Kafka's.
+// createOwn creates a znode below /gregor. It returns errNoLog if there is no metadata log, because
+// the cluster is new or belongs to Apache Kafka.
 func (s *session) createOwn(ctx context.Context, p string, data []byte) error {
 	err := s.multi(ctx, ops{s.check(headPath, anyVersion), s.create(p, data, 0)})
 	if errors.Is(err, gozk.ErrNoNode) {

@@ -146,9 +146,9 @@ type Rebuilt struct {
 	GeneratedIDs int32
 }
 
-// Replace replaces the whole log with a snapshot, provided that ZooKeeper is unchanged since Read
-// returned before. The replacement takes effect in one multi, which writes the head, the epoch and
-// the cluster id. The controller deletes the old znodes after its next snapshot.
+// Replace replaces the whole log with a snapshot. before is the result of Read, and ZooKeeper must
+// not have changed since. The replacement takes effect in one multi, which writes the head, the
+// epoch and the cluster id. The controller deletes the old znodes after its next snapshot.
 func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) error {
 	s, err := r.c.live(ctx)
 	if err != nil {
@@ -214,7 +214,8 @@ func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapsh
 	return head{Epoch: snap.Epoch, Leader: -1, First: last + 1, Last: last, EndOffset: end, Snapshot: ref, BaselinesSince: old.BaselinesSince}, nil
 }
 
-// prepareReplace creates the missing parents, and returns a fence that ends with the next election.
+// prepareReplace creates the missing parent znodes. It returns a fence whose writes fail once a
+// controller has been elected.
 func (r *Rebuilder) prepareReplace(ctx context.Context, s *session, generatedIDs int32) (*fence, error) {
 	data := map[string][]byte{ownPath: aboutJSON(PhaseDone), controllerEpochPath: []byte("0")}
 	paths := []string{ownPath, logPath, snapshotsPath, processesPath, "/cluster", seqIDPath, controllerEpochPath}

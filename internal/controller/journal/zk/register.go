@@ -27,7 +27,8 @@ type BrokerInfo struct {
 	// Directory is the id of a log directory that this process has locked, or "". It proves that a znode of an
 	// earlier process with the same directory is left over from a dead process.
 	Directory string
-	// Dial connects to the address of an earlier process, to see whether it runs; nil: TCP.
+	// Dial connects to the address of an earlier process with this broker id, to check whether that
+	// process still runs. The default is plain TCP.
 	Dial peer.Dialer
 }
 
@@ -152,7 +153,7 @@ func (c *Client) register(ctx context.Context, s *session, r *registration, time
 		switch {
 		case err != nil: // there is no znode
 		case old.stat.EphemeralOwner == s.id():
-			return nil // the answer to our request was lost
+			return nil // an earlier attempt created the znode, but its response was lost
 		default:
 			dead, where, err := c.isDead(ctx, s, r, old)
 			if err != nil {
@@ -249,7 +250,8 @@ func (c *Client) isDead(ctx context.Context, s *session, r *registration, old zn
 	return refused > 0 && refused == len(v.Endpoints), "", nil
 }
 
-// recordProcess stores which directory this broker has, for the next process of this broker.
+// recordProcess stores the id of this broker's log directory in ZooKeeper. A later process that
+// holds the lock on the same directory can then conclude that this process is dead.
 func (c *Client) recordProcess(ctx context.Context, s *session, r *registration) error {
 	if r.info.Directory == "" {
 		return nil

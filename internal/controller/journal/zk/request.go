@@ -107,8 +107,8 @@ func (m *Mirror) rewriteRequest(r request, data []byte) error {
 	return m.changeRequest(r, func(s *session, version int32) ops { return ops{s.delete(r.path, version), s.create(r.path, data, 0)} })
 }
 
-// emptyRequest marks an executed request as finished, by replacing its data with empty. If the ACL
-// forbids that write, the request is deleted at once.
+// emptyRequest marks an executed request as finished, by overwriting its znode with the no-op data
+// in the parameter empty. If the ACL forbids that write, the request is deleted at once.
 func (m *Mirror) emptyRequest(r request, empty string) error {
 	err := m.setRequest(r, []byte(empty))
 	if errors.Is(err, gozk.ErrNoAuth) {

@@ -31,20 +31,20 @@ type session struct {
 	fresh  bool
 	since  time.Time // last change of connected
 	isOver bool
-	// outdated explains that the servers have lost transactions, if examine has found that. It is
-	// "" while connected.
+	// outdated is a message for the operator if the servers were found to have lost transactions;
+	// see Client.examine. It is "" while the session is connected.
 	outdated string
 }
 
 var errSessionOver = errors.New("the session with ZooKeeper has ended")
 
-// run creates one session after the other.
+// run opens a session, and opens a new session whenever the current session expires.
 func (c *Client) run() {
 	unwatch := c.o.Problems.Watch(c.reportOutage)
 	defer unwatch()
 	for c.ctx.Err() == nil {
 		s, ended, err := c.open()
-		if err != nil { // transport.ParseConnect has already refused what the library refuses
+		if err != nil { // not expected, because transport.ParseConnect has validated the addresses
 			c.log.Error("cannot create a session with ZooKeeper", "error", err)
 			return
 		}
@@ -195,7 +195,8 @@ func (c *Client) watch(s *session) {
 	}
 }
 
-// awaitOutage waits until a session has no connection, and then for examineEvery. It returns false when the session has ended.
+// awaitOutage waits until the session is disconnected, and then sleeps for examineEvery. It returns
+// false if the session has ended.
 func (c *Client) awaitOutage(s *session) bool {
 	for {
 		c.mu.Lock()
@@ -302,7 +303,8 @@ func (l libraryLog) Printf(format string, args ...any) {
 	}
 }
 
-// answered reports whether an error (or nil) is an answer of ZooKeeper. After any other error the result is unknown.
+// answered reports whether err is nil or an error code from the ZooKeeper server. After any other
+// error, the outcome of the request is unknown.
 func answered(err error) bool {
 	answers := []error{
 		gozk.ErrNoNode, gozk.ErrNodeExists, gozk.ErrBadVersion, gozk.ErrNotEmpty, gozk.ErrNoAuth, gozk.ErrInvalidACL,
@@ -362,7 +364,7 @@ func (s *session) do(ctx context.Context, f func() error) error {
 	}
 }
 
-// retry runs f until it gets an answer of ZooKeeper, which may be an error.
+// retry calls f until the ZooKeeper server responds, with either success or an error code.
 func (s *session) retry(ctx context.Context, f func() error) error {
 	pauses := backoff.Backoff{First: 5 * time.Millisecond, Max: time.Second}
 	for {

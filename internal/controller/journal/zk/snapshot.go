@@ -136,7 +136,8 @@ func (f *fence) writeChunks(ctx context.Context, ref *snapshotRef, snap journal.
 	return flush(true)
 }
 
-// writeChunk performs one operation of a snapshot under the fence. It succeeds if the operation was already done.
+// writeChunk creates one znode of a snapshot with op, provided that this node still leads. It also
+// succeeds if the znode already exists.
 func (f *fence) writeChunk(ctx context.Context, op any) error {
 	err := f.write(ctx, op)
 	if errors.Is(err, gozk.ErrNodeExists) {
@@ -148,8 +149,8 @@ func (f *fence) writeChunk(ctx context.Context, op any) error {
 	return lostIfRefused(err)
 }
 
-// load passes the snapshot of a head to the handler. missed is true if the snapshot does not exist, or no longer
-// does.
+// load passes the snapshot to which h refers to the handler. missed is true if the snapshot's
+// znodes are missing, as happens when a newer snapshot has replaced it.
 func (e *Engine) load(s *session, h head) (missed bool, err error) {
 	ref := *h.Snapshot
 	chunks := make([][]byte, ref.Chunks)

@@ -55,7 +55,8 @@ func (t *Tool) Entities(ctx context.Context, parent string) (names []string, err
 	return names, err
 }
 
-// Config returns the settings of an entity such as users/ann. The error ErrDistrusted concerns only that entity.
+// Config returns the settings of an entity such as users/ann. After ErrDistrusted, the caller can
+// still read other entities.
 func (t *Tool) Config(ctx context.Context, entity string) (values map[string]string, err error) {
 	err = t.c.inSession(ctx, func(s *session) error {
 		p := configsPath + "/" + entity
@@ -145,7 +146,8 @@ func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error)
 	if err == nil {
 		closingZxid, err = s.keepConfigsClosed(ctx)
 	}
-	// The cluster may be new or Apache Kafka's, and an operator may have given this tool access to configsPath alone.
+	// Both errors are normal. A new cluster or a cluster of Apache Kafka has no /gregor, and an
+	// operator may have given this tool access to /config alone.
 	if errors.Is(err, errNoLog) || errors.Is(err, gozk.ErrNoAuth) {
 		return 0, nil
 	}
@@ -181,8 +183,8 @@ func (s *session) announceOnce(ctx context.Context, change configChange, check f
 	if distrusted == "" {
 		entityOp, err = s.prepareEntity(ctx, change, check)
 	} else {
-		// Do not write secrets to a distrusted znode. The announcement alone contains the whole
-		// change.
+		// Do not write secrets to a znode that has had a wrong ACL. The change notification alone
+		// contains the whole change.
 		entityOp = s.check(markerPath(distrusted), anyVersion)
 		err = checkWithoutZnode(change, check)
 	}
@@ -200,7 +202,8 @@ func (s *session) announceOnce(ctx context.Context, change configChange, check f
 	return strings.TrimPrefix(results[1].String, s.c.chroot), nil
 }
 
-// prepareEntity checks a change, protects the znode of its entity, and returns the operation that writes the change there.
+// prepareEntity validates a change, and restricts the ACL of its user's or broker's znode. It
+// returns the operation that writes the change to that znode.
 func (s *session) prepareEntity(ctx context.Context, change configChange, check func(before, after map[string]string) error) (any, error) {
 	p := change.path()
 	n, before, err := s.readConfig(ctx, p)

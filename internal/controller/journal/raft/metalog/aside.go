@@ -13,8 +13,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// ReportAside logs a warning that the metadata log was set aside as name, and stores the reason in
-// that directory.
+// ReportAside logs a warning that a backup copy of the metadata log was saved in the directory
+// name, and stores the reason in that directory.
 func ReportAside(fsys vfs.FS, logger *slog.Logger, name, why string) {
 	_ = logfile.WriteSetAsideReason(fsys, name, why) // Tools list the copy even without a reason.
 	logger.Warn("set a copy of the metadata log aside", "copy", name, "cause", why,

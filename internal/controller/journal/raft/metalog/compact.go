@@ -10,8 +10,8 @@ import (
 )
 
 // CheckpointFor returns the checkpoint under which s is to be stored, and the voters at its end.
-// The snapshot must end with an entry at or before the Raft index applied. If the log already has a
-// snapshot that is at least as new, the checkpoint's Index is 0.
+// applied is the Raft index of the last applied entry, and s must not extend beyond it. If the log
+// already has a snapshot that is at least as new, the checkpoint's Index is 0.
 func (l *Log) CheckpointFor(s journal.Snapshot, applied uint64) (Checkpoint, VoterSet, error) {
 	c := Checkpoint{End: s.LastOffset + 1, Epoch: s.Epoch}
 	if c.End <= l.snapshot.End {
@@ -24,7 +24,7 @@ func (l *Log) CheckpointFor(s journal.Snapshot, applied uint64) (Checkpoint, Vot
 	return c, l.votersUpTo(c.Index), nil
 }
 
-// Compact makes c the newest snapshot, and drops the entries that it covers from the table. The
+// Compact makes c the newest snapshot, and drops the entries that it covers from memory. The
 // snapshot's file must already be synced. Compact deletes no files; see Clean.
 func (l *Log) Compact(c Checkpoint) error {
 	if c.Index < l.first {

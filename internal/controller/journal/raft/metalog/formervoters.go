@@ -12,8 +12,9 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// FormerVotersFile lists the voters that a recovery has left out. It is stored in the directory of
-// the metadata log, so that it is set aside together with the log. Apache Kafka ignores it.
+// FormerVotersFile lists the voters that gregor recover has left out of the quorum. It is stored in
+// the directory of the metadata log, so that it is moved or copied together with the log. Apache
+// Kafka ignores it.
 const FormerVotersFile = "gregor-former-voters.json"
 
 const formerVotersVersion = 1

@@ -42,7 +42,8 @@ type RetryingDisk struct {
 	cause   error
 }
 
-// NewRetryingDisk returns a disk that repeats operations between Start and Stop.
+// NewRetryingDisk wraps fsys. Between Start and Stop, the result retries operations that fail
+// because the disk is full.
 func NewRetryingDisk(fsys vfs.FS, logger *slog.Logger) *RetryingDisk {
 	d := &RetryingDisk{FS: fsys, logger: logger}
 	d.ctx, d.stop = context.WithCancel(context.Background())
@@ -76,7 +77,8 @@ func WithoutRetries(fsys vfs.FS) vfs.FS {
 
 func (d *RetryingDisk) do(op func() error) error { return d.retry(op(), op) }
 
-// retry repeats the function again while the latest error, initially err, reports a full disk.
+// retry calls again() repeatedly for as long as the disk is full. err is the result of the first
+// attempt.
 func (d *RetryingDisk) retry(err error, again func() error) error {
 	if !logio.IsDiskFull(err) || !d.started.Load() {
 		return err

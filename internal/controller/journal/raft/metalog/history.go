@@ -91,11 +91,11 @@ func (l *Log) IDAt(end int64) BatchID {
 	return l.At(min(l.IndexUpTo(end-1)+1, l.LastIndex())).id()
 }
 
-// Contradicts reports whether b, a batch of another node, must belong to another history, given
-// that this log is committed before the offset committed.
+// Contradicts reports whether b, a batch of another node, conflicts with this log in a way that
+// Raft rules out. committed is the offset before which this log is known to be committed.
 func (l *Log) Contradicts(b BatchID, committed int64) bool {
-	// An epoch has one leader, which writes each offset once. So a conflict within one epoch proves
-	// another history, even in the uncommitted tail.
+	// An epoch has one leader, which writes each offset once. So Raft rules out a conflict within
+	// one epoch, even in the uncommitted tail.
 	if own := l.IDAt(b.End); own.Epoch == b.Epoch && own.Excludes(b) {
 		return true
 	}
@@ -122,7 +122,8 @@ func (l *Log) Lacks(m journal.Mark) bool {
 }
 
 // ProvenEnd returns an offset before which the log is certainly committed, without asking a leader.
-// The evidence is the snapshot, the committed batch seen, and the order of the entries.
+// It infers the offset from the snapshot, from the order of the entries, and from the parameter
+// seen, which identifies a committed batch.
 func (l *Log) ProvenEnd(seen journal.Mark) int64 {
 	end := l.snapshot.End
 	epoch, firstEnd := l.snapshot.Epoch, int64(0)

@@ -29,8 +29,8 @@ type Summary struct {
 	// Voters is the newest voter set in the log, whether committed or not. It is empty for a static
 	// quorum.
 	Voters []journal.Voter
-	// FormerVoters lists the voters that a recovery has left out and that have not been added
-	// again.
+	// FormerVoters lists the voters that gregor recover has left out of the quorum, and that have
+	// not been added again.
 	FormerVoters []journal.Voter
 
 	// ClusterID comes from quorum-state. It is empty unless a gregor observer created that file.

@@ -40,9 +40,9 @@ func (e *Entry) End() int64 { return e.Offset + int64(e.records) }
 // snapshot. One goroutine owns a Log. Other goroutines may call only Fetch, OlderBatch and
 // ReadSnapshot.
 type Log struct {
-	// mu protects the table and the open segments from concurrent readers. The owner locks it to
-	// change them, and reads them without the lock. It is not held while appended batches are
-	// written and synced.
+	// mu protects the entries and the open segments from concurrent readers. The owning goroutine
+	// locks it to change them, and reads them without the lock. It is not held while appended
+	// batches are written and synced.
 	mu           sync.RWMutex
 	fs           vfs.FS
 	dir          string
@@ -163,7 +163,7 @@ func (l *Log) write(batches []record.Batch) error {
 	if err := seg.write(buf); err != nil {
 		return err
 	}
-	// Sync before the batches enter the table, where readers and Raft treat them as durable.
+	// Sync before the batches are added to l.entries, where readers and Raft treat them as durable.
 	// Syncing every write also ensures that a power failure can tear only the last write.
 	if err := seg.log.Sync(); err != nil {
 		return err

@@ -68,7 +68,8 @@ func (e *Entry) Decode(stored record.Batch) (b journal.Batch, err error) {
 	if b, err = journal.Decode(stored); err != nil {
 		return b, fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, e.seg.log.Name(), e.pos, err)
 	}
-	// The checksum covers neither the base offset nor the epoch, so take them from the table.
+	// The checksum covers neither the base offset nor the epoch, so take them from the in-memory
+	// entry.
 	b.Offset, b.LastOffset, b.Epoch = e.Offset, e.End()-1, e.Epoch
 	return b, nil
 }

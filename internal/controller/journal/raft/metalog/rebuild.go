@@ -20,7 +20,7 @@ type Rebuilt struct {
 	Voter journal.Voter
 	// Former lists the voters to add again once they have caught up.
 	Former []journal.Voter
-	// Reason is stored with the copy of the old log that is set aside.
+	// Reason explains the rebuild to operators. It is stored with the backup copy of the old log.
 	Reason string
 }
 
@@ -70,10 +70,10 @@ func SnapshotName(id journal.SnapshotID) string {
 	return Checkpoint{End: id.End, Epoch: id.Epoch}.Name()
 }
 
-// SetAsideBeforeRecovery preserves a file written by WriteSnapshotFile if it predates a recovery,
-// that is, if epoch is at least RecoveryEpochGap above the file's epoch. It moves the file into a
-// new set-aside log in the same directory, and returns that log's path. It does nothing and returns
-// "" if the file is more recent or unreadable.
+// SetAsideBeforeRecovery preserves a file written by WriteSnapshotFile if it predates a run of
+// gregor recover, that is, if epoch is at least RecoveryEpochGap above the file's epoch. It moves
+// the file into a new backup directory next to it, and returns that directory's path. It does
+// nothing and returns "" if the file is more recent or unreadable.
 func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, error) {
 	s, err := ReadSnapshotFile(fsys, path)
 	if err != nil || int64(s.Epoch)+RecoveryEpochGap > int64(epoch) {

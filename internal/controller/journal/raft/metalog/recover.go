@@ -187,7 +187,8 @@ func (l *Log) resetToSnapshot() error {
 	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile), content, vfs.Synced)
 }
 
-// scan reads a segment, adds the batches after the newest snapshot to the table, and returns where the segment ends.
+// scan reads a segment, adds the batches after the newest snapshot to l.entries, and returns the
+// segment's end offset.
 func (l *Log) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err error) {
 	end = seg.base
 	s := record.NewScanner(seg.log, logfile.ScanChunk)

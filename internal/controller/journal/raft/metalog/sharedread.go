@@ -24,7 +24,7 @@ type sharedRead struct {
 type span struct {
 	from, to  int64
 	lastEpoch int32
-	lastCRC   uint32 // lastCRC distinguishes histories that reuse offsets and epochs.
+	lastCRC   uint32 // lastCRC distinguishes different batches with the same offset and epoch.
 }
 
 // read is like readEntries, but uses the cache. The caller must not modify the result.

@@ -52,7 +52,8 @@ func cutTail(seg *segment, pos, offset int64, last bool, cause error, logger *sl
 	return seg.cutTail(pos)
 }
 
-// isDamage distinguishes damage from a torn write if a valid batch follows at next; see cutTail.
+// isDamage reports whether the invalid bytes at position pos are corruption rather than a torn
+// write, given that a valid batch follows at position next; see cutTail.
 func isDamage(seg *segment, pos, next, offset int64) (bool, error) {
 	lost, err := lostSector(seg, pos, next, offset)
 	if err != nil || !lost {

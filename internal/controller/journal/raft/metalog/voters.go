@@ -30,7 +30,7 @@ type VoterSet struct {
 	Removed []journal.Voter
 }
 
-// votersAt is a set of voters with the index of its entry.
+// votersAt is a voter set together with the Raft index of the entry that contains it.
 type votersAt struct {
 	index uint64
 	set   VoterSet
@@ -121,8 +121,8 @@ func (s VoterSet) with(kind record.ControlType, value []byte) (next VoterSet, ok
 	return s, false, nil
 }
 
-// MayStillVote reports whether this set removes the given node but is not yet committed, according
-// to the high watermark committed.
+// MayStillVote reports whether this set removes the given node, but is not committed yet. committed
+// is the log's high watermark.
 func (s VoterSet) MayStillVote(id int32, committed int64) bool {
 	return s.Offset >= committed && slices.ContainsFunc(s.Removed, func(v journal.Voter) bool { return v.ID == id })
 }

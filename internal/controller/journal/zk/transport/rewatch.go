@@ -18,14 +18,16 @@ import (
 // an existing znode then fires after a reconnect, and the watcher reads the znode again. Only the
 // handshake needs the real zxid, because a server that has fallen behind must refuse the session.
 
-// A handshake and an answer both start with the length (4 bytes), a number (4 bytes) and a zxid.
+// ZooKeeper's connect request and its ordinary responses have the zxid at the same position: after
+// a 4-byte length and one 4-byte field.
 const (
 	lengthSize = 4
 	zxidStart  = 8
 	zxidEnd    = 16
 )
 
-// zxidHider is a connection that takes the zxids out of the answers, and puts the last one into the handshake.
+// zxidHider is a connection that hides the zxids in ZooKeeper's responses from the client library,
+// and inserts the session's newest zxid into the handshake.
 type zxidHider struct {
 	net.Conn
 	// last is the newest zxid of the session. All connections of the session share it.

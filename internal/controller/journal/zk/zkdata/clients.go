@@ -72,7 +72,8 @@ func ParseScramCredential(user string, mechanism int8, text string) (*metadata.U
 	return r, nil
 }
 
-// quotaPath returns the znode of an entity, or "" if Kafka 3.9 does not support it.
+// quotaPath returns the path of the znode that stores the quotas of entity, or "" if Kafka 3.9 does
+// not support such an entity.
 func quotaPath(entity []metadata.QuotaEntity) string {
 	names := map[string]string{}
 	for _, e := range entity {
@@ -108,12 +109,14 @@ func entityName(name *string) string {
 	return EntityName(*name)
 }
 
-// EntityName encodes the name of a user or a client like Java's URLEncoder, except for spaces.
+// EntityName encodes the name of a user or a client for use in a znode path. It is like Java's
+// URLEncoder, but encodes a space as %20.
 func EntityName(name string) string {
 	return strings.NewReplacer("+", "%20", "~", "%7E").Replace(url.QueryEscape(name))
 }
 
-// quotaText formats the value of a quota. Kafka stores some of them as integers.
+// quotaText formats the value of a quota for a znode. For some keys, Kafka stores the value as an
+// integer.
 func quotaText(key string, v float64) string {
 	switch key {
 	case "producer_byte_rate", "consumer_byte_rate", "connection_creation_rate":
