@@ -7,8 +7,9 @@
 // A function named NewX only builds a request, so that the caller can set further fields.
 //
 // In Kafka's protocol a null list of topics often selects all topics. In this package a nil or empty
-// list always selects nothing, so that a filter without matches cannot affect the whole cluster. No
-// request built here creates a topic as a side effect.
+// list selects nothing, so that a filter without matches cannot affect the whole cluster. The exception
+// is [ListReassignments], which lists all reassignments if its list is nil. No request built here
+// creates a topic as a side effect.
 //
 // An error is transient if another attempt may succeed: the broker did not respond, or was not ready.
 // A request that failed with a transient error may still have taken effect. [Produce], [Fetch],
