@@ -187,7 +187,7 @@ func (z *zooKeeper) BrokerStopping(ctx context.Context) {
 // the same time there is none, and nothing to wait for.
 func (z *zooKeeper) hasSuccessor() bool {
 	for b := range z.controller.Committed().Brokers() {
-		if b.ID != z.o.Member.ID().NodeID && !b.Fenced && !b.ShuttingDown {
+		if b.ID != z.o.Member.ID().NodeID && b.IsActive() {
 			return true
 		}
 	}
