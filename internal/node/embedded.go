@@ -2,12 +2,8 @@ package node
 
 import (
 	"context"
-	"crypto/pbkdf2"
 	"crypto/rand"
-	"crypto/sha256"
-	"crypto/sha512"
 	"fmt"
-	"hash"
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/metadata"
@@ -27,11 +23,11 @@ func (n *Node) IsActiveController() bool { return n.plane.Controller().Active() 
 // SetPasswords stores the credentials of users for both SCRAM mechanisms.
 func (n *Node) SetPasswords(ctx context.Context, passwords map[string]string) error {
 	// Send one request for each mechanism, because a request may name a user only once.
-	for mechanism, newHash := range map[int8]func() hash.Hash{1: sha256.New, 2: sha512.New} {
+	for mechanism, name := range map[int8]string{1: sasl.ScramSHA256, 2: sasl.ScramSHA512} {
 		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 		for user, password := range passwords {
 			salt := []byte(rand.Text())
-			salted, err := pbkdf2.Key(newHash, password, salt, sasl.MinIterations, newHash().Size())
+			salted, err := sasl.SaltPassword(name, password, salt, sasl.MinIterations)
 			if err != nil {
 				return fmt.Errorf("password of user %q: %w", user, err)
 			}

@@ -27,11 +27,7 @@ type ScramCredential struct {
 
 // NewScramCredential derives the stored credential from a password.
 func NewScramCredential(mechanism, password string, salt []byte, iterations int32) (ScramCredential, error) {
-	newHash := scramHashes[mechanism]
-	if newHash == nil {
-		return ScramCredential{}, fmt.Errorf("%q is not a SCRAM mechanism; use %s or %s", mechanism, ScramSHA256, ScramSHA512)
-	}
-	salted, err := saltPassword(newHash, password, salt, iterations)
+	salted, err := SaltPassword(mechanism, password, salt, iterations)
 	if err != nil {
 		return ScramCredential{}, err
 	}
@@ -45,6 +41,16 @@ func SaltedCredential(mechanism string, salted, salt []byte, iterations int32) S
 		Salt: salt, Iterations: iterations,
 		StoredKey: digest(newHash, sign(newHash, salted, "Client Key")), ServerKey: sign(newHash, salted, "Server Key"),
 	}
+}
+
+// SaltPassword returns the SaltedPassword of RFC 5802, which AlterUserScramCredentials carries in
+// place of the password. The result is sufficient to log in, so it must be kept secret.
+func SaltPassword(mechanism, password string, salt []byte, iterations int32) ([]byte, error) {
+	newHash := scramHashes[mechanism]
+	if newHash == nil {
+		return nil, fmt.Errorf("%q is not a SCRAM mechanism; use %s or %s", mechanism, ScramSHA256, ScramSHA512)
+	}
+	return saltPassword(newHash, password, salt, iterations)
 }
 
 func saltPassword(newHash func() hash.Hash, password string, salt []byte, iterations int32) ([]byte, error) {

@@ -3,10 +3,7 @@ package pages
 import (
 	"cmp"
 	"context"
-	"crypto/pbkdf2"
 	"crypto/rand"
-	"crypto/sha256"
-	"crypto/sha512"
 	"slices"
 	"strings"
 
@@ -14,6 +11,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/auth/sasl"
 )
 
 const scramIterations = 8192
@@ -28,9 +26,9 @@ const (
 
 func scramName(mechanism int8) string {
 	if mechanism == scram256 {
-		return "SCRAM-SHA-256"
+		return sasl.ScramSHA256
 	}
-	return "SCRAM-SHA-512"
+	return sasl.ScramSHA512
 }
 
 func scramUsers(ctx context.Context, r *Request) ([]scramUser, error) {
@@ -118,14 +116,12 @@ func setPassword(ctx context.Context, r *Request) error {
 }
 
 func storePassword(ctx context.Context, r *Request, name string, mechanism int8, iterations int32) error {
-	password, salt, newHash := r.Form.Get("password"), []byte(rand.Text()), sha512.New
+	password := r.Form.Get("password")
 	if password == "" {
 		return invalid("the password is empty; type one")
 	}
-	if mechanism == scram256 {
-		newHash = sha256.New
-	}
-	salted, err := pbkdf2.Key(newHash, password, salt, int(iterations), newHash().Size())
+	salt := []byte(rand.Text())
+	salted, err := sasl.SaltPassword(scramName(mechanism), password, salt, iterations)
 	if err != nil {
 		return err
 	}
