@@ -15,12 +15,15 @@ import (
 // Figures of a busy coordinator.
 const (
 	RoundCPU    = "CPU ms/round"     // one heartbeat of each member when nothing has changed, and the pause before it
-	NewTopicCPU = "CPU ms/new topic" // what a round costs more if a topic is created before it
-	CommitP99   = "commit p99 ms"    // of another group, while topics are created and the streams group rebalances
-	CommitMost  = "commit at most ms"
+	NewTopicCPU = "CPU ms/new topic" // the extra cost of a round that follows a topic creation
+	// CommitP99 is the commit latency of an unrelated group, while topics are created and the
+	// streams group rebalances.
+	CommitP99  = "commit p99 ms"
+	CommitMost = "commit at most ms"
 )
 
-// The cluster of these cases. The streams group has 100 subtopologies on 100 partitions.
+// These constants set the scale of the cases. The streams group has 100 subtopologies on 100
+// partitions.
 const (
 	teams          = 500
 	topicsOfATeam  = 6
@@ -31,7 +34,8 @@ const (
 	betweenRounds = 1100 * time.Millisecond
 )
 
-// BusyCoordinator are the cases in which all groups share one partition of __consumer_offsets, and so one event loop.
+// BusyCoordinator returns the cases in which all groups share one partition of __consumer_offsets,
+// and so one event loop.
 func BusyCoordinator() (all []harness.Case) {
 	config := harness.Config{Extra: []string{"offsets.topic.num.partitions=1", "group.streams.num.standby.replicas=1"}}
 	for _, groups := range []int{teams, 10 * teams} {
@@ -52,7 +56,7 @@ type busyCoordinator struct {
 	addr     string
 	patterns load.Patterns
 	streams  load.Streams
-	topics   int // that the patterns match
+	topics   int // the number of topics that the patterns match
 }
 
 func measureBusyCoordinator(ctx context.Context, t *harness.Target, groups int) (harness.Figures, error) {

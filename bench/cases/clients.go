@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// Clients are the cases of the clients that people use. They take more processor time than the servers, so that their own
-// speed is most of what is seen.
+// Clients returns the cases that use real clients. These need more processor time than the servers,
+// so the results mostly reflect the client's speed.
 func Clients() []harness.Case {
 	write := harness.Workload{Partitions: 3, Records: 1, RecordBytes: clientRecord, Acks: -1}
 	show := []string{harness.CPUperGB, harness.ClientGB, harness.RSS}
@@ -34,12 +34,13 @@ func Clients() []harness.Case {
 const (
 	clientRecord  = 1000
 	perfRecords   = 300_000
-	readRecords   = 450_000 // of all partitions
+	readRecords   = 450_000 // the total over all partitions
 	readPerBatch  = 15
 	producerBytes = 16384 // batch.size, Kafka's default
 )
 
-// speaksAll says whether a server has more of the protocol than the limit server has.
+// speaksAll returns an error for the limit server, which implements too little of the protocol for
+// real clients.
 func speaksAll(t *harness.Target) error {
 	if t.Server == harness.LimitName {
 		return harness.ErrNotThisOne
@@ -87,7 +88,7 @@ func clientFigures(records int64, u harness.Usage, took time.Duration) harness.F
 	return harness.Figures{harness.MBps: float64(bytes) / 1e6 / took.Seconds()}.Add(u.Figures(0, bytes))
 }
 
-// fill writes what the readers read.
+// fill writes the records for the consumer cases.
 func fill(ctx context.Context, t *harness.Target) error {
 	p := producer(t, t.Topic)
 	return load.Fill(ctx, t.Topic, p.Addrs, load.Batch(readPerBatch, clientRecord, time.Now().UnixMilli()), readRecords/readPerBatch/len(p.Addrs))
@@ -167,7 +168,7 @@ func perfFetch(tool perfTool) func(context.Context, *harness.Target) (harness.Fi
 	}
 }
 
-// runPerf runs a tool to its end. The client's processor time is the tool's.
+// runPerf runs a perf tool to completion, and reports its processor time as the client's.
 func runPerf(ctx context.Context, t *harness.Target, tool perfTool, name string, args ...string) (string, harness.Usage, error) {
 	if err := speaksAll(t); err != nil {
 		return "", harness.Usage{}, err

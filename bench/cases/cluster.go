@@ -8,10 +8,10 @@ import (
 	"gregor/bench/load"
 )
 
-// brokers is how many a cluster has.
+// brokers is the size of the cluster.
 const brokers = 3
 
-// Cluster are the cases of several brokers that replicate.
+// Cluster returns the cases with several brokers and replication.
 func Cluster() []harness.Case {
 	cluster := harness.Config{Nodes: brokers}
 	return []harness.Case{
@@ -38,7 +38,7 @@ func replicated(ctx context.Context, t *harness.Target) (harness.Figures, error)
 	return measured(ctx, t, p)
 }
 
-// idleMemory is what the processes hold when they have started and nobody asks for anything.
+// idleMemory measures the memory of the processes after startup, without any clients.
 func idleMemory(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 	stop := t.Measured()
 	select {

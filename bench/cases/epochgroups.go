@@ -10,7 +10,8 @@ import (
 	"gregor/bench/load"
 )
 
-// EpochGroups are the cases of consumer groups of KIP-848 and of share groups. Both servers have their default settings.
+// EpochGroups returns the cases for KIP-848 consumer groups and share groups. Both servers use
+// their default settings.
 func EpochGroups() []harness.Case {
 	brokers := []string{"gregor", "gregor-login", harness.ApacheName}
 	return []harness.Case{
@@ -24,7 +25,7 @@ func EpochGroups() []harness.Case {
 }
 
 func consumers(ctx context.Context, t *harness.Target) (harness.Figures, error) {
-	if _, err := load.Coordinator(ctx, t.Addrs()[0], t.Topic); err != nil { // waits until the only broker is one
+	if _, err := load.Coordinator(ctx, t.Addrs()[0], t.Topic); err != nil { // wait until the coordinator is ready
 		return nil, err
 	}
 	stop := t.Measured()
@@ -35,7 +36,8 @@ func consumers(ctx context.Context, t *harness.Target) (harness.Figures, error) 
 	if err != nil {
 		return nil, err
 	}
-	// All members are back at the usual heartbeat interval of 5 s. Each round meets another part of it.
+	// Wait until all members are back at the usual heartbeat interval of 5 s. Each round starts at
+	// a different phase of that interval.
 	time.Sleep(7*time.Second + time.Duration(t.Round%3)*5*time.Second/3)
 	less, err := g.Leave(ctx)
 	u := stop()
@@ -60,7 +62,8 @@ func manyGroups(ctx context.Context, t *harness.Target) (harness.Figures, error)
 	return harness.Figures{GroupCPU: harness.Ms(u.Server)}.Add(u.Figures(0, 0)), err
 }
 
-// shareGroup lets one group after the other empty the topic. The last one counts.
+// shareGroup lets several share groups consume the whole topic in turn, and measures the last
+// group.
 func shareGroup(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 	batches, least := 10_000, t.Warmup+t.Time
 	if t.Case.Paired {

@@ -11,10 +11,11 @@ import (
 	"gregor/bench/load"
 )
 
-// filledBytes of each partition are there before something is read: less than what a topic keeps.
+// filledBytes is how much is written to each partition before reading. It is below the retention
+// limit.
 const filledBytes = 150_000_000
 
-// Fetch are the cases that read.
+// Fetch returns the cases that read.
 func Fetch() []harness.Case {
 	read := harness.Workload{Partitions: 3, Records: 128, RecordBytes: 1000, Acks: -1, Readers: 1, MaxWait: 500 * time.Millisecond}
 	fetchShow := []string{harness.CPUperGB, harness.ClientGB, harness.MachineGB, harness.RSS}
@@ -46,7 +47,8 @@ func Fetch() []harness.Case {
 	)
 }
 
-// CPUperDelivery is what it takes to give a record to one reader, its writing among it.
+// CPUperDelivery names the processor time for delivering records to readers, including the cost of
+// writing them.
 const CPUperDelivery = "server CPU s/million delivered"
 
 func fetchCopied(ctx context.Context, t *harness.Target) (harness.Figures, error) {
@@ -66,7 +68,7 @@ func fetch(ctx context.Context, t *harness.Target, discard bool) (harness.Figure
 		return nil, fmt.Errorf("write what is read: %w", err)
 	}
 	// A broker syncs its full segments in the background. That is not a cost of reading.
-	if !t.Case.Paired { // those fill no segment
+	if !t.Case.Paired { // paired cases never fill a segment
 		if err := exec.CommandContext(ctx, "sync").Run(); err != nil {
 			return nil, fmt.Errorf("sync what is read: %w", err)
 		}

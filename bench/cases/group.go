@@ -9,20 +9,21 @@ import (
 	"gregor/bench/load"
 )
 
-// Figures of groups: the time until every member has its part.
+// These figures measure rebalances, until every member has its assignment.
 const (
-	Together = "together ms"   // from the first join of all
-	OneMore  = "one more ms"   // of a member that comes
-	OneLess  = "one less ms"   // of a member that leaves
-	GroupCPU = "server CPU ms" // of all three
+	Together = "together ms"   // all members join at once
+	OneMore  = "one more ms"   // one member joins
+	OneLess  = "one less ms"   // one member leaves
+	GroupCPU = "server CPU ms" // the total for all three kinds of rebalance
 )
 
-// members is how many a group has. They ask often whether there is news, so that what is measured is not their patience.
+// members is the size of the group. The members send frequent heartbeats, so that the heartbeat
+// interval does not dominate the result.
 const (
 	members      = 100
 	groupedParts = 300
 	heartbeat    = 50 * time.Millisecond
-	changes      = 5 // members that come, and leave
+	changes      = 5 // the number of members that join and then leave
 )
 
 // Groups are the cases of consumer groups.

@@ -6,7 +6,7 @@ import (
 	"gregor/bench/harness"
 )
 
-// Paired are the cases that show what a login, ACLs and quotas cost.
+// Paired returns the cases that measure the cost of a login, ACLs and quotas.
 func Paired() (paired []harness.Case) {
 	for _, c := range slices.Concat(Produce(), Fetch(), EpochGroups()) {
 		if !slices.Contains([]string{"large", "small", "flush", "fetch", "share"}, c.Name) {

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Produce are the cases that only write.
+// Produce returns the cases that only write.
 func Produce() []harness.Case {
 	one := harness.Workload{Partitions: 1, Conns: 32, InFlight: 1, Records: 1, RecordBytes: 100, Acks: -1}
 	flush := one
@@ -51,7 +51,7 @@ func Produce() []harness.Case {
 	return cases
 }
 
-// producer is the load of a workload on a topic.
+// producer returns the produce load that the case's workload describes.
 func producer(t *harness.Target, topic string) *load.Produce {
 	w := t.Case.Workload
 	nowMs := time.Now().UnixMilli()
@@ -76,7 +76,7 @@ func produce(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 	return measured(ctx, t, producer(t, t.Topic))
 }
 
-// measured makes a load, and gives its figures.
+// measured runs a load, and returns its figures.
 func measured(ctx context.Context, t *harness.Target, p *load.Produce) (harness.Figures, error) {
 	var stop func() harness.Usage
 	var used harness.Usage

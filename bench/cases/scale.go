@@ -13,16 +13,16 @@ import (
 // Figures of cases about many partitions and many connections.
 const (
 	Create     = "create s"       // until every partition's leader serves
-	Answers    = "answers s"      // after a restart, the first request
-	Serves     = "serves all s"   // after a restart, every partition
+	Answers    = "answers s"      // from a restart to the first response
+	Serves     = "serves all s"   // from a restart until every partition serves
 	RSSBefore  = "RSS before MB"  //
 	RSSWritten = "RSS written MB" // when every partition has been written to
 )
 
-// many are 10,000 partitions; Apache Kafka takes no more than about so many in one request.
+// many describes 10,000 partitions, about the most that Apache Kafka creates in one request.
 var many = load.Topics{Name: "many", Count: 10, Partitions: 1000, Replicas: 1, Config: []string{"file.delete.delay.ms", "0"}}
 
-// Scale are the cases with much of something.
+// Scale returns the cases with many partitions or many connections.
 func Scale() []harness.Case {
 	turns := harness.Workload{Partitions: many.Partitions, Conns: 1, InFlight: 4, Records: 1, RecordBytes: 100, Acks: -1}
 	return []harness.Case{
@@ -38,7 +38,8 @@ func Scale() []harness.Case {
 	}
 }
 
-// manyTopics makes them, and returns the time until all serve.
+// manyTopics creates the topics that many describes, and returns the time until all partitions
+// serve.
 func manyTopics(ctx context.Context, t *harness.Target) (time.Duration, error) {
 	if err := speaksAll(t); err != nil {
 		return 0, err
@@ -133,7 +134,8 @@ func idleConns(ctx context.Context, t *harness.Target) (harness.Figures, error) 
 		return nil, harness.ErrNotThisOne
 	}
 	rss := func() float64 { return t.Measured()().Figures(0, 0)[harness.RSS] }
-	// What the first connections make the server load is not theirs.
+	// Open a few connections first, so that one-time initialization is not counted as memory per
+	// connection.
 	warm, err := load.Idle(ctx, t.Addrs()[0], 20)
 	if err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ import (
 	"gregor/bench/harness"
 )
 
-// Start are the cases of starting.
+// Start returns the cases that measure startup.
 func Start() []harness.Case {
 	return []harness.Case{{Name: "start", Title: "start to ready, empty, after a clean end", Fresh: true, NoTopic: true, Any: true, Measure: start,
 		Main: harness.Millis, Show: []string{harness.RSS, harness.RSSAnon, harness.RSSFile}}}

@@ -16,13 +16,13 @@ import (
 // ScriptMs is the time of a tool that is run by its script.
 const ScriptMs = "by its script ms"
 
-// Tools are the cases of command-line tools.
+// Tools returns the cases that measure command-line tools.
 func Tools() []harness.Case {
 	return []harness.Case{{Name: "list", Title: "kafka-topics --list of 100 topics, each project's own on its own server", NoTopic: true, Measure: list,
 		Main: harness.Millis, Show: []string{ScriptMs}}}
 }
 
-// listed is how often each is run; the time is the median.
+// listed is the number of runs of each tool. The median time is reported.
 const listed = 7
 
 func list(ctx context.Context, t *harness.Target) (harness.Figures, error) {

@@ -14,7 +14,7 @@ import (
 	"gregor/bench/peers"
 )
 
-// command is what the flags ask for.
+// command holds the parsed flags.
 type command struct {
 	options     harness.Options
 	servers     []harness.Server
@@ -112,7 +112,8 @@ func seconds(f *flag.FlagSet, to *time.Duration, name string, value float64, usa
 	})
 }
 
-// whole compiles an expression that must fit the whole name; a comma may stand between alternatives, and . is any name.
+// whole compiles a pattern that must match a whole name. Commas may separate alternatives, and "."
+// matches any name.
 func whole(s string) (*regexp.Regexp, error) {
 	if s == "." {
 		s = ".*"

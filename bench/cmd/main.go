@@ -35,7 +35,7 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) > 0 {
-		switch args[0] { // this program as a process of its own
+		switch args[0] { // the harness starts this program again for its helper processes
 		case "limit":
 			return harness.ServeLimit(ctx, args[1:])
 		case "touch":
@@ -78,7 +78,7 @@ func run(ctx context.Context, args []string) error {
 	return c.writeDocument(outcomes)
 }
 
-// tables prints everything that a file of -json has.
+// tables prints all results in a file that -json has written.
 func tables(args []string) error {
 	if len(args) != 1 {
 		return errors.New("tables FILE: the JSON that -json wrote")
@@ -93,7 +93,8 @@ func tables(args []string) error {
 	return err
 }
 
-// measure has the command stand beside what it measured. It calls afterCase with the outcomes so far.
+// measure runs the cases, and records the command line in each outcome. It calls afterCase with the
+// outcomes so far.
 func (c *command) measure(ctx context.Context, afterCase func([]harness.Outcome) error) (outcomes []harness.Outcome, err error) {
 	err = harness.Run(ctx, c.options, c.servers, c.cases, func(o harness.Outcome) error {
 		o.Command = "build/bench " + strings.Join(c.args, " ")
@@ -103,7 +104,8 @@ func (c *command) measure(ctx context.Context, afterCase func([]harness.Outcome)
 	return outcomes, err
 }
 
-// check compares with what is expected. What has fallen is measured again: something else may have run on the machine.
+// check compares the outcomes with the expectations. A case that has regressed is measured again,
+// because other work on the machine may have disturbed it.
 func (c *command) check(ctx context.Context, outcomes []harness.Outcome) error {
 	e, err := harness.ReadExpectation(c.expect)
 	if err != nil {
@@ -127,7 +129,8 @@ func (c *command) check(ctx context.Context, outcomes []harness.Outcome) error {
 	return err
 }
 
-// report returns the outcomes, with what the flags want to keep of the file of -json.
+// report returns the outcomes, merged with earlier results from the -json file if the flags ask for
+// that.
 func (c *command) report(outcomes []harness.Outcome) (harness.Report, error) {
 	r := harness.Report{Machine: harness.ThisMachine(), Cases: slices.Clone(outcomes)}
 	if c.merge || len(outcomes) == 0 {
@@ -147,7 +150,7 @@ func (c *command) report(outcomes []harness.Outcome) (harness.Report, error) {
 	return r, nil
 }
 
-// save writes the file of -json.
+// save writes the file that -json names.
 func (c *command) save(outcomes []harness.Outcome) error {
 	if c.json == "" {
 		return nil
@@ -159,7 +162,7 @@ func (c *command) save(outcomes []harness.Outcome) error {
 	return r.WriteFile(c.json)
 }
 
-// writeDocument writes the file of -document.
+// writeDocument updates the file that -document names.
 func (c *command) writeDocument(outcomes []harness.Outcome) error {
 	if c.document == "" {
 		return nil

@@ -22,7 +22,7 @@ type cluster struct {
 	*admin
 }
 
-// startCluster starts c.Nodes processes at once; command is how one starts on its configuration.
+// startCluster starts c.Nodes processes concurrently. command builds the command line of each node.
 func startCluster(ctx context.Context, c Config, command func(node Config, file string) (*exec.Cmd, error)) (Instance, error) {
 	var voters []string
 	for i := range min(c.Nodes, maxControllers) {
@@ -62,7 +62,7 @@ func startCluster(ctx context.Context, c Config, command func(node Config, file 
 	return cl, nil
 }
 
-// node returns the configuration of a cluster's node, from 0 on.
+// node returns the configuration of node i, counted from 0.
 func (c Config) node(i int, voters []string) Config {
 	c.Dir = filepath.Join(c.Dir, fmt.Sprint(i+1))
 	c.Port += 2 * i
@@ -78,7 +78,7 @@ func (c Config) node(i int, voters []string) Config {
 		lines = append(lines, "process.roles=broker", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", c.Port))
 	}
 	if !c.usualTimes {
-		// Nothing that happens while the processes stand still because another server is measured may count as a failure.
+		// Use long timeouts, because the processes are paused while another server is measured.
 		lines = append(lines, "replica.lag.time.max.ms=3600000", "controller.quorum.fetch.timeout.ms=60000")
 	}
 	c.Extra = append(lines, c.Extra...)

@@ -24,7 +24,7 @@ func ReadReport(path string) (r Report, err error) {
 	return r, nil
 }
 
-// Merge puts the cases of a newer report in the place of those of the same name; order is that of names.
+// Merge replaces cases with the cases of the same name in newer, and orders the result as in names.
 func (r Report) Merge(newer Report, names []string) Report {
 	for _, o := range r.Cases {
 		if !slices.ContainsFunc(newer.Cases, func(n Outcome) bool { return n.Name == o.Name }) {
@@ -35,7 +35,7 @@ func (r Report) Merge(newer Report, names []string) Report {
 	return newer
 }
 
-// Figures writes all tables, with what made them.
+// Figures formats all tables, with the commands that produced them.
 func (r Report) Figures() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n", r.Machine)

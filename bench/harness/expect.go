@@ -8,14 +8,15 @@ import (
 	"slices"
 )
 
-// Expectation is the ratio of a server's figures to the limit's in the same run, by case and figure. Processor time is what
-// is steady on a machine that others use too; throughput is not.
+// Expectation holds the expected ratios of a server's figures to the limit server's in the same
+// run, by case and figure. On a shared machine, processor time is stable enough for this, but
+// throughput is not.
 type Expectation map[string]map[string]float64
 
-// fallen is how much worse than expected a ratio may be: by a quarter.
+// fallen is the threshold for a regression: a ratio may be up to a quarter worse than expected.
 const fallen = 0.75
 
-// ReadExpectation reads a file of them.
+// ReadExpectation reads an Expectation from a file.
 func ReadExpectation(path string) (e Expectation, err error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -27,8 +28,9 @@ func ReadExpectation(path string) (e Expectation, err error) {
 	return e, nil
 }
 
-// RatioToLimit is the median of the rounds' ratios: both runs of a round stand beside each other. A round without the figure counts as
-// the worst: a disk can stand still for the whole of a short run.
+// RatioToLimit returns the median of the per-round ratios to the limit server. The two runs of a
+// round are close in time, and so comparable. A round without the figure counts as the worst,
+// because a disk can stall for a whole short run.
 func (o Outcome) RatioToLimit(server, figure string) (float64, error) {
 	a, limit := o.Column(server), o.Column(LimitName)
 	if a == nil || limit == nil || len(a.Runs) == 0 || len(a.Runs) != len(limit.Runs) {
@@ -53,7 +55,8 @@ func (o Outcome) RatioToLimit(server, figure string) (float64, error) {
 	return spread(ratios).Median, nil
 }
 
-// Check says which cases have fallen, in the order of outcomes, and writes what it compared.
+// Check returns the cases that have regressed, in the order of outcomes. It reports each comparison
+// to say.
 func (e Expectation) Check(outcomes []Outcome, server string, say func(string)) (bad []string, err error) {
 	for _, o := range outcomes {
 		for _, figure := range sortedKeys(e[o.Name]) {

@@ -9,7 +9,7 @@ import (
 	"gregor/bench/load"
 )
 
-// Figures are what one run measured, by name. The names and their order in a table are those of Known.
+// Figures holds the measurements of one run, by name.
 type Figures map[string]float64
 
 // Names of figures. CPU is processor time in seconds, memory is in MB (1,000,000 bytes), latency in milliseconds.
@@ -25,7 +25,7 @@ const (
 	CPUperM    = "server CPU s/million"
 	ClientGB   = "client CPU s/GB"
 	ClientM    = "client CPU s/million"
-	MachineGB  = "machine CPU s/GB" // with the kernel's own threads: writing back to the disk
+	MachineGB  = "machine CPU s/GB" // includes kernel threads, such as writeback
 	MachineM   = "machine CPU s/million"
 	RSS        = "RSS MB"
 	RSSAnon    = "RSS anon MB"
@@ -44,10 +44,11 @@ const (
 type figure struct {
 	name   string
 	format string
-	more   bool // is better
+	more   bool // higher values are better
 }
 
-// known is in the order of columns; what is not here is shown after them, and less of it is better.
+// known lists the figures in column order. Unlisted figures come last, and lower values of them are
+// better.
 var known = []figure{
 	{Requests, "%.0f", true}, {Records, "%.0f", true}, {MBps, "%.1f", true}, {ReadMBps, "%.1f", true}, {Millis, "%.1f", false},
 	{Commits, "%.0f", true}, {Cores, "%.3f", false},
@@ -66,7 +67,7 @@ func describe(name string) figure {
 	return figure{name, "%.2f", false}
 }
 
-// MoreIsBetter says which way a figure is to go.
+// MoreIsBetter reports whether higher values of a figure are better.
 func MoreIsBetter(name string) bool { return describe(name).more }
 
 func (f figure) show(v float64) string {
@@ -76,7 +77,7 @@ func (f figure) show(v float64) string {
 	return fmt.Sprintf(f.format, v)
 }
 
-// Add puts the figures of more in.
+// Add merges the figures of more into the receiver.
 func (f Figures) Add(more Figures) Figures {
 	for name, v := range more {
 		f[name] = v
@@ -84,7 +85,7 @@ func (f Figures) Add(more Figures) Figures {
 	return f
 }
 
-// Figures are the processor time by the work that was done in it, and the memory.
+// Figures returns the processor time per request and per byte, and the memory.
 func (u Usage) Figures(requests, bytes int64) Figures {
 	f := Figures{RSS: float64(u.RSSAnon+u.RSSFile) / 1e6, RSSAnon: float64(u.RSSAnon) / 1e6, RSSFile: float64(u.RSSFile) / 1e6, RSSMost: float64(u.RSSMost) / 1e6}
 	if bytes > 0 {
@@ -98,7 +99,7 @@ func (u Usage) Figures(requests, bytes int64) Figures {
 	return f
 }
 
-// OfLoad are the figures of a load: its rate, and the latency of its requests.
+// OfLoad returns the rate and the request latency of a load.
 func OfLoad(r load.Result) Figures {
 	f := Figures{Requests: r.PerSecond(), MBps: float64(r.Bytes) / 1e6 / r.Elapsed.Seconds()}
 	if r.Latency != nil && r.Latency.TotalCount() > 0 {
@@ -110,7 +111,7 @@ func OfLoad(r load.Result) Figures {
 // Ms is a time in milliseconds.
 func Ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// Spread is the median of values, the least and the most.
+// Spread is the median, minimum and maximum of some values.
 type Spread struct{ Median, Least, Most float64 }
 
 func spread(values []float64) Spread {

@@ -19,17 +19,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// guardedCases are those whose clients can connect in other ways.
+// guardedCases names the cases that can run with TLS or a login.
 var guardedCases = []string{"large", "medium", "small", "fetch"}
 
 // guarded is a broker with a second listener, which the load uses.
 type guarded struct {
 	Instance
-	clients string // its address
+	clients string // the address of the second listener
 	dial    load.Dialer
 }
 
-// startGuarded starts a broker whose clients connect to a listener of their own. Topics are made over the other one.
+// startGuarded starts a broker with a separate listener for the load. Topics are created over the
+// plain listener.
 func startGuarded(ctx context.Context, s Server, c Config, protocol string, dial load.Dialer, lines ...string) (*guarded, error) {
 	clients := fmt.Sprintf("localhost:%d", c.Port+2)
 	c.Extra = slices.Concat(c.Extra, []string{
@@ -73,7 +74,7 @@ func writeCertificate(dir string) (file string, err error) {
 	return file, errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, text, 0o600))
 }
 
-// LoginUser is who the clients of a Login are.
+// LoginUser is the user name of the clients of a Login.
 const LoginUser = "bench"
 
 // Login is a server whose clients log in with SCRAM, may do what ACLs allow, and have quotas that they do not reach.

@@ -18,10 +18,10 @@ import (
 type broker struct {
 	*Process
 	addr string
-	dirs []string // of its topics
+	dirs []string // the log directories
 	*admin
 	tools func(ctx context.Context, name string, args ...string) (*exec.Cmd, error)
-	bin   string // the directory of its project's scripts; empty: it has none
+	bin   string // the directory of the broker's scripts, if it has any
 }
 
 // Tool is a command that runs one of the tools that come with the broker: "topics", "producer-perf-test".
@@ -29,7 +29,7 @@ func (b *broker) Tool(ctx context.Context, name string, args ...string) (*exec.C
 	return b.tools(ctx, name, args...)
 }
 
-// Script is the same by the script that users have.
+// Script is like Tool, but runs the tool through its shell script.
 func (b *broker) Script(ctx context.Context, name string, args ...string) (*exec.Cmd, error) {
 	file := filepath.Join(b.bin, "kafka-"+name+".sh")
 	if _, err := os.Stat(file); b.bin == "" || err != nil {
@@ -90,7 +90,7 @@ func Gone(ctx context.Context, dirs []string, topic string) error {
 	}
 }
 
-// common is the configuration of Kafka's broker and of ours.
+// common returns the settings that Apache Kafka and gregor share.
 func common(c Config) []string {
 	lines := []string{
 		"node.id=1",
@@ -109,7 +109,7 @@ func common(c Config) []string {
 	}
 	if !c.usualTimes {
 		lines = append(lines, "log.retention.check.interval.ms=100", "log.segment.delete.delay.ms=100")
-		// A server that stands still while another is measured is not one that has died.
+		// A server that is paused while another is measured must not lose its session.
 		lines = append(lines, "broker.session.timeout.ms=3600000")
 	}
 	if c.debugAddr != "" {
@@ -141,7 +141,7 @@ func (b *broker) start(ctx context.Context, cmd *exec.Cmd, c Config) (Instance, 
 	return nil, err
 }
 
-// startOne starts a single node; command is how it starts on its configuration.
+// startOne starts a single node. command builds its command line.
 func startOne(ctx context.Context, b *broker, c Config, command func(node Config, file string) (*exec.Cmd, error)) (Instance, error) {
 	file, err := writeProperties(c.Dir, common(c))
 	if err != nil {
@@ -154,13 +154,13 @@ func startOne(ctx context.Context, b *broker, c Config, command func(node Config
 	return b.start(ctx, cmd, c)
 }
 
-// Gregor is our broker. Several with names of their own are builds to be compared.
+// Gregor is the Server for gregor. To compare builds, use several with different names.
 type Gregor struct {
-	As     string // its name
+	As     string // the server's name in reports
 	Binary string
 }
 
-// Name is the name.
+// Name implements Server.
 func (g Gregor) Name() string { return g.As }
 
 // Start starts a process for each node.
@@ -184,14 +184,15 @@ type Apache struct{}
 // Name is "apache".
 func (Apache) Name() string { return "apache" }
 
-// Settles says that it runs in Java: with three brokers on two cores it is half a minute before it is as fast as it gets.
+// Settles implements Settler. With three brokers on two cores, the JVM needs half a minute to reach
+// full speed.
 func (Apache) Settles() {}
 
 // ApacheJava is what kafka-server-start.sh and kafka-run-class.sh give to Java.
 var ApacheJava = []string{"-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
 	"-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true"}
 
-// quietLogs makes it write errors alone.
+// quietLogs makes Apache Kafka log only errors.
 var quietLogs = []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
 	"-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory"}
 

@@ -12,7 +12,8 @@ import (
 	"gregor/bench/limit"
 )
 
-// Limit is the physical limit: package limit in a process of its own, which is this program again.
+// Limit is the Server for package limit, the physical limit. It runs in a second process of this
+// program.
 type Limit struct {
 	// Disk writes full segments to the disk. Without it they are deleted before the system writes them.
 	Disk bool
@@ -26,10 +27,12 @@ func (l Limit) Name() string {
 	return LimitName
 }
 
-// Has says that the disk matters only where many segments roll, and that the limit is no whole broker.
+// Has implements Chooser. The limit server cannot run production cases, and its Disk variant
+// matters only where many segments roll.
 func (l Limit) Has(c *Case) bool { return !c.Production && (!l.Disk || c.Name == "large") }
 
-// limitInstance starts its process anew for every topic, whose partitions and flushing are given to the process.
+// limitInstance restarts its process for every topic, because the partition count and the flush
+// setting are process arguments.
 type limitInstance struct {
 	*Process
 	config Config
@@ -63,7 +66,8 @@ func (l *limitInstance) start(ctx context.Context, t Topic) (err error) {
 	return nil
 }
 
-// ServeLimit is the process: its arguments are those of limitInstance.start.
+// ServeLimit is the main function of the limit server's process. limitInstance.start supplies the
+// arguments.
 func ServeLimit(ctx context.Context, args []string) error {
 	if len(args) != 7 {
 		return errors.New("limit ADDR DIR PARTITIONS FLUSH RETAIN SEGMENT DISK")

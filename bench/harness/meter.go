@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// Usage is what processes used in a while.
+// Usage is the resource usage during a measurement.
 type Usage struct {
 	Elapsed time.Duration
 	Server  time.Duration // processor time of all of the server's processes
-	JIT     time.Duration // that of Java's compilers, if it is left out of Server
-	Client  time.Duration // and of this one, which makes the load
-	Machine time.Duration // and of everything on the machine, with interrupts and the kernel's own threads
-	RSSAnon int64         // bytes at the end, of all of the server's processes: memory of their own
-	RSSFile int64         // and mapped files: programs, indexes
-	RSSMost int64         // of the process that had most, both together
+	JIT     time.Duration // processor time of Java's compilers, if excluded from Server
+	Client  time.Duration // processor time of this process, the load generator
+	Machine time.Duration // processor time of the machine, with interrupts and kernel threads
+	RSSAnon int64         // anonymous resident bytes of all server processes, at the end
+	RSSFile int64         // resident bytes of their mapped files, such as programs and indexes
+	RSSMost int64         // total resident bytes of the largest server process
 }
 
-// Cores returns how many processors a processor time of this while has kept busy.
+// Cores converts processor time to the average number of busy cores.
 func (u Usage) Cores(used time.Duration) float64 { return used.Seconds() / u.Elapsed.Seconds() }
 
 type meter struct {
@@ -62,7 +62,7 @@ func (m *meter) stop() Usage {
 	return u
 }
 
-const tick = time.Second / 100 // of the times in /proc, on every Linux that Go runs on
+const tick = time.Second / 100 // the unit of times in /proc, on every Linux that Go supports
 
 // compilerCPU is the processor time of a Java process's compiler threads. Linux keeps 15 bytes of a thread's name.
 func compilerCPU(pid int) (sum time.Duration) {
@@ -90,7 +90,8 @@ func numberAfter(path, label string) (n int64, err error) {
 	return n, nil
 }
 
-// machineCPU is what all processors have done since the start: not idle, not waiting for a disk, not taken by the host.
+// machineCPU returns the busy time of all processors since boot. It excludes idle, iowait and steal
+// time.
 func machineCPU() (sum time.Duration) {
 	b, err := os.ReadFile("/proc/stat")
 	if err != nil {

@@ -14,7 +14,7 @@ type Node interface {
 	Restart(ctx context.Context) error
 	// Segments lists the segment files of the topics whose names have a prefix.
 	Segments(prefix string) []string
-	// Evict takes those files out of the page cache.
+	// Evict removes the files that Segments lists from the page cache.
 	Evict(prefix string) error
 	// DiskBytes returns how much the process has read from disks.
 	DiskBytes() (int64, error)

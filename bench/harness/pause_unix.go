@@ -4,7 +4,8 @@ package harness
 
 import "syscall"
 
-// pause stops processes where they stand, so that what idles does not take time from what is measured.
+// pause suspends processes, so that idle servers take no processor time from the server being
+// measured.
 func pause(pids []int) {
 	for _, pid := range pids {
 		_ = syscall.Kill(pid, syscall.SIGSTOP)

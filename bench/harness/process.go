@@ -17,7 +17,7 @@ import (
 type Process struct {
 	cmd  *exec.Cmd
 	log  string
-	done chan struct{} // closed when it has ended; err is set before
+	done chan struct{} // closed after the process has exited and err is set
 	err  error
 }
 
@@ -51,7 +51,7 @@ func (p *Process) Again() (*Process, error) {
 // Pid is the process id.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
-// Log is what the process wrote.
+// Log returns the output of the process.
 func (p *Process) Log() string {
 	text, err := os.ReadFile(p.log)
 	if err != nil {
@@ -101,7 +101,8 @@ func (p *Process) Ready(ctx context.Context, addr string) error {
 	return p.Await(ctx, func(ctx context.Context) error { return Ask(ctx, addr) })
 }
 
-// Await asks until the answer is no error, without a pause that would be seen in the time that a start takes.
+// Await calls ask until it succeeds. It polls quickly enough not to distort a measured startup
+// time.
 func (p *Process) Await(ctx context.Context, ask func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute) // Kafka, with many partitions to recover
 	defer cancel()

@@ -17,7 +17,8 @@ type profiler struct {
 	err               error
 }
 
-// start begins a profile, and returns what ends and saves it. A nil profiler does nothing.
+// start begins a profile, and returns a function that ends and saves it. A nil profiler does
+// nothing.
 func (p *profiler) start() (save func()) {
 	if p == nil {
 		return func() {}

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// Report is what was measured.
+// Report holds the results of a benchmark run.
 type Report struct {
 	Machine Machine   `json:"machine"`
 	Cases   []Outcome `json:"cases"`
 }
 
-// Machine is where.
+// Machine describes the computer on which a report was measured.
 type Machine struct {
 	CPU    string `json:"cpu"`
 	Cores  int    `json:"cores"`
@@ -28,7 +28,7 @@ func (m Machine) String() string {
 	return fmt.Sprintf("%s, %d processors, %d GB of memory, Linux %s, %s.", m.CPU, m.Cores, (m.MemMB+512)/1024, m.Kernel, m.Go)
 }
 
-// ThisMachine looks.
+// ThisMachine describes the current computer.
 func ThisMachine() Machine {
 	m := Machine{Cores: runtime.NumCPU(), Go: runtime.Version()}
 	field := func(path, key string) string {
@@ -48,7 +48,7 @@ func ThisMachine() Machine {
 	return m
 }
 
-// WriteFile writes all of it, run by run.
+// WriteFile writes the report as JSON, including the figures of each run.
 func (r Report) WriteFile(path string) error {
 	b, err := json.MarshalIndent(r, "", " ")
 	if err != nil {
@@ -57,7 +57,7 @@ func (r Report) WriteFile(path string) error {
 	return os.WriteFile(path, append(b, '\n'), 0o644)
 }
 
-// Peers are the servers that others are compared with.
+// These are the names of the servers that serve as baselines.
 const (
 	ApacheName = "apache"
 	LimitName  = "limit"
@@ -110,7 +110,7 @@ func (o Outcome) Table() string {
 	return b.String()
 }
 
-// ratio is empty where there is none.
+// ratio formats a/b, or returns "" if the ratio is undefined.
 func ratio(a, b float64) string {
 	r := a / b
 	switch {

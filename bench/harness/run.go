@@ -19,16 +19,16 @@ import (
 type Options struct {
 	Cases    *regexp.Regexp
 	Servers  *regexp.Regexp
-	Rounds   int           // that count, on each server
-	Time     time.Duration // of what is measured in a run
-	Warmup   time.Duration // before it, in every run
-	Discard  int           // rounds before those that count
-	Settle   time.Duration // of the load in such a round on a Settler, if that is longer than Time
-	Touch    int           // MB of memory before each run
-	Dir      string        // for the servers' data; empty: a new one below the system's
-	Port     int           // the first that servers get
+	Rounds   int           // the number of measured rounds per server
+	Time     time.Duration // the measured duration of each run
+	Warmup   time.Duration // the unmeasured load at the start of each run
+	Discard  int           // the number of warm-up rounds
+	Settle   time.Duration // the length of a Settler's warm-up round, if longer than Time
+	Touch    int           // the MB of memory to touch before each run
+	Dir      string        // the servers' data directory; temporary by default
+	Port     int           // the lowest port for servers
 	Binary   string        // gregor's program, whose tools are clients of any server
-	Out      io.Writer     // progress
+	Out      io.Writer     // receives progress messages
 	Small    bool          // production cases run at a small size
 	Profiles string        // a directory for gregor's CPU profiles; empty: none are taken
 }
@@ -43,14 +43,14 @@ type Column struct {
 type Outcome struct {
 	Name    string   `json:"name"`
 	Title   string   `json:"title"`
-	Command string   `json:"command"` // that measured it
+	Command string   `json:"command"` // the command line that measured the case
 	Main    string   `json:"main"`
 	Show    []string `json:"show"`
 	Columns []Column `json:"servers"`
 	Notes   []string `json:"notes,omitempty"` // what was not measured, and why
 }
 
-// Column returns a server's, or nil.
+// Column returns the results of a server, or nil.
 func (o Outcome) Column(server string) *Column {
 	if i := slices.IndexFunc(o.Columns, func(c Column) bool { return c.Server == server }); i >= 0 {
 		return &o.Columns[i]
@@ -58,7 +58,7 @@ func (o Outcome) Column(server string) *Column {
 	return nil
 }
 
-// Spread is that of one figure on a server.
+// Spread returns the spread of one figure over the runs.
 func (c Column) Spread(name string) Spread { return spread(c.values(name)) }
 
 func (c Column) values(name string) (values []float64) {
@@ -70,8 +70,8 @@ func (c Column) values(name string) (values []float64) {
 	return values
 }
 
-// Run measures every chosen case on every chosen server, and hands each outcome to done as soon as it is there. It goes on after a
-// failure, and returns all of them.
+// Run measures every chosen case on every chosen server, and passes each outcome to done as soon as
+// it is complete. It continues after a failure, and returns all errors.
 func Run(ctx context.Context, o Options, servers []Server, cases []Case, done func(Outcome) error) error {
 	if o.Dir == "" {
 		dir, err := os.MkdirTemp("", "gregor-bench-")
@@ -106,7 +106,7 @@ type started struct {
 	profiler *profiler
 	runs     []Figures
 	notes    []string
-	left     bool // it has failed, or does not have the case
+	left     bool // the server has failed, or does not support the case
 	err      error
 }
 
@@ -143,7 +143,8 @@ func (o *Options) measure(ctx context.Context, c Case, servers []Server) (out Ou
 		discard = 0
 	}
 	for round := range rounds + discard {
-		// The server that follows Apache Kafka is a fifth slower, so with more than two the order changes.
+		// A server that runs right after Apache Kafka is a fifth slower, so vary the order if there
+		// are more than two servers.
 		order := slices.DeleteFunc(slices.Clone(all), func(s *started) bool { return s.left })
 		if len(order) > 2 || c.Paired {
 			rand.New(rand.NewPCG(uint64(round), 0)).Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
@@ -259,12 +260,13 @@ func (o *Options) end(s *started, keep bool) (err error) {
 	return errors.Join(err, errAway, os.Rename(dir, filepath.Join(away, "data")))
 }
 
-// old is where data is put away: an ext4 without a journal does not use the inode of a file that was removed within the last
-// minute again, and goes past each of them, one by one, whenever a file is made. Tens of thousands of them make whoever is
-// measured next several times slower.
+// old returns the directory in which data waits for deletion. Deleting at once would distort the
+// results: ext4 without a journal does not reuse an inode freed within the last minute, and scans
+// past each such inode whenever it creates a file. Tens of thousands of them make the next server
+// several times slower.
 func (o *Options) old() string { return filepath.Join(o.Dir, ".old") }
 
-// once is one run on one server, which stands still before and after.
+// once performs one run on one server, which is paused before and afterwards.
 func (o *Options) once(ctx context.Context, s *started, t *Target) (f Figures, err error) {
 	if err := o.begin(ctx, s, t.Case); err != nil {
 		return nil, err

@@ -34,12 +34,13 @@ func (t *Target) Rounds(measure func() (Figures, error)) error {
 const (
 	// calmCompilers is the share of a processor below which Java's compilers no longer slow the server down much.
 	calmCompilers = 0.25
-	// longestSettling is how many times Options.Settle a server may take for that.
+	// longestSettling limits the warm-up, as a multiple of Options.Settle.
 	longestSettling = 10
 )
 
-// Settle does work that does not count: once, and on a Settler for periods of Options.Settle until its compilers are calm in one. Three
-// Java processes on two processors need minutes for that.
+// Settle runs work as a warm-up. It runs once, except on a Settler, where it repeats for periods of
+// Options.Settle until the JIT compilers are nearly idle for a whole period. Three Java processes
+// on two processors need minutes for that.
 func (t *Target) Settle(work func() error) error {
 	if !t.settles || t.Options.Small {
 		return work()
@@ -56,7 +57,7 @@ func (t *Target) Settle(work func() error) error {
 	return nil
 }
 
-// repeatFor does work at least once.
+// repeatFor repeats work for the duration d, and at least once.
 func repeatFor(d time.Duration, work func() error) error {
 	end := time.Now().Add(d)
 	for {

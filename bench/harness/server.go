@@ -14,11 +14,11 @@ import (
 
 // Config says how a server is started.
 type Config struct {
-	Dir   string   // its data, empty and its own
-	Port  int      // the first of those that are free: twenty, or what the nodes need
-	Nodes int      // 0: one
+	Dir   string   // an empty directory for the server's data
+	Port  int      // the first of at least twenty consecutive free ports
+	Nodes int      // the number of nodes; 0 means one
 	Extra []string // key=value lines for every server that reads Kafka's server.properties
-	Flush bool     // for a server that has no such thing for each topic
+	Flush bool     // sync every write, for a server that cannot set that per topic
 	Java  []string // options for Apache Kafka, after those of its scripts
 	Login bool     // the server is started as a Login, under its own name
 
@@ -26,7 +26,7 @@ type Config struct {
 	debugAddr  string // where gregor's first node serves profiles; empty: nowhere
 }
 
-// ports counts two for each node, and one for profiles.
+// ports returns the number of ports to reserve: two per node and one for profiles, and at least 20.
 func (c Config) ports() int { return max(20, 2*c.Nodes+1) }
 
 // Topic is a topic to be made.
@@ -35,10 +35,10 @@ type Topic struct {
 	Partitions   int
 	Replicas     int
 	Flush        bool
-	Keep         int64 // bytes of each partition; 0: 200 MB
+	Keep         int64 // the bytes retained per partition; 0 means 200 MB
 	SegmentBytes int64 // 0: 64 MiB
 	Compact      bool
-	Compression  string // what the broker stores; empty: what the producer sent
+	Compression  string // the topic's codec; empty keeps the producer's
 }
 
 func (t Topic) segment() int64 { return cmp.Or(t.SegmentBytes, segmentBytes) }
@@ -48,11 +48,12 @@ func (t Topic) retain() int64 { return cmp.Or(t.Keep, retainBytes) }
 // Server is a kind of server.
 type Server interface {
 	Name() string
-	// Start starts one, and returns when it serves. It ends with Close, or when ctx does.
+	// Start starts an instance, and returns when it serves. The instance runs until Close is called
+	// or ctx ends.
 	Start(ctx context.Context, c Config) (Instance, error)
 }
 
-// Settler is a server that gets faster while it works, because what is hot is compiled again and again.
+// Settler is a server with a JIT compiler, which needs a long warm-up to reach full speed.
 type Settler interface{ Settles() }
 
 func settles(s Server) bool {
@@ -74,12 +75,12 @@ func unguarded(s Server) Server {
 // Instance is a server that runs.
 type Instance interface {
 	Addrs() []string // host:port of its brokers
-	Pids() []int     // of all of its processes
+	Pids() []int     // the ids of all its processes
 	// Create makes a topic, and returns when it can be written to.
 	Create(ctx context.Context, t Topic) error
 	// Drop deletes a topic, and returns when its files are gone.
 	Drop(ctx context.Context, t Topic) error
-	Log() string // what the processes wrote
+	Log() string // returns the output of the processes
 	Close() error
 }
 
@@ -92,20 +93,21 @@ type Restarter interface {
 
 // Toolbox is an instance that comes with command-line tools.
 type Toolbox interface {
-	// Tool is a command that runs one: "topics", "producer-perf-test".
+	// Tool returns a command that runs the named tool, such as "topics" or "producer-perf-test".
 	Tool(ctx context.Context, name string, args ...string) (*exec.Cmd, error)
-	// Script is the same by the script that users have, or ErrNotThisOne.
+	// Script is like Tool, but uses the tool's shell script. It returns ErrNotThisOne if there is
+	// no script.
 	Script(ctx context.Context, name string, args ...string) (*exec.Cmd, error)
 }
 
-// segmentBytes and retainBytes keep what a run has written in memory small: pages that a deleted segment gives back are
-// used again, without the host.
+// segmentBytes and retainBytes keep a run's use of the page cache small. The pages of deleted
+// segments are reused, which avoids slow page faults in the virtual machine's host.
 const (
 	segmentBytes = 64 << 20
 	retainBytes  = 200_000_000
 )
 
-// topicConfig is the configuration of topics on servers that have Kafka's.
+// topicConfig returns Kafka's topic settings for t.
 func topicConfig(t Topic) map[string]*string {
 	c := map[string]*string{}
 	set := func(k, v string) { c[k] = &v }

@@ -14,7 +14,7 @@ type Line struct {
 	Unit         string
 }
 
-// Peer is a column of that table.
+// Peer is a column of the table that compares a server with its peers.
 type Peer struct{ Server, Title string }
 
 // Ratios writes the table. It has the figure of a server, and how many times better it is than that of each peer: above 1 the
@@ -82,7 +82,8 @@ func better(figure string, v, w float64) string {
 	return short(r)
 }
 
-// short has two digits at least, and no fraction from 10 on: 0.092, 1.1, 24, 224,576.
+// short formats v with at least two significant digits, and without a fraction from 10 on: 0.092,
+// 1.1, 24, 224,576.
 func short(v float64) string {
 	switch {
 	case v < 1:

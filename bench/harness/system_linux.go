@@ -10,8 +10,8 @@ import (
 // preferHugePages makes b take the large free blocks of memory, which the page cache uses too. Without them it takes small pages.
 func preferHugePages(b []byte) { _ = unix.Madvise(b, unix.MADV_HUGEPAGE) }
 
-// CPU is the processor time that a process has used; zero where the system does not tell. The ticks of /proc are too coarse for an
-// idle server.
+// CPU returns the processor time that a process has used, or 0 if it is unavailable. It reads the
+// process's CPU clock, because the ticks in /proc are too coarse for an idle server.
 func CPU(pid int) time.Duration {
 	clock := int32(^pid<<3 | 2) // as clock_getcpuclockid(3) makes it
 	var used unix.Timespec

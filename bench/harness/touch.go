@@ -8,7 +8,8 @@ import (
 	"strconv"
 )
 
-// touch makes the host give memory: a process that maps so many MB, writes to each page, and ends.
+// touch makes the virtual machine's host back mb MB of memory. It runs a process that maps the
+// memory, writes to each page, and exits.
 func touch(ctx context.Context, mb int) error {
 	if mb == 0 {
 		return nil
@@ -23,8 +24,9 @@ func touch(ctx context.Context, mb int) error {
 	return nil
 }
 
-// TouchMemory prepares so many MB for the page cache, unless the options say that nothing is touched. The host takes free memory
-// back within seconds, so a series calls it right before it needs the memory.
+// TouchMemory prepares mb MB for the page cache, unless the options disable touching. The host
+// reclaims free memory within seconds, so a series calls TouchMemory right before it needs the
+// memory.
 func (t *Target) TouchMemory(ctx context.Context, mb int) error {
 	if t.Options.Touch == 0 {
 		return nil
@@ -32,7 +34,7 @@ func (t *Target) TouchMemory(ctx context.Context, mb int) error {
 	return touch(ctx, mb)
 }
 
-// Touch is that process.
+// Touch is the main function of the process that touch starts.
 func Touch(args []string) error {
 	if len(args) != 1 {
 		return fmt.Errorf("touch MB")

@@ -17,16 +17,17 @@ import (
 // maxRequest bounds what a client may make a connection allocate.
 const maxRequest = 64 << 20
 
-// conn serves one client, request by request: a reply leaves when there is no whole request after it that has come already.
+// conn serves one client's requests in order. It buffers replies for as long as another complete
+// request has already arrived.
 type conn struct {
 	server *Server
 	c      net.Conn
 	in     *bufio.Reader
-	frame  []byte // of large requests
-	out    []byte // replies
+	frame  []byte // the buffer for large requests
+	out    []byte // the unsent replies
 	timer  *time.Timer
 
-	topic     string // that was asked for last, and its partitions
+	topic     string // the last topic requested, whose partitions are cached
 	partition []*partition
 }
 
@@ -56,7 +57,7 @@ func (c *conn) serve(ctx context.Context) error {
 	}
 }
 
-// next is the next request without its length, which holds until the one after it.
+// next returns the next request without its length prefix. The result is valid until the next call.
 func (c *conn) next() ([]byte, error) {
 	head, err := c.in.Peek(4)
 	if err != nil {
@@ -67,7 +68,7 @@ func (c *conn) next() ([]byte, error) {
 		return nil, fmt.Errorf("a request of %d bytes", size)
 	}
 	_, _ = c.in.Discard(4)
-	if size <= c.in.Buffered() { // as it lies in the buffer
+	if size <= c.in.Buffered() { // use the request in place, without copying
 		body, _ := c.in.Peek(size)
 		_, _ = c.in.Discard(size)
 		return body, nil
@@ -79,7 +80,7 @@ func (c *conn) next() ([]byte, error) {
 	return c.frame[:size], err
 }
 
-// fields reads what is in a request, one after the other.
+// fields decodes the fields of a request in order.
 type fields struct {
 	b     []byte
 	short bool
@@ -120,7 +121,7 @@ func (c *conn) handle(ctx context.Context, body []byte) error {
 	return c.other(key, version, correlation, f.b)
 }
 
-// begin appends the beginning of a reply, whose length end sets.
+// begin appends the header of a reply. The method end fills in the length.
 func (c *conn) begin(correlation int32) (at int) {
 	at = len(c.out)
 	c.out = append(c.out, 0, 0, 0, 0)
@@ -194,7 +195,7 @@ func (c *conn) fetch(ctx context.Context, f *fields, correlation int32) error {
 	f.take(4)
 	maxWait := time.Duration(f.i32()) * time.Millisecond
 	f.take(4 + 4 + 1 + 4 + 4)
-	if c.timer == nil { // the first: this client reads
+	if c.timer == nil { // this is the connection's first fetch
 		c.timer = time.NewTimer(maxWait)
 		_ = c.c.(*net.TCPConn).SetWriteBuffer(socketBytes)
 		_ = c.c.(*net.TCPConn).SetReadBuffer(socketBytes)
@@ -249,7 +250,7 @@ func (c *conn) fetch(ctx context.Context, f *fields, correlation int32) error {
 	return errors.Join(err, r.release())
 }
 
-// wait says whether something came in time.
+// wait reports whether the partition grew within atMost.
 func (c *conn) wait(ctx context.Context, grown <-chan struct{}, atMost time.Duration) bool {
 	c.timer.Reset(atMost)
 	defer c.timer.Stop()
@@ -262,7 +263,7 @@ func (c *conn) wait(ctx context.Context, grown <-chan struct{}, atMost time.Dura
 	return false
 }
 
-// other answers what a client asks before it begins; how long that takes does not count.
+// other answers ApiVersions and Metadata, whose speed is not measured.
 func (c *conn) other(key, version int16, correlation int32, body []byte) error {
 	req := kmsg.RequestForKey(key)
 	if req == nil {

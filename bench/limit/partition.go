@@ -10,9 +10,9 @@ import (
 	"sync"
 )
 
-// Of a record batch.
+// These constants describe the layout of a record batch.
 const (
-	headBytes         = 12 // before what the length counts
+	headBytes         = 12 // the base offset and the length field
 	crcAt             = 17
 	crcFrom           = 21
 	lastOffsetDeltaAt = 23
@@ -23,20 +23,20 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 var errCorrupt = errors.New("a batch whose checksum does not fit")
 
-// partition is a row of files. All batches of a file have the same size and number of records, so that the place of an
-// offset is a division.
+// partition is a sequence of files. All batches in a file have the same size and record count, so a
+// division finds the position of an offset.
 type partition struct {
 	options *Options
 	dir     string
 
 	mu       sync.Mutex
 	segments []*segment
-	next     int64         // offset
-	grown    chan struct{} // closed, and replaced, when something is appended and somebody waits; nil: nobody does
+	next     int64         // the next offset to assign
+	grown    chan struct{} // closed by the next append; nil if no fetch is waiting
 
-	syncs    sync.WaitGroup // of full files
+	syncs    sync.WaitGroup // the background syncs of full files
 	syncMu   sync.Mutex
-	synced   int64 // offset up to which the disk has it
+	synced   int64 // records below this offset are on disk
 	syncing  bool
 	syncDone *sync.Cond
 }
@@ -46,7 +46,7 @@ type segment struct {
 	base            int64
 	bytes           int64
 	batch, perBatch int64
-	readers         int // that send from it
+	readers         int // the number of fetches that are sending from the file
 	dropped         bool
 }
 
@@ -56,7 +56,8 @@ func newPartition(o *Options, dir string) *partition {
 	return p
 }
 
-// append writes one batch and returns its offset. With Flush, it is on disk: one fsync serves all who wait for one.
+// append writes one batch and returns its offset. With Flush it waits until the batch is on disk,
+// and concurrent callers share one fsync.
 func (p *partition) append(batch []byte) (int64, error) {
 	if len(batch) < batchHeaderBytes || int(binary.BigEndian.Uint32(batch[8:]))+headBytes != len(batch) ||
 		crc32.Checksum(batch[crcFrom:], castagnoli) != binary.BigEndian.Uint32(batch[crcAt:]) {
@@ -88,7 +89,7 @@ func (p *partition) append(batch []byte) (int64, error) {
 	return offset, nil
 }
 
-// active is the file that such a batch goes to.
+// active returns the segment for a batch of the given size and record count.
 func (p *partition) active(size, records int64) (*segment, error) {
 	if n := len(p.segments); n > 0 {
 		if s := p.segments[n-1]; s.batch == size && s.perBatch == records && s.bytes+size <= p.options.SegmentBytes {
@@ -166,7 +167,7 @@ type span struct {
 	partition *partition
 	segment   *segment
 	at, bytes int64
-	end       int64           // of the partition
+	end       int64           // the partition's end offset
 	grown     <-chan struct{} // when bytes is 0: closed when there is more
 }
 

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sendSpan sends a reply's head and what it heads: one send, which says that more comes, and one sendfile.
+// sendSpan sends a reply's header with MSG_MORE, and then its records with sendfile.
 func sendSpan(c net.Conn, head []byte, r span) error {
 	raw, err := c.(*net.TCPConn).SyscallConn()
 	if err != nil {

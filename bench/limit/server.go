@@ -9,22 +9,23 @@ import (
 	"sync"
 )
 
-// socketBytes is the size of the buffers of a socket whose client reads, as Kafka sets it by default: measured, a fetch then
-// takes a third less than with those that the system chooses, and a produce request takes a third more.
+// socketBytes is Kafka's default socket buffer size, which is applied only to connections that
+// fetch. Compared with the system's default, it makes a fetch a third cheaper, but a produce
+// request a third more expensive.
 const socketBytes = 102400
 
 // Options says how the server runs.
 type Options struct {
 	Dir          string
 	Addr         string // host:port to listen on
-	Partitions   int    // of every topic: a topic is there as soon as it is named
-	Flush        bool   // acknowledge what is on disk
+	Partitions   int    // partitions per topic; topics are created on first use
+	Flush        bool   // sync records before acknowledging them
 	SyncFull     bool   // write full files to the disk in the background, as Kafka and gregor do
-	SegmentBytes int64  // of a file; 0: 64 MiB
-	RetainBytes  int64  // of full files of a partition; 0: everything
+	SegmentBytes int64  // the size of a full file; 0 means 64 MiB
+	RetainBytes  int64  // the bytes of full files to keep per partition; 0 keeps all
 }
 
-// Server is a running one.
+// Server is a running limit server.
 type Server struct {
 	options  Options
 	listener net.Listener
@@ -97,7 +98,8 @@ func (s *Server) accept(ctx context.Context) {
 		s.mu.Unlock()
 		s.wg.Go(func() {
 			defer c.Close()
-			// What ends a connection is the client, or a request that the client should not have sent: it sees the end.
+			// The error needs no report: either the client has disconnected, or it sent an invalid
+			// request and sees the connection close.
 			_ = (&conn{server: s, c: c}).serve(ctx)
 			s.mu.Lock()
 			delete(s.conns, c)
@@ -106,7 +108,7 @@ func (s *Server) accept(ctx context.Context) {
 	}
 }
 
-// partition returns a partition of a topic, which there is from now on.
+// partition returns a partition of a topic, and creates the topic if necessary.
 func (s *Server) partition(topic []byte, index int32) *partition {
 	s.mu.Lock()
 	defer s.mu.Unlock()

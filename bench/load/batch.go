@@ -8,7 +8,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Batch encodes a batch of records of some size each, of bytes that do not compress.
+// Batch encodes a batch of incompressible records of recordBytes each.
 func Batch(records, recordBytes int, nowMs int64) []byte {
 	b := record.NewBuilder(record.BuilderOptions{})
 	for range records {
@@ -17,7 +17,8 @@ func Batch(records, recordBytes int, nowMs int64) []byte {
 	return b.Build()
 }
 
-// Keyed is Batch with a key for each record. The next such batch makes them all obsolete.
+// Keyed is like Batch, but gives each record a key. Every batch uses the same keys, so compaction
+// can remove all but the last.
 func Keyed(records, recordBytes int, nowMs int64) []byte {
 	b := record.NewBuilder(record.BuilderOptions{})
 	for i := range records {
@@ -41,7 +42,7 @@ func Compressed(codec record.Codec, records, recordBytes int, nowMs int64) []byt
 	return b.Build()
 }
 
-// Random are bytes that do not compress.
+// Random returns n incompressible bytes.
 func Random(n int) []byte {
 	b := make([]byte, n)
 	rand.Read(b)

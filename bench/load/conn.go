@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Conn is a connection that carries one request at a time, in whatever version the request is set to. It is for what is
-// asked seldom, or by many connections, so that a whole client would be the heavier part.
+// Conn is a connection that carries one request at a time, in the version that is set on the
+// request. It is for rare requests, and for cases with so many connections that full clients would
+// cost more than the server.
 type Conn struct {
 	conn           net.Conn
 	in             *bufio.Reader
@@ -20,7 +21,8 @@ type Conn struct {
 	reply          []byte
 }
 
-// connBuffer is small, since there are thousands of connections; a larger reply is read past it.
+// connBuffer is small, because there are thousands of connections. Larger replies bypass the
+// buffer.
 const connBuffer = 512
 
 // Dial connects to a broker.
@@ -47,7 +49,7 @@ func newConn(conn net.Conn) *Conn {
 	return &Conn{conn: conn, in: bufio.NewReaderSize(conn, connBuffer)}
 }
 
-// Close ends what waits for a reply, too.
+// Close closes the connection, which also interrupts a wait for a reply.
 func (c *Conn) Close() error { return c.conn.Close() }
 
 // Do sends a request and waits for its reply. The connection is of no use after an error.
@@ -104,7 +106,7 @@ func decode(req kmsg.Request, body []byte) (kmsg.Response, error) {
 	return resp, nil
 }
 
-// do is Do for a caller that knows what reply there must be.
+// do is like Do, but returns the response as type R.
 func do[R kmsg.Response](c *Conn, req kmsg.Request) (R, error) {
 	resp, err := c.Do(req)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 type Consumers struct {
 	Addr, Name, Topic string
 	Partitions        int
-	Dial              Dialer // not DialTLS
+	Dial              Dialer // must not be DialTLS
 
 	running sync.WaitGroup
 	stops   []context.CancelFunc
@@ -48,7 +48,7 @@ func heartbeatAfter(req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.Consumer
 	return next
 }
 
-// Heartbeat sends a heartbeat, again while the coordinator is loading.
+// Heartbeat sends a heartbeat, and retries while the coordinator is loading.
 func (c *Conn) Heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
 	for tries := 0; ; tries++ {
 		resp, err := do[*kmsg.ConsumerGroupHeartbeatResponse](c, req)

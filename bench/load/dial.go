@@ -13,16 +13,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Dialer connects to a broker. The loop takes the connection's descriptor.
+// Dialer connects to a broker. The event loop then takes over the connection's file descriptor.
 type Dialer func(ctx context.Context, addr string) (Descriptor, error)
 
-// Descriptor is a connection of the system.
+// Descriptor is a connection that is backed by a file descriptor.
 type Descriptor interface {
 	net.Conn
 	File() (*os.File, error)
 }
 
-// DialTCP is the Dialer of a load that has none.
+// DialTCP is the default Dialer.
 func DialTCP(ctx context.Context, addr string) (Descriptor, error) {
 	c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 	if err != nil {

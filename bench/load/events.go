@@ -23,12 +23,12 @@ import (
 // compressed by package record, so that a change of the broker does not change its load.
 type Events struct {
 	Count   int
-	Bytes   int // before compression
+	Bytes   int // the size before compression
 	codec   record.Codec
 	payload []byte
 }
 
-// NewEvents makes about so many bytes of records. They are the same for every server.
+// NewEvents generates about sizeBytes of records. They are the same for every server.
 func NewEvents(codec record.Codec, sizeBytes int) (Events, error) {
 	const halfRecord = 110
 	random := rand.New(rand.NewPCG(1, 1))
@@ -36,7 +36,7 @@ func NewEvents(codec record.Codec, sizeBytes int) (Events, error) {
 	count := 0
 	for ; count == 0 || len(plain)+halfRecord < sizeBytes; count++ {
 		r := kmsg.Record{OffsetDelta: int32(count), Key: make([]byte, 8), Value: event(random)}
-		r.Length = int32(len(r.AppendTo(nil)) - 1) // without the byte of the length 0
+		r.Length = int32(len(r.AppendTo(nil)) - 1) // exclude the one byte that encodes Length while it is 0
 		plain = r.AppendTo(plain)
 	}
 	payload, err := compressLikeJava(codec, plain)

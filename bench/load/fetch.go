@@ -8,23 +8,25 @@ import (
 	"time"
 )
 
-// Fetch is a load of readers, each of which reads one partition from some offset on, up to another one. All batches of a
-// partition must have the same size and the same number of records: of a reply the first batch's head is looked at, and the
-// others are counted.
+// Fetch is a load of readers, each of which reads a range of offsets of one partition. All batches
+// of a partition must have the same size and record count, because a reader decodes only the first
+// batch header of a reply, and computes the rest.
 type Fetch struct {
-	Addrs    []string // of the leader of each partition, by partition
+	Addrs    []string // the leader's address for each partition
 	Dial     Dialer   // nil: DialTCP
 	Topic    string
-	Readers  int     // of each partition
-	From, To int64   // offsets; each reader ends at To, or, with Time, begins again
-	Froms    []int64 // in place of From, by partition
-	MaxBytes int     // of a reply
+	Readers  int     // readers per partition
+	From, To int64   // the offsets to read; with Time, a reader starts over at To
+	Froms    []int64 // overrides From for each partition
+	MaxBytes int     // the maximum size of a reply
 	MaxWait  time.Duration
-	Discard  bool // let the kernel throw the records away instead of copying them: the reader is not measured then
-	Warmup   time.Duration
-	Time     time.Duration // 0: until To
-	Began    func()        // called when Warmup is over, if set
-	Ended    func()        // called when Time is over
+	// Discard makes the kernel drop the records instead of copying them, which keeps the reader's
+	// cost out of the measurement.
+	Discard bool
+	Warmup  time.Duration
+	Time    time.Duration // the duration; if 0, the load ends at To
+	Began   func()        // called when Warmup is over, if set
+	Ended   func()        // called when Time is over
 }
 
 func (f *Fetch) from(partition int32) int64 {
@@ -63,8 +65,9 @@ func (f *Fetch) frame(partition int32) (frame []byte, offsetAt int) {
 	return finish(b), offsetAt
 }
 
-// records finds the only partition's records in a reply of version 11 without its correlation id, of which head is the
-// beginning: as much of them as is in head, and how many bytes they have.
+// records locates the records in a Fetch v11 reply for one partition. head is the start of the
+// reply, after the correlation id. It returns the part of the records that is in head, and their
+// total size.
 func records(head []byte) (begin []byte, size int, err error) {
 	short := errors.New("a reply that is too short")
 	at := 4 // throttle
@@ -100,10 +103,10 @@ func records(head []byte) (begin []byte, size int, err error) {
 	return head[at+4:], max(size, 0), nil
 }
 
-// shape is that of the batches in a reply.
+// shape describes the equally sized batches of a reply.
 type shape struct {
-	base           int64 // offset of the first
-	bytes, records int64 // of each
+	base           int64 // the base offset of the first batch
+	bytes, records int64 // the size and the record count of each batch
 }
 
 // shapeOf reads the head of the first batch.

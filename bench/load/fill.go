@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Fill writes a batch so many times to each partition of a topic, one after the other, before something is read.
-// Addrs are those of the partitions' leaders.
+// Fill writes a batch repeatedly to each partition of a topic in turn, to prepare for reading.
+// addrs contains the address of each partition's leader.
 func Fill(ctx context.Context, topic string, addrs []string, batch []byte, times int) error {
 	errs := make([]error, len(addrs))
 	var wg sync.WaitGroup

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Group is a consumer group of the classic protocol whose members only keep their membership: each is a connection, and the
-// one that is asked to assigns the partitions.
+// Group is a consumer group of the classic protocol whose members do not consume. Each member is
+// one connection, and the group leader assigns the partitions.
 type Group struct {
-	Addr       string // of the group's coordinator
+	Addr       string // the address of the group's coordinator
 	Name       string
 	Topic      string
 	Partitions int
@@ -30,13 +30,13 @@ type Group struct {
 	ctx     context.Context
 }
 
-// assigned is what a member was told last.
+// assigned is a member's latest assignment.
 type assigned struct {
 	generation int32
 	partitions []int32
 }
 
-// Start begins without members. Close ends it.
+// Start initializes the group, without members. The caller must call Close.
 func (g *Group) Start(ctx context.Context) {
 	g.ctx, g.stop = context.WithCancelCause(ctx)
 	g.have, g.changed = make(map[*member]assigned), make(chan struct{})
@@ -91,7 +91,8 @@ func (g *Group) settled(began time.Time, members int) (time.Duration, error) {
 	}
 }
 
-// whole says whether so many members have each partition once, in one generation.
+// whole reports whether the given number of members are in one generation, and own each partition
+// exactly once.
 func whole(have map[*member]assigned, members, partitions int) bool {
 	if len(have) != members {
 		return false
@@ -185,7 +186,8 @@ func (m *member) run() error {
 	}
 }
 
-// Versions before the flexible ones, which all brokers have.
+// join joins the group. It uses request versions from before the flexible encoding, which all
+// brokers support.
 func (m *member) join() error {
 	req := kmsg.NewPtrJoinGroupRequest()
 	req.SetVersion(5)
@@ -265,7 +267,7 @@ func (m *member) quit() error {
 	return err
 }
 
-// Coordinator is the address of a group's coordinator, as soon as there is one.
+// Coordinator waits until a group has a coordinator, and returns its address.
 func Coordinator(ctx context.Context, addr, group string) (string, error) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.SetVersion(2)

@@ -13,7 +13,7 @@ func Idle(ctx context.Context, addr string, count int) (conns Conns, err error) 
 	versions, metadata := kmsg.NewPtrApiVersionsRequest(), kmsg.NewPtrMetadataRequest()
 	versions.SetVersion(2)
 	metadata.SetVersion(4)
-	metadata.Topics = []kmsg.MetadataRequestTopic{} // of no topic
+	metadata.Topics = []kmsg.MetadataRequestTopic{} // an empty list requests no topics
 	for range count {
 		c, err := Dial(ctx, addr)
 		if err != nil {

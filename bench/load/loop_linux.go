@@ -12,19 +12,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// loop is one thread that makes a whole load: it waits for every connection at once (epoll), takes all replies that have come
-// with one read, and sends all requests that they make room for with one write. Nothing wakes another goroutine.
+// loop generates a whole load on one thread. It waits for all connections with epoll, receives a
+// connection's pending replies with one read, and sends the requests that these make room for with
+// one write. It never wakes another goroutine.
 type loop struct {
 	ep           int
-	start        time.Time // times are in nanoseconds since then
-	measure, end int64     // what is due from measure on, and before end, counts
+	start        time.Time // all other times are nanoseconds since start
+	measure, end int64     // requests that are due in [measure, end) are measured
 	streams      []*stream
 	producers    []*producer
-	every        int64      // between two requests of all producers; 0: as replies come
+	every        int64      // the interval between requests; 0 sends as replies arrive
 	spin         bool       // never sleeps before the end
 	next         int64      // number of the request that is due next
-	open         int        // connections that have not ended, of those that end by themselves
-	counted      bool       // there are such
+	open         int        // the number of connections with a fixed amount of work left
+	counted      bool       // some connections have a fixed amount of work
 	undelivered  func() int // batches that were acknowledged and have not come to their reader
 	buf          []byte
 }
@@ -47,7 +48,7 @@ func (l *loop) close() {
 	unix.Close(l.ep)
 }
 
-// add connects.
+// add opens a connection with the given role, and adds it to the loop.
 func (l *loop) add(ctx context.Context, dial Dialer, addr string, r role) (*stream, error) {
 	if dial == nil {
 		dial = DialTCP
@@ -83,11 +84,13 @@ func (l *loop) begin() { l.start = time.Now() }
 
 func (l *loop) now() int64 { return int64(time.Since(l.start)) }
 
-// run ends when the load's time is over and what was due has been answered, or, without a time, with the last reader.
+// run runs the loop until the load's time is over and all due requests are answered. Without a time
+// limit, it runs until the last reader ends.
 func (l *loop) run(ctx context.Context) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	// A sleep is to end when it should, not some tens of microseconds later so that timers can be put together.
+	// Turn off timer slack, with which the kernel delays wakeups by tens of microseconds to
+	// coalesce timers.
 	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("prctl PR_SET_TIMERSLACK: %w", err)
 	}
@@ -123,7 +126,7 @@ func (l *loop) run(ctx context.Context) error {
 
 func (s *stream) failed(err error) error { return fmt.Errorf("%s: %w", s.addr, err) }
 
-// sleep is how long there is nothing to do, if no reply comes.
+// sleep returns how long the loop may sleep if no reply arrives.
 func (l *loop) sleep(now int64) int64 {
 	const most = int64(50 * time.Millisecond) // to see that the context has ended
 	if l.end > now {
@@ -183,7 +186,7 @@ func wait(ep int, events []unix.EpollEvent, ns int64) (int, error) {
 	return int(n), nil
 }
 
-// drain reads what has come, and sends what that makes room for.
+// drain reads the replies that have arrived, and sends the requests that they make room for.
 func (l *loop) drain(s *stream) error {
 	if s.tls != nil {
 		return l.drainTLS(s)
@@ -191,13 +194,13 @@ func (l *loop) drain(s *stream) error {
 	for {
 		flags := unix.MSG_DONTWAIT
 		if s.discard && s.rest > 0 {
-			flags |= unix.MSG_TRUNC // the kernel throws it away
+			flags |= unix.MSG_TRUNC // the kernel discards the bytes instead of copying them
 		}
 		want := l.buf
 		if s.rest > 0 && flags&unix.MSG_TRUNC != 0 {
 			want = want[:min(len(want), s.rest)]
 		} else if s.discard {
-			want = want[:headBytes] // not what could be thrown away
+			want = want[:headBytes] // copy only the header, so that the rest can be discarded
 		}
 		n, errno := recv(s.fd, want, flags)
 		if errno == unix.EAGAIN || errno == unix.EINTR {
@@ -228,7 +231,7 @@ func (l *loop) drain(s *stream) error {
 	return s.push()
 }
 
-// recv does not tell Go's scheduler, which has nothing else to run while it takes: it never waits.
+// recv reads without notifying Go's scheduler, which is safe because the call never blocks.
 func recv(fd int, b []byte, flags int) (int, unix.Errno) {
 	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), uintptr(flags), 0, 0)
 	return int(n), errno
@@ -239,7 +242,7 @@ func send(fd int, b []byte) (int, unix.Errno) {
 	return int(n), errno
 }
 
-// push sends what is in line, as far as the connection takes it.
+// push writes queued requests until the socket buffer is full.
 func (s *stream) push() error {
 	if s.tls != nil {
 		return s.pushTLS()
@@ -270,7 +273,7 @@ func (s *stream) sent(n int) {
 	s.at = (s.at + n) % s.block.period
 }
 
-// sendFile is bytes in a file that is in memory alone.
+// sendFile is an in-memory file from which requests are sent with sendfile.
 type sendFile struct{ f *os.File }
 
 func newSendFile(b []byte) (*sendFile, error) {

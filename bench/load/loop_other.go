@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// loop is for Linux: see loop_linux.go.
+// loop is a stub. The load generator runs only on Linux.
 type loop struct {
 	start        time.Time
 	measure, end int64
@@ -15,8 +15,8 @@ type loop struct {
 	every        int64
 	spin         bool
 	undelivered  func() int
-	open         int  // connections that have not ended, of those that end by themselves
-	counted      bool // there are such
+	open         int  // the number of connections with a fixed amount of work left
+	counted      bool // some connections have a fixed amount of work
 }
 
 func newLoop(schedule) (*loop, error) { return nil, ErrOtherSystem }

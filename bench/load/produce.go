@@ -11,39 +11,45 @@ import (
 
 // Produce is a load of Produce requests, each with one batch for one partition; the partitions take turns.
 type Produce struct {
-	Addrs     []string // of the leader of each partition, by partition
-	Dial      Dialer   // nil: DialTCP
-	Topic     string
-	Acks      int16
-	Batch     []byte
-	PerBatch  int  // records in Batch
-	Conns     int  // connections to each leader
-	InFlight  int  // requests that a connection sends before the reply of the first; ignored at a rate
-	PerSecond int  // requests a second of all connections together, sent when they are due whatever the replies do; 0: as fast as replies come
-	Spin      bool // looks for replies without sleeping, at a rate: waking up would count as the server's time. It takes a processor
-	Count     int  // requests after which each connection ends; 0: only Time ends it
-	Warmup    time.Duration
-	Time      time.Duration
-	Began     func() // called when Warmup is over, if set
-	Ended     func() // called when Time is over
+	Addrs    []string // the leader's address for each partition
+	Dial     Dialer   // nil: DialTCP
+	Topic    string
+	Acks     int16
+	Batch    []byte
+	PerBatch int // records in Batch
+	Conns    int // connections to each leader
+	InFlight int // the maximum requests in flight per connection; ignored with PerSecond
+	// PerSecond is the request rate of all connections together. Requests are sent on schedule,
+	// regardless of replies. If it is 0, they are sent as fast as replies arrive.
+	PerSecond int
+	// Spin busy-polls for replies when PerSecond is set, so that the client's wakeup does not count
+	// as server latency. It occupies one processor.
+	Spin   bool
+	Count  int // requests after which each connection ends; 0: only Time ends it
+	Warmup time.Duration
+	Time   time.Duration
+	Began  func() // called when Warmup is over, if set
+	Ended  func() // called when Time is over
 }
 
 // Result is what a load did after its warm-up.
 type Result struct {
 	Requests, Records, Bytes int64
 	Elapsed                  time.Duration
-	Latency                  *hdrhistogram.Histogram // of requests, in nanoseconds: from when one was due, so that a server that stalls is charged for all that it held up
+	// Latency holds request latencies in nanoseconds. They count from when a request was due, so a
+	// stall counts for every request that it delays.
+	Latency *hdrhistogram.Histogram
 }
 
 // PerSecond is the rate of requests.
 func (r Result) PerSecond() float64 { return float64(r.Requests) / r.Elapsed.Seconds() }
 
-// Quantile is a latency: Quantile(99).
+// Quantile returns the latency at percentile q, such as 99.
 func (r Result) Quantile(q float64) time.Duration {
 	return time.Duration(r.Latency.ValueAtQuantile(q))
 }
 
-// Add counts a load that was made at the same time.
+// Add merges the result of a load that ran concurrently.
 func (r *Result) Add(o Result) {
 	r.Requests += o.Requests
 	r.Records += o.Records
@@ -55,7 +61,8 @@ func (r *Result) Add(o Result) {
 	r.Latency.Merge(o.Latency)
 }
 
-// newHistogram holds from a microsecond to a minute with three digits.
+// newHistogram returns a histogram for times from a microsecond to a minute, with three significant
+// digits.
 func newHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(int64(time.Microsecond), int64(time.Minute), 3)
 }
@@ -66,7 +73,7 @@ func (p *Produce) Run(ctx context.Context) (Result, error) {
 	return both.Produced, err
 }
 
-// recordTime counts a time that is longer than a histogram can tell as the longest.
+// recordTime records a time, clamped to the histogram's maximum.
 func recordTime(h *hdrhistogram.Histogram, ns int64) {
 	_ = h.RecordValue(min(max(ns, 1), h.HighestTrackableValue()))
 }
@@ -84,7 +91,7 @@ func (p *Produce) frame(partition int32) []byte {
 	return finish(append(b, p.Batch...))
 }
 
-// produced looks at the only partition of a reply of version 8, without its correlation id.
+// produced decodes a Produce v8 reply for one partition. body excludes the correlation id.
 func produced(body []byte) (partition int32, offset int64, err error) {
 	// [topics] name [partitions] index error offset
 	short := errors.New("a reply that is too short")
@@ -102,13 +109,14 @@ func produced(body []byte) (partition int32, offset int64, err error) {
 // block is what a connection sends: the frames of its partitions, one after the other, again and again. Replies come in the
 // order of the requests, so that all frames can have the same correlation id, and a block never changes.
 type block struct {
-	frame  int // bytes of each
-	period int // bytes after which it repeats
+	frame  int // the size of each frame
+	period int // the number of bytes after which the frames repeat
 	bytes  []byte
-	file   *sendFile // the same in a file, for frames so large that copying them would cost the client much; or nil
+	file   *sendFile // a copy for sendfile if the frames are large, or nil
 }
 
-// block holds the frames of partitions, and so many more that one write can go from any of them over the whole window.
+// block encodes a frame for each partition. It repeats enough frames that one write can send a
+// whole window of requests, starting at any partition.
 func (p *Produce) block(partitions []int32) (*block, error) {
 	b := &block{}
 	for i := range len(partitions) + max(p.InFlight, 1) {
@@ -125,7 +133,7 @@ func (p *Produce) block(partitions []int32) (*block, error) {
 	return b, err
 }
 
-// worthSendfile is a frame that is cheaper to send out of a file, whose pages the kernel hands on, than to copy.
+// worthSendfile is the frame size from which sendfile is cheaper than copying.
 const worthSendfile = 16 << 10
 
 func (b *block) close() error {

@@ -6,9 +6,9 @@ import "time"
 type producer struct {
 	work   *work
 	stream *stream
-	first  int // where it begins in its block
+	first  int // the producer's starting position in its block
 	sent   int
-	due    queue // of the requests under way
+	due    queue // the due times of the requests in flight
 }
 
 // start sends the first window.
@@ -24,17 +24,17 @@ func (p *producer) start(_ *loop, now int64) error {
 	return p.stream.push()
 }
 
-// more says whether there is a request after those that were sent.
+// more reports whether requests remain to be sent.
 func (p *producer) more() bool { return p.work.p.Count == 0 || p.sent < p.work.p.Count }
 
-// send puts one more request in line.
+// send queues one more request.
 func (p *producer) send(due int64) {
 	p.sent++
 	p.due.push(due)
 	p.stream.left += p.stream.block.frame
 }
 
-// reply counts one, and puts the next request in line.
+// reply records a reply, and queues the next request.
 func (p *producer) reply(l *loop, head []byte, _ int, now int64) error {
 	partition, offset, err := produced(head)
 	if err != nil {

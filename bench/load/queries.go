@@ -86,7 +86,8 @@ func addToFetch(req *kmsg.FetchRequest, p Partition, offset int64, maxBytes int3
 	last.Partitions = append(last.Partitions, one)
 }
 
-// AllTopics asks for the metadata of all topics, and wants so many partitions without an error.
+// AllTopics requests the metadata of all topics, and expects the given number of partitions without
+// an error.
 func AllTopics(partitions int) Query {
 	return NewQuery(&kmsg.MetadataRequest{Version: 12}, func(resp *kmsg.MetadataResponse) error {
 		got := 0
@@ -101,7 +102,7 @@ func AllTopics(partitions int) Query {
 	})
 }
 
-// Brokers asks for the metadata of no topic, and wants at least so many brokers.
+// Brokers requests metadata without topics, and expects at least the given number of brokers.
 func Brokers(least int) Query {
 	req := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{}}
 	return NewQuery(req, func(resp *kmsg.MetadataResponse) error {
@@ -118,7 +119,7 @@ func ProducerID(id *int64) Query {
 	})
 }
 
-// WantCount returns an error unless there are as many of something as there should be.
+// WantCount returns an error unless got equals want.
 func WantCount(what string, got, want int) error {
 	if got != want {
 		return fmt.Errorf("%d %s in place of %d", got, what, want)

@@ -78,7 +78,7 @@ func Ask(ctx context.Context, addr string, q Query) error {
 	return c.Ask(q)
 }
 
-// Await tries until there is no error. It is for what prepares a measurement, and gives up after two minutes.
+// Await repeats try until it succeeds, for up to two minutes. Use it to prepare a measurement.
 func Await(ctx context.Context, try func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()

@@ -13,7 +13,7 @@ type reader struct {
 	work      *work
 	stream    *stream
 	partition int32
-	first     bool // of the partition's
+	first     bool // this is the partition's first reader
 	offset    int64
 	offsetAt  int
 	asked     int64
@@ -72,11 +72,11 @@ func (r *reader) reply(l *loop, head []byte, _ int, now int64) error {
 	return nil
 }
 
-// tracked is what is known of a partition's batches until both the acknowledgement and the delivery have come: a batch comes
-// to its reader before or after its writer hears of it.
+// tracked pairs the acknowledgement of each batch of a partition with its delivery to a reader. The
+// two can arrive in either order.
 type tracked struct {
-	due  map[int64]int64 // by the batch's offset: acknowledged, not yet seen
-	seen map[int64]int64 // and seen, not yet acknowledged
+	due  map[int64]int64 // due times of acknowledged, undelivered batches, by offset
+	seen map[int64]int64 // delivery times of unacknowledged batches, by offset
 }
 
 func newTracked(partitions int) []tracked {
@@ -87,7 +87,7 @@ func newTracked(partitions int) []tracked {
 	return all
 }
 
-// acknowledged counts in a histogram, or, if that is nil, not at all.
+// acknowledged notes that a batch was acknowledged. If h is nil, no latency is recorded.
 func (t *tracked) acknowledged(offset, due int64, h *hdrhistogram.Histogram) {
 	if seen, ok := t.seen[offset]; ok {
 		delete(t.seen, offset)

@@ -9,17 +9,19 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Both is what a producer and a consumer at once did.
+// Both is the result of running a producer and a consumer together.
 type Both struct {
 	Produced, Fetched Result
-	Delivered         *hdrhistogram.Histogram // from when a batch was due until a reader had it, in nanoseconds; the first reader of a partition counts
+	// Delivered holds the nanoseconds from when a batch was due until the first reader of its
+	// partition received it.
+	Delivered *hdrhistogram.Histogram
 }
 
 // ErrOtherSystem is returned where there is no epoll: one thread that waits for every connection is what makes the load cheap.
 var ErrOtherSystem = errors.New("the load generator runs on Linux alone")
 
-// Run makes the load of a producer and of a consumer at once; one of them may be nil. Their times are the producer's, if it is
-// there, and then the readers follow it until it ends.
+// Run runs a producer load and a consumer load together. Either may be nil. If there is a producer,
+// its durations apply to both, and the readers follow it until it ends.
 func Run(ctx context.Context, p *Produce, f *Fetch) (Both, error) {
 	s := schedule{}
 	if p != nil {
@@ -45,7 +47,7 @@ func Run(ctx context.Context, p *Produce, f *Fetch) (Both, error) {
 	if err == nil {
 		err = context.Cause(ctx)
 	}
-	if err != nil || l.now() < l.end { // or it has counted to its end
+	if err != nil || l.now() < l.end { // the load failed, or finished its work early
 		cancel(err)
 	}
 	wg.Wait()
@@ -53,13 +55,13 @@ func Run(ctx context.Context, p *Produce, f *Fetch) (Both, error) {
 	return w.result(s), err
 }
 
-// schedule is when what counts begins and ends.
+// schedule is the start and the end of the measured period.
 type schedule struct {
 	warmup, time time.Duration
 	began, ended func()
 }
 
-// tell calls began and ended when it is time.
+// tell calls began and ended at the start and the end of the measured period.
 func (s schedule) tell(ctx context.Context, start time.Time) {
 	for _, at := range []struct {
 		after time.Duration
@@ -84,7 +86,7 @@ type work struct {
 	made      Result
 	read      Result
 	delivered *hdrhistogram.Histogram
-	track     []tracked // by partition, of a load at a rate that is read too
+	track     []tracked // by partition; used only with a fixed rate and readers
 	blocks    []*block
 }
 
@@ -92,7 +94,9 @@ func newWork(ctx context.Context, l *loop, p *Produce, f *Fetch) (*work, error) 
 	w := &work{p: p, f: f, made: Result{Latency: newHistogram()}, read: Result{Latency: newHistogram()}}
 	if p != nil && f != nil {
 		w.delivered = newHistogram()
-		if p.PerSecond > 0 { // at full speed a batch waits for those before it, and remembering each costs
+		// Track deliveries only at a fixed rate. At full speed, their latency would be mostly
+		// queueing, and tracking each batch would be expensive.
+		if p.PerSecond > 0 {
 			w.track = newTracked(len(p.Addrs))
 		}
 	}

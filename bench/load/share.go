@@ -13,13 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Queue is a topic on one broker that share consumers empty. Each fetch accepts the records of the last one.
+// Queue is a topic on one broker that share consumers drain. Each fetch accepts the records of the
+// previous fetch.
 type Queue struct {
 	Addr, Topic           string
-	ClientAddr            string // for the consumers
-	Dial                  Dialer // for the consumers; not DialTLS
-	Partitions, Consumers int    // consumers of each partition
-	Records               int64  // in each partition
+	ClientAddr            string // the address that the consumers connect to
+	Dial                  Dialer // the consumers' dialer; must not be DialTLS
+	Partitions, Consumers int    // Consumers is per partition
+	Records               int64  // records per partition
 }
 
 // Prepare creates a share group that starts at offset 0, and returns the topic's id.

@@ -12,7 +12,7 @@ type role interface {
 	reply(l *loop, head []byte, size int, now int64) error
 }
 
-// stream is one connection: requests go out of a block, and of replies the beginning is kept.
+// stream is one connection. It sends requests from a block, and keeps only the start of each reply.
 type stream struct {
 	fd      int
 	addr    string
@@ -21,18 +21,19 @@ type stream struct {
 	tls     *tlsSocket // nil without TLS
 
 	block *block
-	at    int // in the block: where the next byte comes from
-	left  int // bytes that are in line
+	at    int // the position in the block of the next byte to send
+	left  int // the number of bytes queued for sending
 
-	head [headBytes]byte // of the reply that comes in
-	have int             // bytes of it in head
+	head [headBytes]byte // the start of the reply being received
+	have int             // the number of valid bytes in head
 	rest int             // bytes of the reply that come after head
 }
 
-// headBytes hold a whole reply to a produce request, and the beginning of one to a fetch up to the first batch's head.
+// headBytes is enough for a whole Produce reply, and for a Fetch reply up to its first batch
+// header.
 const headBytes = 256
 
-// feed takes bytes that have come.
+// feed processes received bytes.
 func (s *stream) feed(l *loop, b []byte) error {
 	now := l.now()
 	for len(b) > 0 {

@@ -39,13 +39,13 @@ type tlsSocket struct {
 	plain  *tls.Conn
 	in     io.Reader
 	out    io.Writer
-	unsent bytes.Buffer // encrypted
+	unsent bytes.Buffer // encrypted bytes that wait to be written
 }
 
 func (t *tlsSocket) Read(b []byte) (int, error)  { return t.in.Read(b) }
 func (t *tlsSocket) Write(b []byte) (int, error) { return t.out.Write(b) }
 
-// moveTo goes on with the loop's descriptor. From then on nothing waits.
+// moveTo switches the socket to the loop's descriptor, after which no call blocks.
 func (t *tlsSocket) moveTo(fd int) {
 	t.in, t.out = bufio.NewReaderSize(arrived(fd), carried), &t.unsent
 }
@@ -64,7 +64,7 @@ func (fd arrived) Read(b []byte) (int, error) {
 	}
 }
 
-// drainTLS is drain for a stream with TLS.
+// drainTLS is like drain, but for a stream with TLS.
 func (l *loop) drainTLS(s *stream) error {
 	for {
 		n, err := s.tls.plain.Read(l.buf)
@@ -80,7 +80,7 @@ func (l *loop) drainTLS(s *stream) error {
 	}
 }
 
-// pushTLS is push for a stream with TLS.
+// pushTLS is like push, but for a stream with TLS.
 func (s *stream) pushTLS() error {
 	for unsent := &s.tls.unsent; s.left > 0 || unsent.Len() > 0; {
 		if unsent.Len() == 0 {

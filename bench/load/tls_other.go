@@ -7,7 +7,7 @@ import (
 	"crypto/tls"
 )
 
-// DialTLS is for Linux: see tls_linux.go.
+// DialTLS is a stub. The load generator runs only on Linux.
 func DialTLS(*tls.Config) Dialer {
 	return func(context.Context, string) (Descriptor, error) { return nil, ErrOtherSystem }
 }

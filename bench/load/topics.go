@@ -14,7 +14,7 @@ import (
 type Topics struct {
 	Name       string
 	Count      int
-	Partitions int // of each
+	Partitions int // partitions per topic
 	Replicas   int
 	Config     []string // key, value, key, value, ...
 }
@@ -27,7 +27,7 @@ func (t Topics) Names() (names []string) {
 	return names
 }
 
-// Leaders is Leaders of these topics.
+// Leaders calls the function [Leaders] for these topics.
 func (t Topics) Leaders(ctx context.Context, addr string) (map[string][]string, error) {
 	return Leaders(ctx, addr, t.Names(), t.Partitions, t.Replicas)
 }
@@ -35,8 +35,8 @@ func (t Topics) Leaders(ctx context.Context, addr string) (map[string][]string, 
 // maxRecords is how many records of metadata Kafka's controller writes for one request, one for each topic and partition.
 const maxRecords = 10_000
 
-// Create asks for as many topics in one request as a controller allows, and returns when it has made them; the leaders of
-// their partitions may begin later.
+// Create creates the topics, with as many per request as a controller allows. The partitions'
+// leaders may not be serving yet when it returns.
 func (t Topics) Create(ctx context.Context, addr string) error {
 	c, err := Dial(ctx, addr)
 	if err != nil {
@@ -78,8 +78,9 @@ func (t Topics) create(c *Conn, names []string) error {
 	return nil
 }
 
-// Leaders are the addresses of the partitions' leaders, by topic and partition, when so many partitions of each topic have
-// all their replicas in sync and a leader that serves: it says where its log ends. Until then it asks again.
+// Leaders returns the addresses of the leaders, by topic and partition. It retries until the given
+// number of partitions of each topic have all replicas in sync, and a leader that answers
+// ListOffsets.
 func Leaders(ctx context.Context, addr string, topics []string, partitions, replicas int) (map[string][]string, error) {
 	var before error
 	for {
@@ -143,7 +144,7 @@ func leadersNow(ctx context.Context, addr string, topics []string, partitions, r
 	return leaders, nil
 }
 
-// ask adds a partition to what its leader is asked for.
+// ask adds a partition to the ListOffsets request for its leader.
 func ask(asks map[string]*kmsg.ListOffsetsRequest, addr, topic string, partition int32) {
 	req := asks[addr]
 	if req == nil {

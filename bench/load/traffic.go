@@ -19,7 +19,7 @@ type Traffic struct {
 	Partitions []Partition
 	Producers  int
 	Groups     int
-	Members    int // of each group
+	Members    int // members per group
 
 	ctx       context.Context // its cause is the first failure of a client
 	fail      context.CancelCauseFunc
@@ -71,8 +71,9 @@ func (t *Traffic) repeat(step func() error) {
 	})
 }
 
-// During sends so many batches a second while work runs. Then it waits until each is acknowledged and has come to every group, so
-// the slowest batches count, and the next call begins without a backlog.
+// During sends perSecond batches a second while work runs. It then waits until each batch is
+// acknowledged and has reached every group, so that the slowest batches count, and the next call
+// begins without a backlog.
 func (t *Traffic) During(perSecond int, work func() error) (Latencies, error) {
 	ctx, stop := context.WithCancel(t.ctx)
 	var pacing sync.WaitGroup

@@ -14,7 +14,7 @@ type Latencies struct {
 	Delivered    *hdrhistogram.Histogram // once for each batch and group
 }
 
-// batchID needs no topic, because a producer keeps to one.
+// batchID identifies a batch. It needs no topic, because each producer writes to only one topic.
 type batchID struct {
 	producer            int64
 	partition, sequence int32

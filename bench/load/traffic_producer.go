@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	maxInFlight = 5       // requests of a connection: the most that idempotence allows
+	maxInFlight = 5       // requests per connection, the most that idempotence allows
 	maxWaiting  = 500_000 // batches of all producers that are released and not sent
 )
 

@@ -19,7 +19,7 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// work is what the systems do for each case that they have.
+// work maps the name of each supported case to its implementation.
 var work = map[string]func(ctx context.Context, t *harness.Target, s system) (harness.Figures, error){
 	"large": produce, "small": produce, "flush": produce, "noflush": produce, "active": produce,
 	"cluster-large": produce, "cluster-small": produce,
@@ -27,7 +27,7 @@ var work = map[string]func(ctx context.Context, t *harness.Target, s system) (ha
 	"mixed": follow, "latency": follow, "tail-1": follow, "tail-10": follow, "tail-100": follow,
 }
 
-// measure does a case's workload on a system, or says that it is not one of its.
+// measure runs a case's workload on a system, or returns an error if the case is not supported.
 func measure(ctx context.Context, t *harness.Target, s system) (harness.Figures, error) {
 	do := work[t.Case.Name]
 	if do == nil {
@@ -35,7 +35,8 @@ func measure(ctx context.Context, t *harness.Target, s system) (harness.Figures,
 	}
 	w := t.Case.Workload
 	if w.PerSecond == 0 && w.Records*w.RecordBytes < drive.Direct {
-		// Small requests are made by one thread, as in bench/load: it has fewer switches, and takes more replies at a time.
+		// Send small requests from one thread, as bench/load does. That needs fewer context
+		// switches, and reads more replies at a time.
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	}
 	return do(ctx, t, s)
@@ -61,7 +62,8 @@ func produce(ctx context.Context, t *harness.Target, s system) (harness.Figures,
 	return harness.OfLoad(r).Add(used.Figures(r.Requests, r.Bytes)), nil
 }
 
-// filled is how much of each partition is written to be read, in bytes: less than what is kept.
+// filled is the number of bytes written to each partition before reading. It is below the retention
+// limit.
 const filled = 150_000_000
 
 // read fills the partitions, and measures how fast they are read from their start: again and again, where it is possible.
@@ -97,7 +99,8 @@ func read(ctx context.Context, t *harness.Target, s system) (harness.Figures, er
 	return harness.OfLoad(total).Add(used.Figures(total.Requests, total.Bytes)), nil
 }
 
-// follow writes and reads at once. At a rate, it measures when a record, due at some time, has come to a reader.
+// follow writes and reads concurrently. At a fixed rate, it measures the time from when a record
+// was due until a reader received it.
 func follow(ctx context.Context, t *harness.Target, s system) (harness.Figures, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -158,7 +161,7 @@ func follow(ctx context.Context, t *harness.Target, s system) (harness.Figures, 
 
 // deliveries are the records that came to the first reader of each partition.
 type deliveries struct {
-	since atomic.Int64 // Unix time in nanoseconds: what was due before does not count
+	since atomic.Int64 // records due before this Unix time in nanoseconds are ignored
 	mu    sync.Mutex
 	took  *hdrhistogram.Histogram // nanoseconds
 }

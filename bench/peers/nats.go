@@ -27,7 +27,8 @@ func (k natsKind) Name() string {
 	return "nats"
 }
 
-// Has says no where fast batches are the same server, or would have to acknowledge single records.
+// Has implements harness.Chooser. The fast variant skips the cases in which it would not differ, or
+// would have to acknowledge single records.
 func (k natsKind) Has(c *harness.Case) bool {
 	if k.fast {
 		return c.Name == "large"
@@ -55,7 +56,7 @@ func (k natsKind) Start(ctx context.Context, c harness.Config) (harness.Instance
 	return n, nil
 }
 
-// Restart starts the processes on what is in the directory.
+// Restart starts the processes on their existing data.
 func (n *natsInstance) Restart(ctx context.Context) error {
 	nodes := max(n.config.Nodes, 1)
 	var routes []int

@@ -9,13 +9,13 @@ import (
 	"gregor/bench/peers/rabbitmq"
 )
 
-// rabbitKind is RabbitMQ with one of the things that it has for a partition.
+// rabbitKind is RabbitMQ with one of its equivalents of a partition.
 type rabbitKind struct {
 	binary string
 	what   string
 }
 
-// Names of what stands for a partition.
+// These are the names of the variants of RabbitMQ.
 const (
 	quorum  = "rabbitmq-quorum"         // a quorum queue, over AMQP
 	stream  = "rabbitmq-stream"         // a stream, over its own protocol
@@ -24,7 +24,8 @@ const (
 
 func (k rabbitKind) Name() string { return k.what }
 
-// Has says which cases there are; what is asked of the server alone is the same for all three.
+// Has implements harness.Chooser. Cases that measure only the server process are the same for all
+// three variants.
 func (k rabbitKind) Has(c *harness.Case) bool {
 	w := c.Workload
 	switch {
@@ -39,7 +40,7 @@ func (k rabbitKind) Has(c *harness.Case) bool {
 	case k.what == batched:
 		return w.Records > 1
 	}
-	return !w.Flush // a stream has no such thing
+	return !w.Flush // streams cannot sync before they confirm
 }
 
 type rabbitInstance struct {
@@ -62,7 +63,7 @@ func (k rabbitKind) Start(ctx context.Context, c harness.Config) (_ harness.Inst
 	return r, nil
 }
 
-// Restart starts the process on what is in the directory.
+// Restart starts the process on its existing data.
 func (r *rabbitInstance) Restart(ctx context.Context) error {
 	if r.Server != nil {
 		if err := r.Close(); err != nil {
@@ -125,7 +126,8 @@ func (r *rabbitInstance) consume(ctx context.Context, t *harness.Target, records
 	return rabbitmq.Read{Streams: r.streams(topicOf(t)), Readers: max(t.Case.Workload.Readers, 1), Records: records, Hooks: h}.Run(ctx)
 }
 
-// prefetch is enough for a consumer of this machine never to wait for the server to see its acknowledgement.
+// prefetch is large enough that a local consumer never waits for the server to process its
+// acknowledgement.
 const prefetch = 2000
 
 func (r *rabbitInstance) takes() bool { return r.what == quorum }

@@ -9,13 +9,13 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Programs are the servers' programs; those that are empty are not measured.
+// Programs holds the paths of the servers' programs. A server with an empty path is not measured.
 type Programs struct {
 	NATS     string // nats-server
 	RabbitMQ string // rabbitmq-server as RabbitMQ has it: /usr/lib/rabbitmq/bin/rabbitmq-server with Debian's package
 }
 
-// Servers are the peers that there are programs for.
+// Servers returns the peers whose programs are configured.
 func (p Programs) Servers() (all []harness.Server) {
 	if p.NATS != "" {
 		all = append(all, natsKind{binary: p.NATS}, natsKind{binary: p.NATS, fast: true})
@@ -35,15 +35,16 @@ const (
 // system is what a messaging system does for the workloads of this package.
 type system interface {
 	produce(ctx context.Context, t *harness.Target, l drive.Load, record []byte) (load.Result, error)
-	// consume reads so many records of each partition; their bytes are those of the records alone.
+	// consume reads the given number of records from each partition. It counts only the bytes of
+	// the payloads.
 	consume(ctx context.Context, t *harness.Target, records int64, h drive.Hooks) (load.Result, error)
-	takes() bool // what is read is gone
+	takes() bool // reports whether reading a record removes it
 }
 
-// clean is a path that does not depend on where the process works.
+// clean makes the path of a program independent of the working directory.
 func clean(binary string) (string, error) {
 	if filepath.Base(binary) == binary {
-		return binary, nil // it is looked for in PATH
+		return binary, nil // a bare name is looked up in PATH
 	}
 	return filepath.Abs(binary)
 }

@@ -7,8 +7,8 @@ import (
 
 // axis is a logarithmic scale from one place of a picture to another.
 type axis struct {
-	least, most float64 // values, above zero
-	from, to    float64 // where they are
+	least, most float64 // the range of values, both above zero
+	from, to    float64 // the coordinates of least and most
 }
 
 // newAxis has room for all values, and ends at 1, 2 or 5 times a power of ten.
@@ -24,12 +24,12 @@ func newAxis(values []float64, from, to float64) axis {
 	return a
 }
 
-// steps are what an axis may be marked at, in a power of ten.
+// steps are the possible tick marks within one power of ten.
 var steps = []float64{1, 2, 5, 10}
 
 // round goes to the next step, up or down.
 func round(v float64, up bool) float64 {
-	const near = 1e-9 // of a step: what is on one stays there
+	const near = 1e-9 // a tolerance, so that a value exactly on a step is not moved
 	power := math.Pow(10, math.Floor(math.Log10(v)+near))
 	for i, s := range steps {
 		if up && v <= power*s*(1+near) {
@@ -42,7 +42,7 @@ func round(v float64, up bool) float64 {
 	return power * 10
 }
 
-// at is where a value is.
+// at returns the coordinate of a value.
 func (a axis) at(v float64) float64 {
 	return a.from + (a.to-a.from)*(math.Log(v)-math.Log(a.least))/(math.Log(a.most)-math.Log(a.least))
 }
@@ -58,7 +58,7 @@ func (a axis) marks() (all []float64) {
 	return all
 }
 
-// number has three digits.
+// number formats a value with three significant digits.
 func number(v float64) string {
 	switch {
 	case v >= 100:

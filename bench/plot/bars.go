@@ -36,8 +36,8 @@ func charts() map[string]bars {
 
 const (
 	width  = 860
-	labels = 190 // where bars begin
-	values = 170 // what is beside the longest bar
+	labels = 190 // the width of the labels to the left of the bars
+	values = 170 // the room for the text after the longest bar
 	rowH   = 17
 )
 
@@ -52,7 +52,7 @@ type group struct {
 	rows          []row
 }
 
-// groups are the cases that have the figure, for Apache Kafka and for another.
+// groups returns the cases that have the figure for both Apache Kafka and another server.
 func (b bars) groups(r harness.Report) (all []group) {
 	for _, o := range r.Cases {
 		apache, figure := o.Column(harness.ApacheName), b.figure(o)

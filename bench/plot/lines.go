@@ -6,13 +6,13 @@ import (
 	"gregor/bench/harness"
 )
 
-// latency draws how long requests took: a line for each server, over the share of requests that took no longer. Each step to
-// the right is a tenth of the requests of the step before, which is where servers differ. It returns "" if there is nothing
-// to draw. Kind is "" for acknowledgements, "delivered " for records that came to a reader.
+// latency draws each server's latency by percentile. Each step to the right covers a tenth as many
+// requests, which magnifies the tail, where servers differ. kind is "" for acknowledgements, and
+// "delivered " for deliveries to a reader. It returns "" if there is nothing to draw.
 func latency(r harness.Report, o harness.Outcome, kind string) string {
 	type line struct {
 		server string
-		points [][2]float64 // one in so many requests, milliseconds
+		points [][2]float64 // {n, ms}: one in n requests took longer than ms
 	}
 	var lines []line
 	var all []float64

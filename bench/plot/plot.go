@@ -42,7 +42,8 @@ func Read(r io.Reader) (report harness.Report, err error) {
 	return report, nil
 }
 
-// Draw is the command: it reads FILE and writes the pictures to DIR, all of them or those that are named.
+// Draw implements the plot command: it reads FILE, and writes the named pictures, or all pictures,
+// to DIR.
 func Draw(args []string) error {
 	if len(args) < 2 {
 		return fmt.Errorf("plot FILE DIR [PICTURE...]: the JSON that -json wrote, where pictures go, and which (default: all)")

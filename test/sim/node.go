@@ -117,7 +117,7 @@ func (n *node) guard(do func()) (lives bool) {
 		if n.c.w.chance(0.5) {
 			n.c.w.forget(began)
 			n.c.check.acks = nil
-		} else if p := n.proc; p.reg != nil { // what it was about to send went out before
+		} else if p := n.proc; p.reg != nil { // the process's pending messages went out before the crash
 			n.c.check.after(p)
 			p.carry()
 		}

@@ -31,7 +31,7 @@ type registration struct {
 	fenced      bool
 	registering bool
 	beating     bool
-	reporting   <-chan error // gets the result of the first reports
+	reporting   <-chan error // receives the result of the broker's first log reports to the controller
 	reported    bool
 }
 

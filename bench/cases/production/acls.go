@@ -18,7 +18,8 @@ const (
 	producerIDCPU = "InitProducerId CPU µs"
 )
 
-// aclTopics is how many topic names the literal ACLs have. The client may write to each.
+// aclTopics is the number of distinct topics in the literal ACLs. The client may write to each of
+// them.
 const aclTopics = 300
 
 func aclCases() []harness.Case {
@@ -61,7 +62,8 @@ func manyACLs(ctx context.Context, t *harness.Target) error {
 	return at(at10N).measureSettled(t)
 }
 
-// aclsOfOthers gives each of some users a prefix of its own, and one of the client's topics.
+// aclsOfOthers returns ACLs for a range of other users. Each user gets its own prefix, and one of
+// the client's topics.
 func aclsOfOthers(from, to int) (acls []kmsg.CreateACLsRequestCreation) {
 	for i := from; i < to; i++ {
 		user := fmt.Sprint("user-", i)
@@ -76,7 +78,7 @@ func mayWrite(user, name string, pattern kmsg.ACLResourcePatternType) kmsg.Creat
 		Principal: "User:" + user, Host: "*", Operation: kmsg.ACLOperationWrite, PermissionType: kmsg.ACLPermissionTypeAllow}
 }
 
-// createACLs returns when the broker has the last of them.
+// createACLs creates ACLs, and waits until the broker has applied the last.
 func createACLs(ctx context.Context, admin *load.Conn, acls []kmsg.CreateACLsRequestCreation) error {
 	check := func(resp *kmsg.CreateACLsResponse) (err error) {
 		for _, r := range resp.Results {
@@ -93,7 +95,8 @@ func createACLs(ctx context.Context, admin *load.Conn, acls []kmsg.CreateACLsReq
 	return load.Await(ctx, func() error { return admin.Ask(describeACL(last, &last.Principal)) })
 }
 
-// describeACL asks for the ACLs of one resource, of any principal if that is nil. It wants exactly one.
+// describeACL returns a query that expects exactly one ACL for a resource. A nil principal matches
+// any principal.
 func describeACL(acl kmsg.CreateACLsRequestCreation, principal *string) load.Query {
 	req := &kmsg.DescribeACLsRequest{Version: 2, ResourceType: acl.ResourceType, ResourceName: &acl.ResourceName, Principal: principal,
 		ResourcePatternType: acl.ResourcePatternType, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
@@ -106,7 +109,7 @@ func describeACL(acl kmsg.CreateACLsRequestCreation, principal *string) load.Que
 	})
 }
 
-// deleteAllACLs removes those that the harness gives its user.
+// deleteAllACLs returns a query that removes the ACLs that the harness gave its user.
 func deleteAllACLs() load.Query {
 	req := &kmsg.DeleteACLsRequest{Version: 2, Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: kmsg.ACLResourceTypeAny,
 		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}}}

@@ -14,8 +14,8 @@ import (
 const alone = " without readers"
 
 const (
-	backlogReaders   = 10 // at a time: one for each partition of a topic
-	backlogTopics    = 2  // of a round
+	backlogReaders   = 10 // concurrent readers, one per partition of a topic
+	backlogTopics    = 2  // topics per round
 	batchesPerSecond = 1000
 )
 
@@ -25,14 +25,15 @@ func backlogCases() []harness.Case {
 		Show: []string{harness.P99, harness.P99 + alone, harness.Cores + alone, harness.ReadMBps, diskMB, clientCores, jitCores}}}
 }
 
-// backlog is topics of equal batches of 500 KB.
+// backlog is a set of topics filled with identical batches of 500 KB.
 type backlog struct {
 	partitions []load.Partition
-	endOffset  int64 // of each partition
-	bytes      int   // of all
+	endOffset  int64 // the end offset of every partition
+	bytes      int   // the total size
 }
 
-// coldBacklog gives each round data of its own. So each read is the first since the start, and yet Apache Kafka has settled.
+// coldBacklog gives each round its own data, so that every read is cold even though Apache Kafka's
+// JVM has warmed up.
 func coldBacklog(ctx context.Context, t *harness.Target) error {
 	live, err := create(ctx, t, load.Topics{Name: "live", Count: 1, Partitions: 30})
 	if err != nil {
@@ -68,7 +69,8 @@ func coldBacklog(ctx context.Context, t *harness.Target) error {
 	return t.Rounds(func() (harness.Figures, error) { return backlogs[t.Round].measure(ctx, t, traffic) })
 }
 
-// fillBacklog writes so many batches to each partition of new topics. It evicts them, so that the next backlog has their memory.
+// fillBacklog writes batches to each partition of new topics. It then evicts them from the page
+// cache, which frees memory for the next backlog.
 func fillBacklog(ctx context.Context, t *harness.Target, name string, batches int) (backlog, error) {
 	events, err := load.NewEvents(record.None, 500_000)
 	if err != nil {

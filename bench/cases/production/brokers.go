@@ -32,7 +32,7 @@ func idleBrokers(ctx context.Context, t *harness.Target) error {
 		stop := t.Measured()
 		err := load.Sleep(ctx, round)
 		used := stop()
-		// A broker that has died uses nothing.
+		// Check that all brokers are alive, because a dead broker would look perfectly idle.
 		for _, addr := range t.Addrs() {
 			err = errors.Join(err, load.Ask(ctx, addr, load.Brokers(len(t.Addrs()))))
 		}

@@ -15,13 +15,14 @@ import (
 // Prefix begins the name of each case.
 const Prefix = "prod-"
 
-// Figures that say how far the others can be trusted: what the load generator and Java's compilers took of the machine.
+// These figures show how much of the machine the load generator and Java's JIT compilers used, and
+// so how reliable the other figures are.
 const (
 	clientCores = "client cores"
 	jitCores    = "JIT cores"
 )
 
-// The figures of a case with two sizes end in these.
+// A case that runs at two sizes appends these suffixes to the names of its figures.
 const (
 	atN   = " at N"
 	at10N = " at 10N"
@@ -37,8 +38,9 @@ func Cases() []harness.Case {
 	return all
 }
 
-// cluster configures so many brokers. Apache Kafka gets twice the heap of its scripts. Its compiler threads stay, because the time
-// of a thread that has ended could not be told from the broker's.
+// cluster returns the configuration of a cluster. Apache Kafka gets twice the heap of its scripts.
+// Its JIT compiler threads are kept alive, because the processor time of an exited thread could not
+// be separated from the broker's.
 func cluster(nodes int, extra ...string) harness.Config {
 	// Java processes that start together on few processors can need more than the default minute to find their controller.
 	lines := []string{"socket.listen.backlog.size=4096", "initial.broker.registration.timeout.ms=300000"}
@@ -69,7 +71,7 @@ func create(ctx context.Context, t *harness.Target, topics load.Topics) ([]load.
 	return topics.Serving(ctx, addr)
 }
 
-// createWritten makes so many topics of 100 partitions, with a batch in each partition.
+// createWritten creates topics of 100 partitions, and writes a batch to each partition.
 func createWritten(ctx context.Context, t *harness.Target, name string, topics int) ([]load.Partition, error) {
 	all, err := create(ctx, t, load.Topics{Name: name, Count: topics, Partitions: t.Size(100, 4)})
 	if err != nil {

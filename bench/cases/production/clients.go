@@ -12,7 +12,8 @@ const batchCPU = "CPU µs/batch"
 func clientCases() []harness.Case {
 	one := clients{producersAtN: 3, producersAt10N: 3, groups: 1, members: 1, perSecond: 100}
 	many := clients{producersAtN: 50, producersAt10N: 500, groups: 2, members: 6, perSecond: batchesPerSecond}
-	// A server that cannot keep up is to show that in its latency, and not to lose its leaders.
+	// Use long timeouts, so that an overloaded server shows high latency instead of losing its
+	// leaders.
 	patient := []string{"broker.session.timeout.ms=60000", "controller.quorum.fetch.timeout.ms=60000", "offsets.commit.timeout.ms=60000"}
 	return []harness.Case{
 		{Name: "prod-consumer", Title: "one consumer of 300 (N) and 3,000 partitions, 100 batches/s", Fresh: true,
@@ -28,7 +29,7 @@ func clientCases() []harness.Case {
 type clients struct {
 	producersAtN, producersAt10N int
 	groups, members              int
-	perSecond                    int // batches
+	perSecond                    int // batches per second
 }
 
 func (c clients) series(ctx context.Context, t *harness.Target) error {
@@ -52,7 +53,7 @@ func (c clients) measure(ctx context.Context, t *harness.Target, all []load.Part
 	if err := traffic.Start(ctx); err != nil {
 		return err
 	}
-	// Java compiles what is called often, so a case of a low rate settles at the high one too.
+	// The JVM compiles only hot code, so even a case with a low rate warms up at the high rate.
 	err := t.Settle(func() error {
 		_, err := traffic.During(batchesPerSecond, oneRound(ctx, t))
 		return err

@@ -54,7 +54,8 @@ func firstCommittedFetch(ctx context.Context, t *harness.Target) error {
 	})
 }
 
-// fillWithTransactions commits so many transactions of 10 MB, and returns the offset of the last record.
+// fillWithTransactions commits transactions of 10 MB each, and returns the offset of the last
+// record.
 func fillWithTransactions(ctx context.Context, t *harness.Target, topic string, count int) (newest int64, err error) {
 	client, err := transactionalClient(ctx, t, "filler", topic, kgo.ProducerBatchMaxBytes(100_000))
 	if err != nil {

@@ -17,7 +17,7 @@ const (
 	gzipCPU        = "gzip CPU ms/MB"
 	zstdCPU        = "zstd CPU ms/MB"
 	recompressCPU  = "snappy to zstd CPU ms/MB"
-	recompressedKB = "snappy to zstd stored KB" // of a batch: speed must not come from compressing less
+	recompressedKB = "snappy to zstd stored KB" // the stored size of a batch, which exposes weaker compression
 )
 
 func compressionCases() []harness.Case {
@@ -50,7 +50,8 @@ func compressions(ctx context.Context, t *harness.Target) (harness.Figures, erro
 	return f, nil
 }
 
-// measure sends counted batches and waits for all of them, because those in flight at the end of a time would be a large share.
+// measure sends a fixed number of batches, and waits for all of them. With a fixed duration, the
+// batches still in flight at the end would distort the result.
 func (c compression) measure(ctx context.Context, t *harness.Target, topic harness.Topic, d time.Duration) (harness.Figures, error) {
 	events, err := load.NewEvents(c.sent, 1_000_000)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package production has the cases in the shapes that production has. They test one rule: a request costs as much as what it
+// Package production contains the cases that resemble production workloads. They test one rule: a request costs as much as what it
 // returns or changes, not as much as what the broker holds.
 //
 // The cases measure read_committed fetches of old data, cold reads while producers write, clients

@@ -28,7 +28,7 @@ var Goals = []h.Goal{
 	{Text: "the slowest new topic at full load: ms to its first record", Case: "prod-new-topic", Figure: firstRecordWorst, Server: "gregor", EveryRound: true, Ratio: 50},
 }
 
-// Page has the lines of their table in docs/performance.md.
+// Page lists the rows of the table of production cases in docs/performance.md.
 var Page = []h.Line{
 	{Text: "first read_committed fetch after a start, 3 GB partition: read from the disk", Case: "prod-committed", Figure: diskMB, Unit: "MB"},
 	{Text: "one consumer of 3,000 partitions: processor time for a batch", Case: "prod-consumer", Figure: batchCPU + at10N, Unit: "µs"},

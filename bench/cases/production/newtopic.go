@@ -14,7 +14,7 @@ import (
 	"gregor/bench/load"
 )
 
-// Both times of a topic count from the request that creates it.
+// Both times are measured from the CreateTopics request.
 const (
 	createdMedian     = "created p50 ms"
 	createdWorst      = "created at most ms"
@@ -46,7 +46,7 @@ func newTopicsAtFullLoad(ctx context.Context, t *harness.Target) (harness.Figure
 	}
 	f[harness.MBps] = harness.OfLoad(r)[harness.MBps]
 	f[othersWorst] = harness.Ms(r.Quantile(100))
-	if r.Requests == 0 { // the others have waited for the whole round
+	if r.Requests == 0 { // the other producers were blocked for the whole round
 		f[othersWorst] = harness.Ms(t.Time)
 	}
 	return f, nil

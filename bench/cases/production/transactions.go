@@ -19,8 +19,8 @@ const commitCPU = "CPU ms/commit"
 
 const (
 	transactionPartitions = 30
-	transactionRecords    = 4  // each for another partition
-	settlingProducers     = 10 // one alone waits too much for Java to compile its path
+	transactionRecords    = 4  // each record goes to a different partition
+	settlingProducers     = 10 // a single producer is too slow to warm up the JVM
 )
 
 func transactionCases() []harness.Case {

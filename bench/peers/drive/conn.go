@@ -5,8 +5,8 @@ import (
 	"net"
 )
 
-// Conn is a connection whose requests wait until there is nothing more to read: all that a batch of acknowledgements makes
-// room for goes out in one write.
+// Conn is a connection that buffers requests until there is nothing more to read. So all requests
+// that a batch of acknowledgements makes room for are sent in one write.
 type Conn struct {
 	net.Conn
 	queued  []byte
@@ -22,14 +22,14 @@ func Dial(ctx context.Context, addr string) (*Conn, error) {
 	return &Conn{Conn: c}, nil
 }
 
-// Queue says that requests may wait for the next read, which then has to be made by the goroutine that sends. At a rate, each
-// goes out when it is due.
+// Queue lets requests be buffered until the next read, which the sending goroutine must then
+// perform. If the load has a fixed rate, requests are sent at once instead.
 func (c *Conn) Queue(l Load) { c.queuing = l.PerSecond == 0 }
 
-// Direct is the size from which on a request is not copied, but sent by itself.
+// Direct is the size from which a request is written directly instead of being buffered.
 const Direct = 16 << 10
 
-// Send sends a request, or lets it wait.
+// Send sends or buffers a request.
 func (c *Conn) Send(request []byte) error {
 	if c.queuing && len(request) < Direct {
 		c.queued = append(c.queued, request...)
@@ -51,7 +51,7 @@ func (c *Conn) flush() error {
 	return err
 }
 
-// Read sends what waits, and reads.
+// Read sends the buffered requests, and then reads.
 func (c *Conn) Read(p []byte) (int, error) {
 	if c.queuing {
 		if err := c.flush(); err != nil {

@@ -16,7 +16,7 @@ func (l Load) pace(ctx context.Context, writers []*driven, start time.Time) erro
 	failed := make(chan error, len(writers))
 	due := make([]chan time.Time, len(writers))
 	for i, w := range writers {
-		due[i] = make(chan time.Time, pacedSlots-1) // one more is being waited for
+		due[i] = make(chan time.Time, pacedSlots-1) // the receiver holds one more request
 		wg.Go(func() {
 			for d := range due[i] {
 				if err := w.take(d); err != nil {
@@ -45,7 +45,7 @@ func (l Load) pace(ctx context.Context, writers []*driven, start time.Time) erro
 	}
 	wg.Wait()
 	select {
-	case err = <-failed: // it is the cause of what the sender may have seen
+	case err = <-failed: // prefer the receiver's error, which causes any error of the sender
 	default:
 	}
 	return err

@@ -8,10 +8,12 @@ import (
 	"gregor/bench/load"
 )
 
-// Hooks are told of what a reader does; each may be nil.
+// Hooks are optional callbacks for a reader's events.
 type Hooks struct {
-	Started func()              // the reader has asked for records
-	Each    func(record []byte) // one came to the first reader of a partition; it is valid until Each returns
+	Started func() // the reader has asked for records
+	// Each is called for each record that the first reader of a partition receives. The record is
+	// valid only during the call.
+	Each func(record []byte)
 }
 
 // Began calls Started.

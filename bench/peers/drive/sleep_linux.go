@@ -15,5 +15,5 @@ func sleepUntil(t time.Time) {
 	}
 }
 
-// exact makes this thread's sleeps end when they should.
+// exact turns off timer slack for this thread, so that its sleeps end on time.
 func exact() { _ = unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0) }

@@ -1,14 +1,16 @@
 package drive
 
-// Slots counts the acknowledgements of the requests that are under way. Requests are numbered from 0, and there are never
-// more under way than there are slots. It is not safe for two goroutines: who reads acknowledgements has it.
+// Slots counts the acknowledgements of the requests in flight. Requests are numbered from 0, and no
+// more may be in flight than there are slots. Only the goroutine that reads acknowledgements may
+// use it.
 type Slots struct {
-	missing []int // acknowledgements of each request under way, by its number modulo the slots
+	missing []int // outstanding acknowledgements, by request number modulo the slots
 	each    int
 	oldest  int
 }
 
-// NewSlots has each request acknowledged each times.
+// NewSlots returns slots for requests. The parameter each is the number of acknowledgements that a
+// request needs.
 func NewSlots(slots, each int) *Slots {
 	s := &Slots{missing: make([]int, slots), each: each}
 	for i := range s.missing {
@@ -20,7 +22,8 @@ func NewSlots(slots, each int) *Slots {
 // Acknowledged counts some acknowledgements of a request.
 func (s *Slots) Acknowledged(request, count int) { s.missing[request%len(s.missing)] -= count }
 
-// Done says whether the oldest request has all of them, and goes on to the next one then.
+// Done reports whether the oldest request is fully acknowledged, and if so advances to the next
+// request.
 func (s *Slots) Done() bool {
 	at := s.oldest % len(s.missing)
 	if s.missing[at] > 0 {

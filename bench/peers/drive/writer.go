@@ -15,18 +15,18 @@ import (
 type Writer interface {
 	// Send sends the next request. The first eight bytes of its records are the time it was due: Unix time in nanoseconds.
 	Send(due time.Time) error
-	// Wait waits until the oldest request that was not waited for is acknowledged, all of its records.
+	// Wait waits until all records of the oldest outstanding request are acknowledged.
 	Wait() error
 	Close() error
 }
 
-// Load is the part of a load that no protocol has its own of.
+// Load holds the parameters of a load that are common to all protocols.
 type Load struct {
 	Conns      int
-	InFlight   int // requests that a connection sends before the first is acknowledged; ignored at a rate
+	InFlight   int // the maximum requests in flight per connection; ignored with PerSecond
 	PerSecond  int // requests a second of all connections, sent when they are due; 0: as fast as acknowledgements come
-	PerRequest int // records
-	Bytes      int // of a request's records
+	PerRequest int // records per request
+	Bytes      int // the total size of a request's records
 	Warmup     time.Duration
 	Time       time.Duration
 	Began      func() // called when Warmup is over, if set
@@ -41,13 +41,14 @@ func (l Load) Slots() int {
 	return l.InFlight
 }
 
-// pacedSlots bounds the requests that a stalled server makes pile up on a connection with a rate.
+// pacedSlots limits the requests in flight per connection when a server stalls under a fixed-rate
+// load.
 const pacedSlots = 1 << 10
 
 // grace is how long after the end an acknowledgement is waited for.
 const grace = 20 * time.Second
 
-// Run makes the load on connections that open opens.
+// Run generates the load. It calls open to create each connection.
 func (l Load) Run(ctx context.Context, open func(ctx context.Context, conn int) (Writer, error)) (load.Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -102,7 +103,7 @@ func (l Load) Run(ctx context.Context, open func(ctx context.Context, conn int) 
 	return total, context.Cause(ctx)
 }
 
-// tell calls Began and Ended when it is time.
+// tell calls Began and Ended at the start and the end of the measured period.
 func (l Load) tell(ctx context.Context, start time.Time) {
 	at := start.Add(l.Warmup)
 	for _, call := range []func(){l.Began, l.Ended} {
@@ -130,7 +131,8 @@ type driven struct {
 	latency      *hdrhistogram.Histogram
 }
 
-// take waits for a request, and counts it if it was due in the time that counts.
+// take waits for a request's acknowledgement, and records it if the request was due in the measured
+// period.
 func (w *driven) take(due time.Time) error {
 	if err := w.Wait(); err != nil {
 		return err
@@ -142,7 +144,7 @@ func (w *driven) take(due time.Time) error {
 	return nil
 }
 
-// closed keeps a number of requests under way until the end.
+// closed runs a closed loop: it keeps inFlight requests outstanding until the load ends.
 func (w *driven) closed(ctx context.Context, inFlight int) error {
 	sent := make([]time.Time, inFlight)
 	for i := range sent {

@@ -14,7 +14,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// conn is a connection. Nothing of it may be called by two goroutines, but that one may write while another reads.
+// conn is a NATS connection. One goroutine may write while another reads, but no other concurrent
+// use is safe.
 type conn struct {
 	*drive.Conn
 	in      *bufio.Reader
@@ -62,10 +63,10 @@ func (c *conn) pong() error {
 	}
 }
 
-// message is valid until the next is read.
+// message is a received message. It is valid until the next read.
 type message struct {
 	subject []byte
-	head    []byte // "NATS/1.0 ...", if it has headers
+	head    []byte // the message's headers ("NATS/1.0 ..."), if any
 	payload []byte
 }
 
@@ -125,7 +126,7 @@ func (c *conn) message(line []byte) (m message, err error) {
 	return message{subject: b[:subject], head: b[subject : subject+head], payload: b[subject+head : subject+size]}, nil
 }
 
-// request asks JetStream's interface something, and returns an error if the answer is one.
+// request calls the JetStream API, and converts an error response to an error.
 func request(ctx context.Context, addr, subject string, body any) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

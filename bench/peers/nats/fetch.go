@@ -16,8 +16,8 @@ import (
 // which is how a Kafka consumer reads too.
 type Fetch struct {
 	Streams
-	Readers int   // of each stream
-	Records int64 // that each reads
+	Readers int   // readers per stream
+	Records int64 // records per reader
 	drive.Hooks
 }
 
@@ -45,7 +45,7 @@ func (f Fetch) read(ctx context.Context, partition, reader int) (got load.Result
 	if err != nil {
 		return got, err
 	}
-	defer func() { // a consumer of this name would go on where this one ended
+	defer func() { // delete the consumer, or the next run would resume at its position
 		_, errDelete := request(context.WithoutCancel(ctx), f.Addr, "$JS.API.CONSUMER.DELETE."+f.name(partition)+"."+name, nil)
 		if err == nil {
 			err = errDelete

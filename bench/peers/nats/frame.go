@@ -6,24 +6,25 @@ import (
 	"time"
 )
 
-// frame is a request for a partition, encoded: each of its records has the same size. It is used again and again, with other
-// numbers in the subjects that acknowledgements go to.
+// frame is an encoded request for a partition, with records of equal size. It is reused by
+// rewriting the numbers in its reply subjects.
 //
-// A record by itself is acknowledged to a subject that ends in the number of its request's slot. A record of a batch (ADR-50)
-// says in that subject which of the batch it is, and the server says now and then up to which it has stored all.
+// For a single record, the reply subject ends in the slot number of its request. For a record of a
+// batch (ADR-50), the subject contains the record's position in the batch, and the server
+// periodically reports up to which position it has stored the batch.
 type frame struct {
 	bytes   []byte
-	records []int // where each begins
-	digits  []int // where each one's number is
-	turn    int   // of the partition, among those of the connection
-	sent    int   // records of the batch
-	stored  int   // of these
+	records []int // the byte position of each record
+	digits  []int // the byte position of the number in each reply subject
+	turn    int   // the partition's index among the connection's partitions
+	sent    int   // the number of records of the batch sent so far
+	stored  int   // the number of records that the server has confirmed
 }
 
-// digits is the width of a number.
+// digits is the width of the number in a reply subject.
 const digits = 12
 
-// add adds a record; the number stands between before and after.
+// add appends a record, and leaves room for its number between the texts before and after.
 func (f *frame) add(before, after string, record []byte) {
 	f.bytes = append(f.bytes, before...)
 	f.digits = append(f.digits, len(f.bytes))
@@ -44,14 +45,14 @@ func (f *frame) stamp(due time.Time) {
 	}
 }
 
-// slot is the number of all records.
+// slot writes slot number n into the reply subjects of all records.
 func (f *frame) slot(n int) {
 	for _, at := range f.digits {
 		f.number(at, n)
 	}
 }
 
-// inBatch numbers the records as the next of the batch.
+// inBatch gives the records the next positions in the batch.
 func (f *frame) inBatch() {
 	const start, appended = '0', '1'
 	for _, at := range f.digits {

@@ -18,8 +18,8 @@ import (
 type Mode int
 
 const (
-	Each Mode = iota // each for itself, and each is acknowledged: what every client does
-	Fast             // as a part of an endless batch (fast ingest), acknowledged every so many records, and in order
+	Each Mode = iota // each record is published and acknowledged separately, as all clients do
+	Fast             // records form an endless batch (fast ingest), acknowledged periodically and in order
 )
 
 // Produce is a load of records for the streams, which take turns. The connections are to each server that leads streams.
@@ -53,7 +53,8 @@ func (p Produce) Run(ctx context.Context) (load.Result, error) {
 	})
 }
 
-// open makes a connection's requests: the first is for the partition first, modulo their number.
+// open opens a connection and encodes its requests. The first request goes to the partition at
+// index first, modulo the number of partitions.
 func (p Produce) open(ctx context.Context, addr string, partitions []int, conn, first int) (drive.Writer, error) {
 	c, err := dial(ctx, addr)
 	if err != nil {
@@ -85,9 +86,9 @@ type writer struct {
 	mode   Mode
 	inbox  string
 	slots  *drive.Slots
-	count  int      // of slots
-	frames []*frame // of the partitions, in turn
-	sent   int      // requests
+	count  int      // the number of slots
+	frames []*frame // one frame per partition, used in turn
+	sent   int      // the number of requests sent
 }
 
 func (w *writer) Send(due time.Time) error {
@@ -125,7 +126,7 @@ func (w *writer) Wait() error {
 	return nil
 }
 
-// stored takes word of what is stored of a batch: {"type":"ack","seq":n,"msgs":m}.
+// stored handles the server's progress report for a batch: {"type":"ack","seq":n,"msgs":m}.
 func (w *writer) stored(turn int, payload []byte) error {
 	var ack struct {
 		Type string
@@ -136,7 +137,7 @@ func (w *writer) stored(turn int, payload []byte) error {
 	}
 	f := w.frames[turn]
 	for perRequest := len(f.records); f.stored < ack.Seq; {
-		request := f.stored / perRequest // of this partition
+		request := f.stored / perRequest // counted within this partition
 		count := min(ack.Seq, (request+1)*perRequest) - f.stored
 		w.slots.Acknowledged(turn+request*len(w.frames), count)
 		f.stored += count

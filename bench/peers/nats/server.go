@@ -15,10 +15,10 @@ import (
 // Options say how a server runs.
 type Options struct {
 	Binary string // nats-server
-	Dir    string // its data and configuration
-	Port   int    // of 127.0.0.1
+	Dir    string // the directory for data and configuration
+	Port   int    // the client port on 127.0.0.1
 	Always bool   // sync_interval: always; otherwise the default, which is two minutes
-	Name   string // in a cluster
+	Name   string // the server's name in a cluster
 	Routes []int  // ports of the cluster's servers, this one's first; none: no cluster
 }
 
@@ -69,7 +69,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 // Ready waits until JetStream answers.
 func (s *Server) Ready(ctx context.Context) error {
 	return s.Await(ctx, func(ctx context.Context) error {
-		c, err := (&net.Dialer{}).DialContext(ctx, "tcp", s.Addr) // a refused connection is the cheapest question
+		c, err := (&net.Dialer{}).DialContext(ctx, "tcp", s.Addr) // the cheapest probe while the port is closed
 		if err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ type Streams struct {
 	Topic      string
 	Partitions int
 	Replicas   int
-	MaxBytes   int64 // of each stream; what is older is removed
+	MaxBytes   int64 // the retention limit of each stream
 	Batches    bool  // fast batches may be published, which is off by default
 }
 
@@ -36,7 +36,8 @@ func (s Streams) Create(ctx context.Context) error {
 	return nil
 }
 
-// Leaders are the names of the servers that lead the streams, by partition, when each has one; alone, a server has no name.
+// Leaders returns the name of each stream's leader, by partition, once all streams have a leader. A
+// standalone server has no name.
 func (s Streams) Leaders(ctx context.Context) (names []string, err error) {
 	for p := range s.Partitions {
 		info, err := request(ctx, s.Addr, "$JS.API.STREAM.INFO."+s.name(p), nil)

@@ -22,7 +22,7 @@ const (
 	frameMax    = 128 << 10
 )
 
-// Methods: class and number.
+// An AMQP method is identified by its class id and its method id.
 const (
 	connectionStart   = 10<<16 | 10
 	connectionStartOk = 10<<16 | 11
@@ -128,7 +128,7 @@ func (c *amqp) expect(id int) ([]byte, error) {
 	return p[4:], nil
 }
 
-// methodOf is 0 for a frame that is none.
+// methodOf returns the method of a frame, or 0 if it is not a method frame.
 func methodOf(kind byte, payload []byte) int {
 	if kind != frameMethod || len(payload) < 4 {
 		return 0
@@ -136,7 +136,8 @@ func methodOf(kind byte, payload []byte) int {
 	return int(binary.BigEndian.Uint32(payload))
 }
 
-// next reads a frame, valid until the next; the server's word that it closes is an error.
+// next reads a frame, which is valid until the next call. A close method from the server becomes an
+// error.
 func (c *amqp) next() (kind byte, payload []byte, err error) {
 	for {
 		head, err := c.in.Peek(7)
@@ -170,7 +171,7 @@ func (c *amqp) next() (kind byte, payload []byte, err error) {
 	}
 }
 
-// closed reads a code and a reason.
+// closed decodes the code and the reason of a close method.
 func closed(p []byte) error {
 	if len(p) < 3 || len(p) < 3+int(p[2]) {
 		return errors.New("the server closed")

@@ -9,12 +9,13 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Consume is a load of consumers, one of each queue: consuming takes a message off the queue, as it does.
+// Consume is a load with one consumer per queue. Consuming a message removes it from its queue.
 type Consume struct {
 	Queues
-	Records int64 // that each reads
-	// Prefetch is how many messages a consumer may have that it did not acknowledge; it acknowledges all of them at every
-	// half of that. 0: none is acknowledged, and those on their way are lost if the connection is.
+	Records int64 // records per consumer
+	// Prefetch is the maximum number of unacknowledged messages per consumer. The consumer
+	// acknowledges after every Prefetch/2 messages. If it is 0, nothing is acknowledged, and
+	// messages in flight are lost if the connection fails.
 	Prefetch int
 	drive.Hooks
 }
@@ -44,9 +45,9 @@ func (f Consume) read(ctx context.Context, partition int) (got load.Result, err 
 	}
 	f.Began()
 	ack := method(nil, 1, basicAck, append(u64(nil, 0), 1))
-	const tagAt = 7 + 4 // in ack
-	body := 0           // bytes that the message under way still misses
-	var record []byte   // of that message, if somebody wants it
+	const tagAt = 7 + 4 // the position of the delivery tag in ack
+	body := 0           // the bytes of the current message that are still to come
+	var record []byte   // the current message, if a hook needs it
 	for got.Records < f.Records {
 		kind, p, err := c.next()
 		if err != nil {

@@ -1,6 +1,7 @@
-// Package rabbitmq starts RabbitMQ and makes loads for it: for quorum queues in AMQP 0-9-1 with publisher confirms, and for
-// streams in the stream protocol. A queue, or a stream, stands for a partition.
+// Package rabbitmq starts RabbitMQ and generates load for it: for quorum queues in AMQP 0-9-1 with
+// publisher confirms, and for streams in the stream protocol. A queue or a stream stands for a
+// partition.
 //
-// What a quorum queue confirms is in its log with fsync (many messages have one in common); what a stream confirms has been
-// written to the file, without fsync, as Kafka has.
+// A quorum queue confirms a message after an fsync, which many messages share. A stream, like
+// Kafka, confirms a message after writing it to the file, without fsync.
 package rabbitmq

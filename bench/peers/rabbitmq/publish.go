@@ -48,7 +48,7 @@ func (p Publish) open(ctx context.Context, id int) (drive.Writer, error) {
 // message is a request, encoded.
 type message struct {
 	bytes   []byte
-	records []int // where each begins
+	records []int // the byte position of each record
 }
 
 func (m *message) add(queue string, record []byte) {
@@ -62,7 +62,7 @@ func (m *message) add(queue string, record []byte) {
 type publisher struct {
 	*amqp
 	load     Publish
-	first    int // the queue of the first request: connections begin at different ones
+	first    int // the queue of the first request, which differs between connections
 	sent     int
 	frames   []message
 	confirms *confirms
@@ -101,8 +101,8 @@ func (w *publisher) Wait() error {
 type confirms struct {
 	slots *drive.Slots
 	each  int
-	low   uint64 // all below are confirmed
-	seen  []bool // from low on, by number modulo its length: confirmed
+	low   uint64 // all messages with lower numbers are confirmed
+	seen  []bool // a ring that marks the confirmed messages from low on
 }
 
 func newConfirms(slots, each int) *confirms {

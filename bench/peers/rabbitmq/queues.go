@@ -10,7 +10,7 @@ type Queues struct {
 	Addr       string
 	Topic      string
 	Partitions int
-	MaxBytes   int64 // of each queue; what is older is dropped
+	MaxBytes   int64 // the size limit of each queue; the oldest messages are dropped
 }
 
 func (q Queues) name(partition int) string { return q.Topic + "-" + strconv.Itoa(partition) }

@@ -13,8 +13,8 @@ import (
 // Read is a load of readers, each of which reads one stream from its start on, chunk by chunk as the server stores them.
 type Read struct {
 	Streams
-	Readers int   // of each stream
-	Records int64 // that each reads
+	Readers int   // readers per stream
+	Records int64 // records per reader
 	drive.Hooks
 }
 
@@ -32,11 +32,11 @@ func (f Read) Run(ctx context.Context) (load.Result, error) {
 // credit is how many chunks the server may send before it is asked for more.
 const credit = 32
 
-// Where things are in a chunk, after the subscription's number.
+// These are the byte positions of a chunk's fields, which follow the subscription id.
 const (
 	chunkEntriesAt = 1 + 2
 	chunkRecordsAt = 1 + 4
-	chunkSizeAt    = 1 + 36 // of its data
+	chunkSizeAt    = 1 + 36 // the size of the chunk's data
 	chunkDataAt    = 1 + 48
 )
 
@@ -47,7 +47,7 @@ func (f Read) read(ctx context.Context, partition int) (got load.Result, err err
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
-	const first = 1 // from the first chunk there is
+	const first = 1 // start at the oldest chunk
 	subscribe := u16(u16(text([]byte{0}, f.name(partition)), first), credit)
 	if err := c.call(streamSubscribe, u32(subscribe, 0)); err != nil {
 		return got, err

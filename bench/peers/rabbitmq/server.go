@@ -14,9 +14,9 @@ import (
 
 // Options say how a server runs.
 type Options struct {
-	Binary string // rabbitmq-server of RabbitMQ itself: Debian's /usr/sbin/rabbitmq-server changes the user
-	Dir    string // its data and configuration
-	Port   int    // the first of four of 127.0.0.1: AMQP, streams, Erlang's two
+	Binary string // RabbitMQ's own rabbitmq-server, not Debian's wrapper, which switches users
+	Dir    string // the directory for data and configuration
+	Port   int    // the first of four ports on 127.0.0.1: AMQP, streams, and two for Erlang
 }
 
 // Server is a running server.
@@ -24,7 +24,7 @@ type Server struct {
 	*harness.Process
 	AMQP, Streams string // host:port
 
-	epmd *harness.Process // Erlang's port mapper, which would go on when the server has ended
+	epmd *harness.Process // Erlang's port mapper, which would otherwise outlive the server
 }
 
 // Start starts a server with the plugin for streams and without the one for management, whose statistics take time.
@@ -56,7 +56,7 @@ func Start(ctx context.Context, o Options) (_ *Server, err error) {
 		"RABBITMQ_CONF_ENV_FILE="+filepath.Join(o.Dir, "env"),
 		"RABBITMQ_CONFIG_FILE="+filepath.Join(o.Dir, "rabbitmq.conf"), "RABBITMQ_ENABLED_PLUGINS_FILE="+filepath.Join(o.Dir, "plugins"),
 		"RABBITMQ_MNESIA_BASE="+filepath.Join(o.Dir, "data"), "RABBITMQ_LOG_BASE="+filepath.Join(o.Dir, "logs"),
-		"RUNNING_UNDER_SYSTEMD=true", // the script becomes Erlang, in place of waiting for it
+		"RUNNING_UNDER_SYSTEMD=true", // makes the script exec Erlang instead of waiting for it
 	)
 	run := func(name string, args ...string) (*harness.Process, error) {
 		cmd := exec.Command(name, args...)

@@ -29,7 +29,7 @@ const (
 	streamOpen             = 21
 	streamClose            = 22
 
-	streamAnswer = 0x8000 // added to a command
+	streamAnswer = 0x8000 // added to a command's code in its response
 	streamOK     = 1
 )
 

@@ -11,7 +11,7 @@ type Streams struct {
 	Addr         string
 	Topic        string
 	Partitions   int
-	MaxBytes     int64 // of each stream; what is older is removed
+	MaxBytes     int64 // the retention limit of each stream
 	SegmentBytes int64
 }
 

@@ -38,7 +38,7 @@ func (p Write) open(ctx context.Context, id int) (drive.Writer, error) {
 	}
 	w.slots = drive.NewSlots(p.Slots(), w.each)
 	for partition := range p.Partitions {
-		// A publisher without a name is not one whose records are looked at for repetition.
+		// The publishers have no name, so the server does not deduplicate their records.
 		if err := c.call(streamDeclarePublisher, text(text([]byte{byte(partition)}, ""), p.name(partition))); err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
@@ -51,8 +51,8 @@ func (p Write) open(ctx context.Context, id int) (drive.Writer, error) {
 // publish is a request, encoded.
 type publish struct {
 	bytes   []byte
-	numbers []int // where each entry's number is
-	records []int // where each record begins
+	numbers []int // the byte position of each entry's publishing id
+	records []int // the byte position of each record
 }
 
 func (p Write) frame(partition int) (f publish) {
@@ -82,9 +82,9 @@ func (p Write) frame(partition int) (f publish) {
 type streamWriter struct {
 	*streams
 	load   Write
-	first  int // the stream of the first request: connections begin at different ones
-	each   int // entries of a request
-	sent   int // requests
+	first  int // the stream of the first request, which differs between connections
+	each   int // entries per request
+	sent   int // the number of requests sent
 	frames []publish
 	slots  *drive.Slots
 }

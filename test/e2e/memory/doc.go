@@ -1,2 +1,2 @@
-// Package memory measures what a broker's process holds in memory.
+// Package memory measures the memory use of a broker's process.
 package memory

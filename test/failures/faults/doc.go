@@ -1,14 +1,17 @@
-// Package faults runs a cluster of real processes under load, takes away processes and network links, heals them, and
-// checks the whole history: every acknowledged record is there, none is there twice, the records of a producer are in
-// order within a partition, and the consumer group has seen all of it.
+// Package faults runs a cluster of real processes under load, breaks processes and network links,
+// heals them, and checks the whole history: every acknowledged record is present exactly once, each
+// producer's records are in order within a partition, and the consumer group has received all
+// records.
 //
-// Another cluster is under transactions: records are copied from topic to topic, money is moved between accounts, some of
-// it aborted on purpose. Whoever reads with read_committed sees every copy once and in order, and never half a transfer.
+// Another cluster runs transactions, which copy records between topics and move money between
+// accounts. Some are aborted on purpose. A read_committed consumer must see every copy once and in
+// order, and never half a transfer.
 //
-// Each process has a network namespace of its own. The links between them are TUN devices that all end in the test's own
-// process, which carries the packets from one to the other, or late, or not at all (network_linux_test.go). That needs Linux and
-// the right to make namespaces: elsewhere the tests are skipped and say so.
+// Each process has its own network namespace. The links between them are TUN devices that end in
+// the test's process, which forwards, delays or drops each packet. That needs Linux and the right
+// to create namespaces. Otherwise the tests are skipped with a message.
 //
-// The tests run with GREGOR_FAULTS=1. The gate plays a short, fixed list of faults on each kind of cluster. The soak plays all of them,
-// in the order of $GREGOR_SEED, under more load (plan_linux_test.go).
+// The tests run with GREGOR_FAULTS=1, as in `make faults`. By default they inject a short, fixed
+// list of faults into each kind of cluster. The soak injects all faults, in an order chosen by
+// $GREGOR_SEED, under more load. See plan_linux_test.go.
 package faults

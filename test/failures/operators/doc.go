@@ -1,3 +1,4 @@
-// Package operators plays mistakes and ordinary events of an operator with real processes: nodes that start in an awkward order,
-// with changed properties, or with disks that are missing, cloned or restored. Each test checks that no acknowledged record is lost.
+// Package operators tests an operator's mistakes and routine actions with real processes: nodes
+// that start in an awkward order, with changed properties, or with disks that are missing, cloned
+// or restored. Each test checks that no acknowledged record is lost.
 package operators

@@ -120,7 +120,7 @@ func (s *Server) startOurs(t testing.TB) error {
 	}
 	s.process = process
 	if s.options.Before != nil {
-		return nil // it may be anywhere
+		return nil // the wrapper may run the server where the test cannot reach it
 	}
 	return s.ready()
 }

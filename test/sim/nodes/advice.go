@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// The commands and settings that nodes advise. The operator takes a step only after a node has printed it.
+// These patterns match the commands and settings that nodes recommend in their logs. The operator
+// takes such a step only after a node has recommended it.
 var (
 	adviceToRecover     = regexp.MustCompile(`gregor recover --config`)
 	adviceToAccept      = regexp.MustCompile(`EXIT .*gregor recover --config`)
@@ -17,8 +18,8 @@ var (
 	adviceOnMetadataDir = regexp.MustCompile(`EXIT .*metadata\.log\.dir=(/[\w/]+)`)
 )
 
-// awaitAdvice waits until a node has printed an advice since a position in the history, and returns the groups of its pattern.
-// It returns nil if the advice proves needless.
+// awaitAdvice waits until a node prints a line that matches advice, at or after position since in
+// the history, and returns the submatches. It returns nil if needless succeeds first.
 func (w *world) awaitAdvice(advice *regexp.Regexp, since int, needless func() error) (groups []string) {
 	w.await(fmt.Sprintf("the cluster does not serve, and no node advises %q", advice), func() error {
 		err := needless()
@@ -34,7 +35,7 @@ func (w *world) awaitAdvice(advice *regexp.Regexp, since int, needless func() er
 	return groups
 }
 
-// awaitRefusal waits until a node has started, or has refused to start with an advice.
+// awaitRefusal waits until a node has either started, or refused to start and printed the advice.
 func (w *world) awaitRefusal(m *machine, advice *regexp.Regexp) (groups []string) {
 	return w.awaitAdvice(advice, m.process.firstLine, func() error {
 		if !m.hasStarted() {
@@ -67,7 +68,8 @@ func (w *world) acceptOlderCopy(m *machine) {
 	w.start(m)
 }
 
-// restartBrokersIfAdvised is for brokers that have seen wrong controllers, and cannot tell that the right ones are back.
+// restartBrokersIfAdvised restarts brokers if the logs recommend it. That happens when brokers have
+// seen the wrong controllers, and cannot detect that the right controllers are back.
 func (w *world) restartBrokersIfAdvised(since int) {
 	if w.awaitAdvice(adviceToRestart, since, w.nodesAgree) != nil {
 		w.stop(w.brokers()...)
@@ -75,7 +77,8 @@ func (w *world) restartBrokersIfAdvised(since int) {
 	}
 }
 
-// nodesKeepAgreeing is nodesAgree for a quorum that may have lost its majority. The leader needs a while to notice that.
+// nodesKeepAgreeing is like nodesAgree, but allows for the time that a leader needs to notice that
+// it has lost its majority.
 func (w *world) nodesKeepAgreeing() error {
 	if err := w.nodesAgree(); err != nil {
 		return err
@@ -84,8 +87,9 @@ func (w *world) nodesKeepAgreeing() error {
 	return w.nodesAgree()
 }
 
-// recoverMetadata waits for the advice to recover, and follows it: it stops all nodes, and runs gregor recover on one with what
-// the others export. It does nothing if the nodes come to agree by themselves.
+// recoverMetadata waits for the advice to recover, and follows it: it stops all nodes, and runs
+// gregor recover on m with the exports of the other nodes. It does nothing if the nodes reach
+// agreement by themselves.
 func (w *world) recoverMetadata(m *machine, since int) {
 	if w.awaitAdvice(adviceToRecover, since, w.nodesKeepAgreeing) != nil {
 		w.stop(w.nodes()...)

@@ -29,26 +29,27 @@ var coordinatorTopics = []string{"__consumer_offsets", "__transaction_state"}
 type outcome int
 
 const (
-	notCommitted outcome = iota // it has never asked for a commit
-	undecided                   // it has asked, and got no confirmation
+	notCommitted outcome = iota // the application never requested a commit
+	undecided                   // a commit was requested, but not confirmed
 	committed
 )
 
-// application is a member of a consumer group that works exactly once. Each transaction writes its own number to all partitions of a
-// topic, and commits that number as an offset of the group. After any error the application begins anew, which aborts what is open.
+// application is a consumer group member with exactly-once semantics. Each transaction writes its
+// own number to all partitions of a topic, and commits that number as an offset of the group. After
+// any error the application reinitializes, which aborts the open transaction.
 type application struct {
 	world   *world
-	topic   *topic // not in the ledger
+	topic   *topic // the output topic, which the ledger does not track
 	client  *groupClient
 	commits atomic.Int64
 	lastErr atomic.Pointer[error]
 	stop    context.CancelFunc
 	stopped chan struct{}
 
-	// These belong to its goroutine until that has stopped.
-	bumpsEpoch  bool // it speaks version 2 of the transaction protocol (KIP-890)
+	// Only the application's goroutine may use the following fields until it has stopped.
+	bumpsEpoch  bool // use version 2 of the transaction protocol (KIP-890)
 	memberEpoch int32
-	producer    *record.Producer // nil: it must begin anew
+	producer    *record.Producer // nil if the application must reinitialize
 	outcomes    []outcome        // by the number of the transaction
 }
 
@@ -64,7 +65,8 @@ func (w *world) applicationSettings() map[string]string {
 	}
 }
 
-// startApplication returns when the first transaction is committed. All its topics sync each record, so no power failure excuses a loss.
+// startApplication starts the application, and returns when its first transaction is committed. Its
+// topics sync every record, so even a power failure must lose nothing.
 func (w *world) startApplication(random *rand.Rand) {
 	durable := map[string]string{"flush.messages": "1", "min.insync.replicas": strconv.Itoa(w.minISR())}
 	t := &topic{name: "results", minISR: w.minISR(), settings: durable}

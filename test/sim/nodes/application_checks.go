@@ -10,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// mustWork reports whether all partitions that the application needs must serve. A slow disk keeps its leaderships while it answers,
-// and on the slowest one a synced write takes longer than the application waits for an answer. A leader that no broker reaches takes
-// records, but a transaction needs connections in both directions between its coordinator and its leaders, as in Kafka.
+// mustWork reports whether the application must be able to commit, which requires that all its
+// partitions must serve. There are two exceptions. A broker with a slow disk remains leader, and
+// its synced writes can exceed the application's timeout. And a leader that no broker can reach
+// still accepts records, but as in Kafka, a transaction needs connections in both directions
+// between its coordinator and its leaders.
 func (a *application) mustWork() bool {
 	if a.world.known.leaderStays {
 		return false
@@ -40,8 +42,9 @@ func (a *application) awaitCommit() {
 	})
 }
 
-// finish stops the application. A reader with read_committed must then see all of each committed transaction, once and in order, and
-// nothing of an aborted one. The group must have the offset of the last one.
+// finish stops the application, and checks the result. A read_committed consumer must see each
+// committed transaction in full, once and in order, and nothing of an aborted transaction. The
+// group's offset must be that of the last committed transaction.
 func (a *application) finish() {
 	w := a.world
 	a.awaitCommit()

@@ -9,8 +9,9 @@ import (
 	"gregor/internal/metadata/trash"
 )
 
-// passThroughTrash deletes the topic of the application at any step of a transaction, and restores it before or after the end of that.
-// Some servers may end in between. All transactions must keep their outcomes.
+// passThroughTrash deletes the application's topic at a random step of a transaction, and restores
+// it before or after the transaction ends. Servers may stop in between. All transactions must keep
+// their outcomes.
 func (a *application) passThroughTrash() {
 	w := a.world
 	w.setSettings(metadata.BrokerConfig, "", map[string]string{trashRetentionKey: "86400000"})

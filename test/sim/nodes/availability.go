@@ -9,22 +9,28 @@ import (
 )
 
 const (
-	// failoverLimit is how long a partition may refuse records although it has all that it needs.
+	// failoverLimit is how long a partition may reject writes even though enough of its replicas
+	// and voters work.
 	failoverLimit = 3 * sessionTimeout
-	// probeInterval is the time between two writes that try whether a partition takes records.
+	// probeInterval is the time between two writes that probe whether a partition is available.
 	probeInterval = 250 * time.Millisecond
 )
 
-// knowledge is what the operator has done to the cluster since it was last in full service. Then all replicas were in sync, and all
-// voters voted. Which partitions must take records follows from that alone, and never from what the nodes say about each other.
+// knowledge records what the operator has done since the cluster was last in full service, with all
+// replicas in sync and all voters voting. The checks derive which partitions must be available from
+// this alone, never from what the nodes report about each other.
 type knowledge struct {
-	voters      []*machine // the controllers of that time, or ZooKeeper
-	interrupted []*machine // they have not served all the time, so their replicas may have left the ISR
-	powerLost   []*machine // their logs may be shorter than they were
-	altered     []*machine // the operator has removed or replaced files, or changed where the node looks for them
-	unreachable []*machine // the network is in their way now
-	notAhead    []*machine // the metadata proves that they have no acknowledged record which the others did not get
-	leaderStays bool       // a broker that only clients reach keeps its leaderships: its one follower cannot tell on which side the fault is
+	voters      []*machine // the controllers at the last full service, or ZooKeeper
+	interrupted []*machine // servers that had downtime, and so may have left the ISR
+	powerLost   []*machine // servers whose logs a power failure may have shortened
+	altered     []*machine // servers whose files or directory settings were changed
+	unreachable []*machine // servers that a network fault currently affects
+	// notAhead lists the servers that, as the metadata proves, have no acknowledged record that the
+	// other servers did not receive.
+	notAhead []*machine
+	// leaderStays is set if a broker that only clients can reach remains leader, because its single
+	// follower cannot tell on which side the fault is.
+	leaderStays bool
 }
 
 func (k *knowledge) hasMajority(counts func(*machine) bool) bool {
@@ -49,7 +55,7 @@ func (w *world) interrupt(machines ...*machine) {
 	}
 }
 
-// isolate notes that the network is in the way of these servers, and of no others.
+// isolate records that a network fault affects exactly these servers.
 func (w *world) isolate(machines ...*machine) {
 	w.known.unreachable = machines
 	w.interrupt(machines...)
@@ -66,14 +72,17 @@ func (w *world) works(m *machine) bool {
 // hasQuorum reports whether a majority of the voters works.
 func (w *world) hasQuorum() bool { return w.known.hasMajority(w.works) }
 
-// mustServe reports whether a partition must take records: a majority of the voters works, so do min.insync.replicas of its replicas,
-// and the cluster can prove that no other replica has an acknowledged record which these lack. There are three such proofs:
+// mustServe reports whether a partition must accept writes. That requires a working majority of the
+// voters, min.insync.replicas working replicas, and a proof that no other replica has an
+// acknowledged record that the working replicas lack. There are three such proofs:
 //
-//   - One of them has served without a break, so it is still in the ISR.
-//   - Fewer than min.insync.replicas are away or may have lost records, and each acknowledged record has reached that many.
-//   - All replicas that may be ahead are there, so their logs can be compared.
+//   - A working replica has served without interruption, so it is still in the ISR.
+//   - Fewer than min.insync.replicas replicas are down or may have lost records, and each
+//     acknowledged record has reached at least min.insync.replicas.
+//   - All replicas that may be ahead are up, so their logs can be compared.
 //
-// A replica that merely happens to have all records proves nothing. The others may have gone on without it.
+// It is not enough that a replica happens to have all records, because the cluster cannot know that
+// the other replicas did not continue without it.
 func (w *world) mustServe(name partitionName, replicas []int32, minISR int) bool {
 	k := &w.known
 	all := w.machinesThat(func(m *machine) bool { return slices.Contains(replicas, m.id) })
@@ -103,15 +112,17 @@ func (w *world) checkAvailability() {
 	w.expectWrites(due, w.workingBrokers())
 }
 
-// perhapsCheckAvailability leaves the check out in half of the worlds, so that faults also end before the cluster has got over them.
+// perhapsCheckAvailability calls checkAvailability in half of the worlds. In the other half, faults
+// can end before the cluster has failed over.
 func (w *world) perhapsCheckAvailability() {
 	if w.waitsForFailover {
 		w.checkAvailability()
 	}
 }
 
-// expectWrites fails unless each partition acknowledges a record within failoverLimit. The writers ask these brokers for the leaders.
-// No write waits for the one before, so the time of the cluster is measured, and not the timeout of a client.
+// expectWrites fails unless each partition acknowledges a record within failoverLimit. The writers
+// get metadata from the given brokers. The attempts overlap, so that the check measures the
+// cluster's failover time and not a client's timeout.
 func (w *world) expectWrites(names []partitionName, brokers []*machine) {
 	if len(names) == 0 {
 		return
@@ -137,7 +148,7 @@ func (w *world) expectWrites(names []partitionName, brokers []*machine) {
 	}
 }
 
-// writeOnce is the whole life of a producer that has one record.
+// writeOnce writes one record with a new producer.
 func (p *producer) writeOnce(bootstrap string, name partitionName) error {
 	defer p.client.close()
 	v, err := p.client.describe(bootstrap)
@@ -163,7 +174,7 @@ func (o *probeOutcomes) note(name partitionName, err error) {
 	}
 }
 
-// get returns the partitions that wait, and why the first one does.
+// get returns the partitions that have not accepted a record yet, and the last error of the first.
 func (o *probeOutcomes) get() ([]partitionName, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -29,7 +29,7 @@ type partitionEpoch struct {
 
 type partitionLeader struct {
 	addr   string
-	record *ackedRecord // one that it has acknowledged
+	record *ackedRecord // a record that this leader has acknowledged
 }
 
 // checkExit checks that a healthy node never refuses to start, and never exits.
@@ -79,14 +79,16 @@ func (w *world) checkQuorumState(p *process, file []byte) {
 	o.metadataLeaders[state.LeaderEpoch] = p.machine
 }
 
-// forgetMetadataLeaders is for an operator who takes the memory of most voters. They cannot help repeating epochs then.
+// forgetMetadataLeaders resets the check for one leader per epoch. It is called when the operator
+// erases the state of most voters, which then cannot avoid repeating epochs.
 func (w *world) forgetMetadataLeaders() {
 	w.seen.mu.Lock()
 	defer w.seen.mu.Unlock()
 	clear(w.seen.metadataLeaders)
 }
 
-// checkPartitionLeader checks that no epoch of a partition has two leaders, as long as a record of the first one exists.
+// checkPartitionLeader checks that no epoch of a partition has two leaders, as long as a record
+// that the first leader acknowledged still exists.
 func (w *world) checkPartitionLeader(name partitionName, epoch int32, addr string, r *ackedRecord) {
 	o := &w.seen
 	o.mu.Lock()
@@ -99,7 +101,7 @@ func (w *world) checkPartitionLeader(name partitionName, epoch int32, addr strin
 	o.partitionLeaders[key] = partitionLeader{addr, r}
 }
 
-// checkProducerID checks that a new producer id is not that of a record which still exists.
+// checkProducerID checks that no existing record uses a newly allocated producer id.
 func (w *world) checkProducerID(id int64) {
 	for _, name := range w.ledger.partitions() {
 		for _, r := range w.ledger.owed(name) {
@@ -153,8 +155,9 @@ func hasMetadata(files tree) bool {
 	return false
 }
 
-// inService returns why the cluster does not serve: all servers have started, all controllers vote, and each broker knows all
-// brokers, and a leader and a full ISR for each partition.
+// inService returns an error unless the cluster is in full service: all servers have started, all
+// controllers vote, and each broker's metadata has all brokers, and a leader and a full ISR for
+// each partition.
 func (w *world) inService() error {
 	if err := w.nodesAgree(); err != nil {
 		return err
@@ -203,10 +206,11 @@ func (w *world) checkView(v view) error {
 	return nil
 }
 
-// errRecordLost ends the wait for a readable partition, because its leader has answered without a record.
+// errRecordLost reports that a leader's response lacks an acknowledged record. It is not retried.
 var errRecordLost = errors.New("an acknowledged record is lost")
 
-// checkRecords reads all partitions from their leaders. Each record that is owed must be at the offset that was acknowledged.
+// checkRecords reads all partitions from their leaders. Each record that the ledger requires must
+// be at the offset at which it was acknowledged.
 func (w *world) checkRecords() {
 	w.await("the cluster does not serve its records", func() error {
 		v, err := w.anyView()

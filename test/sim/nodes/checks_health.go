@@ -8,10 +8,11 @@ import (
 	"time"
 )
 
-// damageReports are in the log lines of a node that takes records for damaged.
+// damageReports are the phrases with which a node logs damaged records.
 var damageReports = []string{"damaged records found", "replica damaged"}
 
-// checkLogLine checks that no log is called damaged. No world changes a byte of a record that was synced.
+// checkLogLine fails if a node reports a damaged log. Such a report is always wrong, because the
+// simulation never corrupts a synced record.
 func (w *world) checkLogLine(p *process, text string) {
 	if slices.ContainsFunc(damageReports, func(report string) bool { return strings.Contains(text, report) }) {
 		w.violate("an intact log is called damaged: %v: %s", p.machine, text)
@@ -57,8 +58,9 @@ func (w *world) awaitReadiness() {
 	}
 }
 
-// checkReadiness is for a cluster in which an outage has lasted. A fenced broker is not ready, a node that the outage does not concern is,
-// and no node allows a restart while a voter is down.
+// checkReadiness checks the health endpoints once an outage has lasted a while. A fenced broker
+// must not be ready, an unaffected node must be ready, and no node may allow a restart while a
+// voter is down.
 func (w *world) checkReadiness() {
 	lacksVoter := slices.ContainsFunc(w.controllers(), func(m *machine) bool { return !m.isRunning() })
 	for _, m := range w.nodes() {

@@ -33,7 +33,7 @@ func (p place) recordBytes() (bytes int) {
 	return bytes
 }
 
-// awaitSpace waits until each directory of a topic is one that may stay.
+// awaitSpace waits until mayStay accepts every remaining directory of a topic.
 func (w *world) awaitSpace(t *topic, why string, mayStay func(place) bool) {
 	w.await("disk space does not come back", func() error {
 		if left := slices.DeleteFunc(w.directoriesOf(t), mayStay); len(left) > 0 {
@@ -43,7 +43,9 @@ func (w *world) awaitSpace(t *topic, why string, mayStay func(place) bool) {
 	})
 }
 
-// checkDeleted excuses a stray log whose topic id a power failure has taken in its first seconds. Its name does not prove its topic.
+// checkDeleted checks that a deleted topic leaves the disks. It tolerates a stray log that lost its
+// topic id in a power failure just after its creation, because the name alone does not identify the
+// topic.
 func (w *world) checkDeleted(t *topic) {
 	w.awaitSpace(t, "its topic is deleted", func(p place) bool {
 		file := string(readFile(p.machine.disk, path.Join(p.dir, "partition.metadata")))
@@ -51,7 +53,8 @@ func (w *world) checkDeleted(t *topic) {
 	})
 }
 
-// checkNothingSetAside is for a cluster in which each partition has always had a replica that was known to be complete.
+// checkNothingSetAside checks that no broker has set aside data of a topic. It applies only if each
+// partition has always had a replica that was known to be complete.
 func (w *world) checkNothingSetAside(t *topic) {
 	w.awaitSpace(t, "no committed record was in doubt", func(p place) bool { return path.Ext(p.dir) == "" })
 }

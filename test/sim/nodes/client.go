@@ -48,7 +48,7 @@ func (b *bootstrapServers) list() []string {
 type client struct {
 	port    *port
 	conns   map[string]net.Conn
-	timeout time.Duration // for an answer
+	timeout time.Duration // how long to wait for a response
 }
 
 func (w *world) newClient() *client { return newClientAt(w.clientPort) }
@@ -57,7 +57,8 @@ func newClientAt(p *port) *client {
 	return &client{port: p, conns: map[string]net.Conn{}, timeout: requestTimeout + requestTimeout/4}
 }
 
-// ask sends a request in its version. If the server has closed the connection meanwhile, it is sent on a new one.
+// ask sends a request in the version that is set on it. It reconnects if the server has closed the
+// connection.
 func ask[R kmsg.Response](c *client, addr string, req kmsg.Request) (R, error) {
 	reused := c.conns[addr] != nil
 	began := time.Now()
@@ -126,7 +127,7 @@ func roundTrip(conn net.Conn, req kmsg.Request, timeout time.Duration) ([]byte, 
 
 // view is the cluster as one broker describes it.
 type view struct {
-	brokers    map[int32]string // addresses
+	brokers    map[int32]string // the address of each broker
 	topicIDs   map[string][16]byte
 	partitions map[partitionName]kmsg.MetadataResponseTopicPartition
 }
@@ -214,7 +215,7 @@ func (c *client) fetch(addr string, name partitionName, epoch int32, offset int6
 	return c.fetchWithin(addr, name, epoch, offset, 0)
 }
 
-// fetchWithin is fetch that waits for a first batch.
+// fetchWithin is like fetch, but lets the broker wait for the first batch.
 func (c *client) fetchWithin(addr string, name partitionName, epoch int32, offset int64, wait time.Duration) ([]byte, int64, error) {
 	req := fetchRequest(name, epoch, offset)
 	req.MaxWaitMillis = milliseconds(wait)
@@ -242,7 +243,7 @@ func fetchRequest(name partitionName, epoch int32, offset int64) *kmsg.FetchRequ
 	return req
 }
 
-// leads reports whether a broker takes itself for the leader of a partition in exactly this epoch.
+// leads reports whether a broker considers itself the leader of a partition in exactly this epoch.
 func (c *client) leads(addr string, name partitionName, epoch int32) bool {
 	wanted := kmsg.NewListOffsetsRequestTopicPartition()
 	wanted.Partition = name.index

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// The time that a write is under way. It is drawn in nanoseconds, so that two events hardly ever happen at the same time.
+// These constants bound the latency of a write. The latency is drawn in nanoseconds, so that two
+// events hardly ever coincide.
 const (
 	minDelay = 200 * time.Microsecond
 	maxDelay = 2 * time.Millisecond
@@ -32,9 +33,9 @@ type conn struct {
 	readDeadline  time.Time
 	writeDeadline time.Time
 	cutSince      time.Time     // zero while packets get through
-	cutLimit      time.Duration // how long it outlives that cut
+	cutLimit      time.Duration // how long the connection survives after cutSince
 	failsAt       time.Time     // when the connection ends because the peer is silent; zero: never
-	isReset       bool          // it fails because the peer's machine runs again, and does not know it
+	isReset       bool          // the peer's machine has rebooted, and resets the connection
 	closed        bool
 	peerClosed    bool // the end of the stream has been read
 }
@@ -102,7 +103,8 @@ func (c *conn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// send puts a packet under way. Packets are read in order, also if a later one has a shorter delay.
+// send queues a packet for the peer. Packets are read in order, even if a later packet has a
+// shorter delay.
 func (c *conn) send(data []byte) {
 	delay := minDelay + time.Duration(c.delays.Uint64()%uint64(maxDelay-minDelay))
 	if c.peer.closed {
@@ -215,8 +217,9 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-// alarm lets one goroutine wait for a time that others can bring forward. The caller of each method holds the mutex that wait
-// gets. It does not wake the goroutine before that time, which halves the switches between goroutines for each packet.
+// alarm lets one goroutine wait for a deadline that other goroutines can move earlier. Callers of
+// every method must hold the mutex that is passed to wait. Moving the deadline does not wake the
+// goroutine early, which halves the context switches per packet.
 type alarm struct {
 	timer   *time.Timer
 	waiting bool

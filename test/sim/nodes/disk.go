@@ -10,8 +10,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// processDisk is the disk of a machine as one process sees it. Nothing gets through after the process has ended, because the
-// goroutines of a killed process run on until they have noticed it.
+// processDisk is the disk of a machine as one process sees it. It rejects all calls once the
+// process has ended, because the goroutines of a killed process keep running until they notice.
 type processDisk struct {
 	*vfstest.Mem
 	process    *process
@@ -19,10 +19,11 @@ type processDisk struct {
 
 	open         atomic.Int64 // the number of open files
 	openLimit    atomic.Int64 // like ulimit -n, but sockets do not count; 0: none
-	changesToEnd atomic.Int64 // the process is killed instead of making the change that brings this to 0
+	changesToEnd atomic.Int64 // counts disk changes down; at 0 the process is killed instead
 }
 
-// access takes the time of a call that changes nothing, and returns why its path cannot be used.
+// access simulates the latency of a read-only call, and returns an error if the path cannot be
+// used.
 func (d *processDisk) access(op, name string) error {
 	d.wait(allCalls, name)
 	return d.usable(op, name)
@@ -35,7 +36,7 @@ func (d *processDisk) usable(op, name string) error {
 	return nil
 }
 
-// change is access for an operation that changes the disk.
+// change is like access, but for an operation that modifies the disk.
 func (d *processDisk) change(op, name string) error {
 	if op == "sync" {
 		d.wait(syncs, name)

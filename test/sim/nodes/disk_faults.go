@@ -24,8 +24,8 @@ func (o operations) String() string { return [...]string{"syncs", "changes", "al
 type diskFault struct {
 	dir     string
 	full    bool
-	affects operations    // of a disk that is not full
-	longest time.Duration // that a call takes; 0: it hangs
+	affects operations    // the calls that are slow or hang; unused for a full disk
+	longest time.Duration // the maximum delay of a call; 0 means that calls hang
 	ended   chan struct{}
 
 	mu     sync.Mutex
@@ -37,7 +37,7 @@ func isBelow(name, dir string) bool {
 	return ok && (rest == "" || rest[0] == '/')
 }
 
-// faultAt returns the fault of the disk that has a path, or nil.
+// faultAt returns the fault of the disk that contains a path, or nil.
 func (m *machine) faultAt(name string) *diskFault {
 	if f := m.diskFault.Load(); f != nil && isBelow(name, f.dir) {
 		return f
@@ -45,7 +45,7 @@ func (m *machine) faultAt(name string) *diskFault {
 	return nil
 }
 
-// wait takes the time of one call. The end of the process ends the wait.
+// wait delays a call as the disk's fault requires. It returns early if the process ends.
 func (d *processDisk) wait(class operations, name string) {
 	f := d.process.machine.faultAt(name)
 	if f == nil || f.full || class > f.affects {

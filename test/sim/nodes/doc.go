@@ -131,7 +131,7 @@
 // storage and the last copy, that file contains the table to which new troubles or stories are
 // added.
 //
-// To add a mistake, write a function that makes it and then takes the way out, and give it a row in mistakes.go. Wrap each step
-// that may take a copy of a record in destroy, and blame the nodes that may refuse to start. A new kind of step must note its
+// To add a mistake, write a function that makes it and then recovers from it, and give it a row in mistakes.go. Wrap each step
+// that may remove a copy of a record in destroy, and blame the nodes that may refuse to start. A new kind of step must note its
 // effect in world.known.
 package nodes

@@ -59,7 +59,7 @@ func remove(disk *vfstest.Mem, name string) {
 	syncAll(disk)
 }
 
-// move replaces a file or a directory by another one, which stays the same file.
+// move renames a file or directory over another, which preserves the file's identity.
 func move(disk *vfstest.Mem, from, to string) {
 	must(disk.MkdirAll(path.Dir(to)))
 	must(disk.RemoveAll(to))
@@ -91,7 +91,7 @@ func readFile(disk *vfstest.Mem, name string) []byte {
 	return content[:n]
 }
 
-// must is for errors that only a mistake in the simulation itself can cause.
+// must panics on an error that only a bug in the simulation itself can cause.
 func must(err error) {
 	if err != nil {
 		panic(err)

@@ -12,7 +12,8 @@ import (
 // administer stops an application, does something to its empty group, and starts it again.
 func (w *groupWorld) administer(g *group) {
 	choice := w.random.IntN(7)
-	if choice >= 4 { // a request of an old member that a fault has held up would bring the group's old type back
+	// A delayed request of a former member would restore the group's old type.
+	if choice >= 4 {
 		w.settle()
 	}
 	listed := w.empty(g)
@@ -75,7 +76,8 @@ func (w *groupWorld) empty(g *group) (listed groupKind) {
 
 // listGroup returns what ListGroups says of a group, or nothing if it does not exist.
 func (w *groupWorld) listGroup(g *group) (entry kmsg.ListGroupsResponseGroup, err error) {
-	// A broker lists the groups that it has, so another request must show that it is the coordinator.
+	// ListGroups succeeds on any broker, so use OffsetFetch to confirm that this broker is the
+	// coordinator.
 	fetch := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: g.id, MemberEpoch: -1}}}
 	if _, err := askCoordinator[*kmsg.OffsetFetchResponse](w.admin, g.id, fetch); err != nil {
 		return entry, err

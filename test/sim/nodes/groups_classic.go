@@ -16,8 +16,8 @@ type classicMember struct {
 	joined     bool
 	owned      []task
 
-	subscribed *subscription // what it has joined with
-	known      view          // the metadata from before it joined
+	subscribed *subscription // the subscription of the last JoinGroup
+	known      view          // the metadata as of just before the last JoinGroup
 	leads      bool
 }
 
@@ -42,8 +42,9 @@ func (m *classicMember) step() time.Duration {
 	return retryPause
 }
 
-// hasNews reports whether the member must join by its own decision. Only the leader watches the sizes of topics. A member of a
-// consumer group never leads, so there the coordinator must notice that a topic has grown.
+// hasNews reports whether the member must rejoin on its own initiative. Only the group leader
+// watches partition counts. In a group of type consumer no member is the leader, so the coordinator
+// must notice that a topic has grown.
 func (m *classicMember) hasNews() bool {
 	v := m.world.metadata.Load()
 	return m.subscribed != m.subscription.Load() || slices.ContainsFunc(topicNames, func(name string) bool {
@@ -72,7 +73,7 @@ func (m *classicMember) join() error {
 	m.giveUp()
 	m.subscribed = m.subscription.Load()
 	m.known = *m.world.metadata.Load()
-	// The others may take the whole rebalance timeout.
+	// The other members may take the whole rebalance timeout to join.
 	defer func(usual time.Duration) { m.client.client.timeout = usual }(m.client.client.timeout)
 	m.client.client.timeout += rebalanceTimeout
 
@@ -88,7 +89,9 @@ func (m *classicMember) join() error {
 	}
 	m.generation = resp.Generation
 	m.leads = resp.LeaderID == m.id
-	if resp.SkipAssignment { // it has replaced the leader, and cannot know what that one knew of the topics
+	// This member has replaced the group leader, and does not know which metadata the old leader
+	// used.
+	if resp.SkipAssignment {
 		return kerr.RebalanceInProgress
 	}
 	return m.sync(resp)
@@ -135,7 +138,8 @@ func (m *classicMember) sync(joined *kmsg.JoinGroupResponse) error {
 	return nil
 }
 
-// assign gives each partition to any member that subscribes to it. So each generation differs from the one before.
+// assign gives each partition to a random member that subscribes to it, so that assignments change
+// between generations.
 func (m *classicMember) assign(members []kmsg.JoinGroupResponseMember) (all []kmsg.SyncGroupRequestGroupAssignment) {
 	subscribers := map[string][]int{}
 	for i, other := range members {
@@ -166,6 +170,6 @@ func (m *classicMember) assign(members []kmsg.JoinGroupResponseMember) (all []km
 func (m *classicMember) leave() {
 	if m.instance == nil {
 		req := &kmsg.LeaveGroupRequest{Version: 5, Group: m.group.id, Members: []kmsg.LeaveGroupRequestMember{{MemberID: m.id}}}
-		_, _ = askCoordinator[*kmsg.LeaveGroupResponse](m.client, m.group.id, req) // otherwise its session ends
+		_, _ = askCoordinator[*kmsg.LeaveGroupResponse](m.client, m.group.id, req) // on failure, the session expires
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// operatorTimeout is longer than a broker works on any request. So no request of the operator takes effect after the next one.
+// operatorTimeout is longer than a broker works on any request, so the operator's requests cannot
+// take effect out of order.
 const operatorTimeout = 30 * time.Second
 
 // groupClient finds the coordinators of groups, and asks them.
@@ -23,7 +24,7 @@ type groupClient struct {
 	bootstrap    *bootstrapServers
 	random       *rand.Rand
 	coordinators map[string]string // addresses by group
-	avoided      string            // a broker that it does not ask
+	avoided      string            // the address of a broker not to contact
 
 	losesAnswer func() bool // reports whether to hang up on the next request; may be nil
 }
@@ -42,14 +43,16 @@ func (c *groupClient) anyBroker() string {
 	return servers[choice%uint32(len(servers))]
 }
 
-// askBroker sends a request once. The error is that of the connection, or the first one anywhere in the response.
+// askBroker sends a request once. It returns the connection's error, or else the first error code
+// anywhere in the response.
 func askBroker[R kmsg.Response](c *groupClient, addr string, req kmsg.Request) (R, error) {
 	resp := req.ResponseKind()
 	if addr == "" || addr == c.avoided {
 		return resp.(R), errors.New("no broker can be asked")
 	}
 	if c.losesAnswer != nil && c.losesAnswer() {
-		// The request arrives all the same. The broker sees the connection close before, while or after it works on it.
+		// Hang up early. The request still arrives, and the broker sees the connection close
+		// before, during or after handling it.
 		defer func(usual time.Duration) { c.client.timeout = usual }(c.client.timeout)
 		c.client.timeout = time.Duration(1 + c.random.Int64N(int64(2*maxDelay)))
 	}
@@ -63,13 +66,13 @@ func askBroker[R kmsg.Response](c *groupClient, addr string, req kmsg.Request) (
 	return resp.(R), err
 }
 
-// send is askBroker for any broker, and for a request whose answer says only whether it has succeeded.
+// send is like askBroker, but picks any broker and returns only the error.
 func (c *groupClient) send(req kmsg.Request) error {
 	_, err := askBroker[kmsg.Response](c, c.anyBroker(), req)
 	return err
 }
 
-// firstErrorCode searches a response, or a part of one.
+// firstErrorCode returns the first nonzero error code in a response, or in a part of a response.
 func firstErrorCode(part reflect.Value) int16 {
 	if code := part.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {
 		return int16(code.Int())
@@ -88,7 +91,8 @@ func firstErrorCode(part reflect.Value) int16 {
 	return 0
 }
 
-// askCoordinator is askBroker for the coordinator of a group, or of transactionalID.
+// askCoordinator is like askBroker, but sends the request to the coordinator of a group, or of
+// transactionalID.
 func askCoordinator[R kmsg.Response](c *groupClient, group string, req kmsg.Request) (R, error) {
 	if c.coordinators[group] == "" {
 		find := &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{group}}
@@ -126,7 +130,8 @@ func isAny(err error, targets ...error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
-// unless returns nil for the errors that say that an earlier attempt has succeeded, or that there was nothing to do.
+// unless returns err, or nil if err is one of the harmless errors. Callers use it to ignore that an
+// earlier attempt has succeeded, or that there was nothing to do.
 func unless(err error, harmless ...error) error {
 	if isAny(err, harmless...) {
 		return nil

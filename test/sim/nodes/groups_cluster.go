@@ -11,11 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// disturbances say when leaders may have changed. The checks excuse only what a real change of leader explains. A disturbance
-// concerns a broker's address or a topic's name. It begins before the operator's step, and ends when the cluster has settled.
+// disturbances records when leaders may have changed, because the checks tolerate only anomalies
+// that a leader change explains. The subject of a disturbance is a broker's address or a topic's
+// name. A disturbance begins before the operator's step, and ends when the cluster has settled.
 type disturbances struct {
 	mu      sync.Mutex
-	endedAt map[string]time.Time // zero while it lasts
+	endedAt map[string]time.Time // by subject; zero while the disturbance lasts
 }
 
 func (d *disturbances) begin(subjects ...string) {
@@ -49,7 +50,8 @@ func (d *disturbances) since(then time.Time, subjects ...string) bool {
 	})
 }
 
-// changeCluster takes one step of the operator that no group knows of. It does not wait for the cluster to settle.
+// changeCluster makes one random change to the cluster, independent of any group. It does not wait
+// for the cluster to settle.
 func (w *groupWorld) changeCluster() {
 	switch choice := w.random.IntN(10); {
 	case choice < 4:
@@ -81,7 +83,8 @@ func (w *groupWorld) changeTopic(name string) {
 	}
 }
 
-// drawPartitions returns the partitions of one topic, also an internal one, or of all. They are those of a settled cluster.
+// drawPartitions randomly returns the partitions of one topic, which may be internal, or of all
+// topics. It uses the metadata of a settled cluster.
 func (w *groupWorld) drawPartitions() (v view, names []partitionName) {
 	w.settle()
 	w.await("no broker describes the cluster", func() (err error) {
@@ -132,7 +135,8 @@ func (w *groupWorld) reassign(keepLeaders bool) {
 	})
 	if !keepLeaders {
 		w.logf("elect the preferred leaders")
-		_, _ = askBroker[*kmsg.ElectLeadersResponse](w.admin, w.admin.anyBroker(), election) // some lead already, or are not in sync yet
+		// Errors are expected: some preferred replicas already lead, or are not in sync yet.
+		_, _ = askBroker[*kmsg.ElectLeadersResponse](w.admin, w.admin.anyBroker(), election)
 	}
 }
 
@@ -189,15 +193,17 @@ func (w *groupWorld) impair(m *machine) {
 	w.pause(w.upTo(pick(w.world, []time.Duration{time.Millisecond, sessionTimeout, 2 * memberSession})))
 }
 
-// disturbAllBrokers is for a controller that is out of reach. Any broker may lose its session then.
+// disturbAllBrokers marks all brokers as disturbed. It is called when a controller is unreachable,
+// which can cost any broker its session.
 func (w *groupWorld) disturbAllBrokers() {
 	for _, m := range w.brokers() {
 		w.disturbances.begin(m.brokerAddress())
 	}
 }
 
-// beforeSilence is for a server whose connections stay open. On ZooKeeper it may be the controller, which the others then wait for.
-// A broker that waits for a controller may still lose its session when that controller is back.
+// beforeSilence prepares the checks for a server that stops responding while its connections stay
+// open. On ZooKeeper that server may be the controller, which the other brokers then wait for. Such
+// a broker may lose its session even after the controller is back.
 func (w *groupWorld) beforeSilence() {
 	w.calmAt = time.Now().Add(silenceLimit + sessionTimeout)
 	if w.onZooKeeper() {
@@ -205,7 +211,7 @@ func (w *groupWorld) beforeSilence() {
 	}
 }
 
-// repair ends what impair has begun, and does not wait.
+// repair undoes impair, and does not wait for the cluster to recover.
 func (w *groupWorld) repair() {
 	m := w.impaired
 	if m == nil {

@@ -10,18 +10,18 @@ import (
 // The member epochs with which a member leaves.
 const (
 	leaveEpoch       = -1
-	staticLeaveEpoch = -2 // it expects to come back
+	staticLeaveEpoch = -2 // a static member that expects to return
 )
 
 // consumerMember speaks ConsumerGroupHeartbeat. As real clients do, it sends only what has changed, and everything after an error.
 type consumerMember struct {
 	*member
 	epoch    int32
-	assigned []task // what the coordinator has last said
-	owned    []task // also those that it is slow to give up
+	assigned []task // the latest assignment from the coordinator
+	owned    []task // includes revoked partitions that are not released yet
 
-	subscribed *subscription // what the coordinator knows; nil after an error
-	reported   bool          // the coordinator knows owned
+	subscribed *subscription // the subscription last sent; nil after an error
+	reported   bool          // owned has been sent to the coordinator
 }
 
 func (m *consumerMember) step() time.Duration {
@@ -55,7 +55,8 @@ func (m *consumerMember) step() time.Duration {
 	return time.Duration(resp.HeartbeatIntervalMillis) * time.Millisecond
 }
 
-// takeOver returns what a member owns after a heartbeat. Sometimes it takes one more heartbeat to give up what a new assignment lacks.
+// takeOver returns the tasks that a member owns after a heartbeat. The member sometimes keeps
+// revoked tasks for one more heartbeat.
 func (m *member) takeOver(owned, assigned []task, isNew bool) []task {
 	next := slices.Clone(assigned)
 	if isNew && m.oneIn(3) {
@@ -114,5 +115,5 @@ func (m *consumerMember) leave() {
 	if m.instance != nil {
 		req.MemberEpoch = staticLeaveEpoch
 	}
-	_, _ = askCoordinator[*kmsg.ConsumerGroupHeartbeatResponse](m.client, m.group.id, req) // otherwise its session ends
+	_, _ = askCoordinator[*kmsg.ConsumerGroupHeartbeatResponse](m.client, m.group.id, req) // on failure, the session expires
 }

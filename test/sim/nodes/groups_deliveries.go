@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// deliveries has what became of the records of a share group.
+// deliveries tracks the delivery state of each record of a share group.
 type deliveries struct {
 	mu         sync.Mutex
 	partitions map[task]*sharedPartition
@@ -19,18 +19,20 @@ type deliveries struct {
 
 // sharedPartition is a partition of a share group since its last reset or deletion.
 type sharedPartition struct {
-	start    int64 // the first offset that the group must get
-	isPinned bool  // the start is known; otherwise a group that starts late begins at the lowest offset that it gets
+	start int64 // the first offset that the group must get
+	// isPinned is set if start is known. Otherwise, for a group that starts at the latest offset,
+	// start is the lowest offset delivered.
+	isPinned bool
 	resetAt  time.Time
 	records  map[int64]*sharedRecord
 }
 
 type sharedRecord struct {
 	latest      *delivery
-	finished    bool      // a member that got it has tried to accept or reject it
-	confirmed   *delivery // the first one for which that was confirmed; may be nil
+	finished    bool      // a member has tried to accept or reject the record
+	confirmed   *delivery // the first delivery whose accept or reject succeeded, or nil
 	confirmedAt time.Time
-	finishedBy  *member // the one that is known to have held it until it was finished; may be nil
+	finishedBy  *member // the member known to have finished the record, or nil
 }
 
 // delivery is one record that one member has acquired.
@@ -39,11 +41,11 @@ type delivery struct {
 	broker    string
 	partition task
 	offset    int64
-	requested time.Time // the lock began after this
+	requested time.Time // when the fetch was sent, which is before the lock began
 	due       time.Time // when the member has done its work
 	verdict   int8
 
-	// The mutex of the deliveries guards these.
+	// deliveries.mu guards the following fields.
 	shared  *sharedPartition
 	dropped bool // the member has acknowledged it, or has ended its session
 	isLate  bool // the record was known to be finished when the member acknowledged it
@@ -128,8 +130,9 @@ func (all *deliveries) acknowledging(records []*delivery) {
 	}
 }
 
-// acknowledged checks the answer to the acknowledgements of one partition. They must succeed if the member holds at least one of the
-// records and all others are finished, whoever has finished them. Otherwise they must fail.
+// acknowledged checks the response to the acknowledgements of one partition. They must succeed if
+// the member holds at least one of the records, and all other records are finished (accepted or
+// rejected by any member). Otherwise they must fail.
 func (all *deliveries) acknowledged(records []*delivery, err error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -155,7 +158,8 @@ func (all *deliveries) acknowledged(records []*delivery, err error) {
 	}
 }
 
-// checkConfirmed checks an acknowledgement that has succeeded. open has those of its records that were not known to be finished.
+// checkConfirmed checks a successful acknowledgement. open contains the acknowledged records that
+// were not already known to be finished.
 func checkConfirmed(first *delivery, open []*delivery) {
 	m := first.member
 	if len(open) == 0 {
@@ -180,8 +184,8 @@ func checkConfirmed(first *delivery, open []*delivery) {
 	}
 }
 
-// forget is called before the state of partitions is reset or deleted, while no member fetches. What members still hold no
-// longer counts.
+// forget discards the tracked state of partitions, including the records that members still hold.
+// It is called before a reset or deletion, while no member fetches.
 func (all *deliveries) forget(partitions []task) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -190,7 +194,7 @@ func (all *deliveries) forget(partitions []task) {
 	}
 }
 
-// reset is forget for a partition that is to start at an offset.
+// reset is like forget, but also sets the offset at which the partition must start.
 func (all *deliveries) reset(partition task, offset int64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()

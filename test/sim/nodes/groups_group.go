@@ -22,17 +22,19 @@ const (
 // maxMembers is the size from which a group gets no more members.
 const maxMembers = 4
 
-// deliveryLimit is the highest share.delivery.count.limit. Members do not fail on one record so often.
+// deliveryLimit is the highest allowed share.delivery.count.limit. No record in the simulation is
+// delivered that often.
 const deliveryLimit = 25
 
-// group is an application. Only the operator uses kind and the lists of members.
+// group is an application that consumes as one group. Only the operator's goroutine uses kind and
+// the lists of members.
 type group struct {
 	id      string
 	kind    groupKind
-	members []*member // those that the operator has not ended
-	started []*member // all that it ever had
+	members []*member // the members that the operator has not stopped
+	started []*member // all members that were ever started
 
-	source     string // the topic that it reads as a streams group
+	source     string // the source topic, if this is a streams group
 	isLarge    bool   // its topology has hundreds of tasks
 	startsLate bool   // share.auto.offset.reset is latest, and not earliest
 
@@ -76,7 +78,8 @@ func (s *subscription) String() string {
 	return fmt.Sprintf("%v and /%v/", s.names, s.expression)
 }
 
-// has relies on expressions that match either all of a name or nothing of it.
+// has reports whether the subscription includes a topic. It assumes that the expression never
+// matches only part of a name.
 func (s *subscription) has(topic string) bool {
 	return slices.Contains(s.names, topic) || s.expression != nil && s.expression.MatchString(topic)
 }
@@ -114,7 +117,7 @@ func (w *groupWorld) drawProtocol(g *group) groupKind {
 	return g.kind
 }
 
-// changeMembers lets something happen in most groups, at the same moment.
+// changeMembers makes a random change to the members of most groups, all at the same moment.
 func (w *groupWorld) changeMembers() {
 	for _, g := range w.groups {
 		m := pick(w.world, g.members)
@@ -154,7 +157,8 @@ func (w *groupWorld) replace(m *member) {
 	w.startMember(m.group, protocol, m.instance, m.subscription.Load())
 }
 
-// resubscribe leaves static members alone. As in Kafka, a classic group does not rebalance for one that returns with other topics.
+// resubscribe changes the subscription of a member, unless the member is static. As in Kafka, a
+// classic group does not rebalance when a static member returns with other topics.
 func (w *groupWorld) resubscribe(m *member) {
 	if m.instance == nil && m.protocol != streamsKind {
 		m.subscription.Store(w.drawSubscription(m.protocol))

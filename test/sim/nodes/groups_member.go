@@ -21,25 +21,25 @@ type member struct {
 	group    *group
 	name     string // also its member id, except in the classic protocol
 	protocol groupKind
-	instance *string // of a static member
+	instance *string // the instance id; nil unless the member is static
 
 	subscription atomic.Pointer[subscription]
 	paused       atomic.Bool // a share consumer stays out of its group, but keeps its sessions
-	idle         atomic.Bool // it has followed that, or has exited
+	idle         atomic.Bool // the member has paused, or has exited
 
 	port      *port
 	client    *groupClient
 	random    *rand.Rand
-	running   context.Context // ends when it is to leave or is killed
+	running   context.Context // cancelled when the member must leave or is killed
 	stop      context.CancelFunc
 	hasExited chan struct{}
 }
 
 // behaviour is a member's side of one protocol.
 type behaviour interface {
-	// step sends the requests that are due, and returns the time until the next ones are.
+	// step sends the requests that are due, and returns the time until the next step.
 	step() time.Duration
-	// leave tells the group that the member ends. A member that was killed has no network any more, so nobody hears it.
+	// leave leaves the group. It has no effect for a killed member, which has lost its network.
 	leave()
 }
 
@@ -112,7 +112,8 @@ func (w *groupWorld) dismiss(m *member) {
 	m.stop()
 }
 
-// killMember ends a member without a word. Half of the time not even its connections are closed.
+// killMember stops a member without letting it leave the group. Half of the time its connections
+// stay open.
 func (w *groupWorld) killMember(m *member) {
 	w.logf("kill %v", m)
 	m.group.members = slices.DeleteFunc(m.group.members, func(other *member) bool { return other == m })
@@ -154,5 +155,5 @@ func (m *member) commit(memberID string, epoch int32, tasks []task) {
 	req.MemberID = memberID
 	req.InstanceID = m.instance
 	req.Generation = epoch
-	_ = m.group.commit(m.client, req, partitionName{t.name, chosen.partition}) // the group's offsets note the outcome
+	_ = m.group.commit(m.client, req, partitionName{t.name, chosen.partition}) // commit records the outcome
 }

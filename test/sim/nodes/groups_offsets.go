@@ -12,8 +12,8 @@ import (
 // noOffset is what a partition has before its first commit, and after a deletion.
 const noOffset = -1
 
-// committedOffsets has all attempts to change the offsets of a group. Each commit has another offset, so a fetched offset says
-// which one it comes from.
+// committedOffsets records all attempts to change the offsets of a group. Each commit uses a unique
+// offset, so a fetched offset identifies its commit.
 type committedOffsets struct {
 	mu      sync.Mutex
 	last    int64
@@ -24,7 +24,7 @@ type committedOffsets struct {
 type offsetChange struct {
 	offset    int64
 	began     time.Time
-	ended     time.Time // it has no effect after this; zero: it may have one at any time
+	ended     time.Time // the latest time at which the change can take effect; zero if unbounded
 	confirmed bool
 	refused   bool
 }
@@ -77,8 +77,9 @@ func possiblePartitions(topics ...string) (names []partitionName) {
 	return names
 }
 
-// check returns an error unless a fetch that was sent at this time may return this offset: a change that was not refused has
-// made it, and no change that began after that one had ended was confirmed before the fetch.
+// check returns an error unless an OffsetFetch sent at the given time may return offset. The offset
+// must come from a change that was not refused and not superseded. A change is superseded if
+// another change began after it ended, and was confirmed before the fetch.
 func (o *committedOffsets) check(name partitionName, offset int64, sent time.Time) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -100,7 +101,8 @@ func (o *committedOffsets) check(name partitionName, offset int64, sent time.Tim
 	return fmt.Errorf("%v has the offset %d, want %d", name, offset, latest.offset)
 }
 
-// commit completes a request that says who sends it, and sends it.
+// commit adds an offset for a partition to req, which must already identify its sender, and sends
+// it.
 func (g *group) commit(c *groupClient, req *kmsg.OffsetCommitRequest, name partitionName) error {
 	p := kmsg.NewOffsetCommitRequestTopicPartition()
 	p.Partition = name.index

@@ -7,24 +7,28 @@ import (
 	"time"
 )
 
-// handOverTime is more than a healthy broker goes on as a coordinator after another one has begun.
+// handOverTime bounds how long a healthy broker keeps acting as a coordinator after its successor
+// has started.
 const handOverTime = 500 * time.Millisecond
 
-// owners has what the members of a group take for their own.
+// owners tracks the tasks that each member of a group believes it owns.
 type owners struct {
 	mu     sync.Mutex
 	claims map[*member]claim
 }
 
-// claim is what a member owns, and until when it can be sure of that. A coordinator removes no member within a session timeout
-// after a heartbeat, and a new coordinator begins with a full one. The rebalance timeout is longer. But a broker that was deposed
-// without knowing it still answers heartbeats, as Kafka's do. So the answer of a disturbed broker does not prolong a claim.
+// claim records the tasks that a member owns, and until when that ownership is certain. A
+// coordinator removes no member within a session timeout of its heartbeat, a new coordinator
+// restarts that timeout, and the rebalance timeout is longer. But as in Kafka, a coordinator that
+// was deposed without knowing it still answers heartbeats. So a response from a disturbed broker
+// does not extend a claim.
 type claim struct {
 	tasks []task // sorted
 	until time.Time
 }
 
-// own notes what a member has after the coordinator has accepted a request, and checks that nobody else has any of it.
+// own records a member's tasks after the coordinator has accepted a request, and checks that no
+// other member owns any of them.
 func (m *member) own(tasks []task, sent time.Time) {
 	o := &m.group.owners
 	o.mu.Lock()
@@ -110,7 +114,8 @@ func (w *groupWorld) checkAssignment(g *group) error {
 	return nil
 }
 
-// subscribedTasks returns all that these members of one group can be assigned, sorted.
+// subscribedTasks returns, in sorted order, all tasks that can be assigned to the given members of
+// one group.
 func (w *groupWorld) subscribedTasks(members ...*member) (tasks []task) {
 	for _, t := range w.topics.all() {
 		switch {

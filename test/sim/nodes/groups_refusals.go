@@ -103,14 +103,17 @@ func tooManyTopics() (names []string) {
 func (w *groupWorld) sendRefusedRequest(g *group) {
 	r := pick(w.world, refusals)
 	if r.name == withoutProtocols && g.kind == shareKind {
-		return // before the first member has joined, it would leave a classic group, which share consumers cannot take over
+		// Before the first member has joined, this request would create a classic group, which
+		// share consumers cannot take over.
+		return
 	}
 	if w.impaired == nil { // otherwise the operator might wait long
 		_ = w.send(g, r)
 	}
 }
 
-// send returns an error if the coordinator has not decided.
+// send sends a request that must be refused. It returns an error if the coordinator gave no
+// definite answer.
 func (w *groupWorld) send(g *group, r refusal) error {
 	_, err := askCoordinator[kmsg.Response](w.admin, g.id, r.request(g))
 	w.logf("send to group %s: %s: %v", g.id, r.name, err)
@@ -123,7 +126,8 @@ func (w *groupWorld) send(g *group, r refusal) error {
 	return nil
 }
 
-// checkRefusals waits until nothing happens in a group any more. Then no refused request may change what is said of it.
+// checkRefusals waits until a group is stable, and checks that no refused request changes the
+// group's description.
 func (w *groupWorld) checkRefusals(g *group) {
 	w.settle()
 	w.flawless.Store(true)

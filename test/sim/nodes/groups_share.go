@@ -22,12 +22,14 @@ const (
 type shareMember struct {
 	*member
 	epoch        int32
-	subscribed   *subscription // what the coordinator knows; nil after an error
+	subscribed   *subscription // the subscription last sent; nil after an error
 	heartbeatDue time.Time
-	inGroup      bool // the coordinator may know it
+	inGroup      bool // the coordinator may consider this member joined
 	assigned     []task
 	sessions     map[string]*shareSession // by the address of the broker
-	fetcher      *groupClient             // has the connections of the sessions, so that a lost heartbeat ends none
+	// fetcher holds the connections of the share sessions, so that a lost heartbeat does not end a
+	// session.
+	fetcher *groupClient
 }
 
 func newShareMember(m *member) *shareMember {
@@ -111,7 +113,7 @@ func (m *shareMember) leaveGroup() {
 	if m.inGroup {
 		m.forgetGroup()
 		req := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: m.group.id, MemberID: m.name, MemberEpoch: leaveEpoch}
-		_, _ = askCoordinator[*kmsg.ShareGroupHeartbeatResponse](m.client, m.group.id, req) // otherwise its session ends
+		_, _ = askCoordinator[*kmsg.ShareGroupHeartbeatResponse](m.client, m.group.id, req) // on failure, the session expires
 	}
 }
 
@@ -182,7 +184,8 @@ func (m *shareMember) fetchRequest(s *shareSession, partitions []task, due map[t
 	return req
 }
 
-// receive takes the records that a fetch has acquired. Only those count that the response really has.
+// receive records the deliveries of a fetch. It ignores acquired offsets whose records are not in
+// the response.
 func (m *shareMember) receive(s *shareSession, partition task, p *kmsg.ShareFetchResponseTopicPartition, sent time.Time) {
 	work := time.Duration(m.random.Int64N(int64(recordLock / 2)))
 	if m.oneIn(15) {
@@ -200,7 +203,7 @@ func (m *shareMember) receive(s *shareSession, partition task, p *kmsg.ShareFetc
 			d.verdict = m.drawVerdict()
 			m.group.deliveries.add(d)
 			s.held = slices.DeleteFunc(s.held, d.isSameRecord)
-			if s.accepted != nil && d.isSameRecord(s.accepted) { // after a reset
+			if s.accepted != nil && d.isSameRecord(s.accepted) { // redelivered after an offset reset
 				s.accepted = nil
 			}
 			s.held = append(s.held, d)
@@ -283,7 +286,8 @@ func (m *shareMember) acknowledge(s *shareSession) bool {
 	return true
 }
 
-// continues takes the outcome of a request, and reports whether its session goes on. Errors of single partitions do not end it.
+// continues handles the outcome of a request, and reports whether its session is still valid.
+// Errors of single partitions do not end a session.
 func (m *shareMember) continues(s *shareSession, err error, sessionError int16) bool {
 	if sessionError != 0 || err != nil && !isAnswer(err) {
 		m.logf("ends its session: %v", err)

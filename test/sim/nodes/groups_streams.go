@@ -20,7 +20,7 @@ const (
 // largeTopology is how many more subtopologies without state a large application has. Its tasks are assigned outside the event loop.
 const largeTopology = 100
 
-// statelessSubtopologies returns the ids of those that read the source topic.
+// statelessSubtopologies returns the ids of the subtopologies that read the source topic.
 func (g *group) statelessSubtopologies() []string {
 	ids := []string{statelessSubtopology}
 	for i := 0; g.isLarge && i < largeTopology; i++ {
@@ -36,7 +36,7 @@ type streamsMember struct {
 	process string
 
 	epoch             int32
-	assigned, active  []task // active also has those that it is slow to give up
+	assigned, active  []task // active includes revoked tasks that are not released yet
 	standbys, warmups []kmsg.TaskIDs
 }
 
@@ -48,7 +48,7 @@ func (m *streamsMember) step() time.Duration {
 	sent := time.Now()
 	resp, err := askCoordinator[*kmsg.StreamsGroupHeartbeatResponse](m.client, m.group.id, m.heartbeat())
 	if err != nil {
-		// A task that it reports is invalid when its topic was created again with fewer partitions.
+		// A reported task becomes invalid when its topic is recreated with fewer partitions.
 		if m.mustRejoin(err, kerr.InvalidRequest) {
 			*m = streamsMember{member: m.member, version: m.version, process: m.process}
 			m.disown()
@@ -150,5 +150,5 @@ func (g *group) streamsTasks(source groupTopic) (tasks []task) {
 
 func (m *streamsMember) leave() {
 	req := &kmsg.StreamsGroupHeartbeatRequest{Group: m.group.id, MemberID: m.name, MemberEpoch: leaveEpoch, RebalanceTimeoutMillis: -1}
-	_, _ = askCoordinator[*kmsg.StreamsGroupHeartbeatResponse](m.client, m.group.id, req) // otherwise its session ends
+	_, _ = askCoordinator[*kmsg.StreamsGroupHeartbeatResponse](m.client, m.group.id, req) // on failure, the session expires
 }

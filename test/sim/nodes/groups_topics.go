@@ -17,7 +17,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// topicNames are all that groups subscribe to. Topics of these names come and go.
+// topicNames lists all names that groups subscribe to. Topics with these names are repeatedly
+// created and deleted.
 var topicNames = []string{"a0", "a1", "b0", "b1"}
 
 // maxPartitions is the size from which a topic no longer grows.
@@ -48,7 +49,8 @@ func tasksOf(id metadata.UUID, partitions []int32) (tasks []task) {
 	return tasks
 }
 
-// groupTopic is a topic that groups read. A later one of the same name is another.
+// groupTopic is a topic that groups read. A recreated topic of the same name is a different
+// groupTopic.
 type groupTopic struct {
 	name       string
 	id         metadata.UUID
@@ -62,7 +64,8 @@ func (t groupTopic) tasks() (tasks []task) {
 	return tasks
 }
 
-// topicRegistry has the topics that exist, as the operator knows, and how far their records are acknowledged.
+// topicRegistry tracks the topics that the operator knows to exist, and their acknowledged end
+// offsets.
 type topicRegistry struct {
 	mu     sync.Mutex
 	topics []groupTopic
@@ -163,7 +166,8 @@ func (v view) leaderOf(partition task) string {
 	return ""
 }
 
-// topic returns a topic without partitions if the view has none of that name.
+// topic returns the named topic. The result has no partitions if the view does not contain the
+// topic.
 func (v view) topic(name string) groupTopic {
 	t := groupTopic{name: name, id: v.topicIDs[name]}
 	for {

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// The times of groups. They are short, because each simulated second costs processor time.
+// The intervals and timeouts of groups are short, because each simulated second costs processor
+// time.
 const (
 	memberSession    = 4 * time.Second
 	memberHeartbeat  = time.Second
@@ -22,8 +23,9 @@ const (
 // messageBytes is message.max.bytes. It is small, so that a request that is too large is cheap.
 const messageBytes = 30_000
 
-// groupLayouts are the layouts of worlds with groups. Those with brokers that are no controllers count twice: only there the
-// failure of one broker says nothing about the others, so the checks excuse least.
+// groupLayouts are the layouts of worlds with groups. Layouts with separate controllers are listed
+// twice. Only in these layouts does one broker's failure leave the other brokers unaffected, so the
+// checks are strictest there.
 var groupLayouts = []string{
 	"single", "combined", "controllers-and-brokers",
 	"controller-and-brokers", "controller-and-brokers", "zookeeper-and-brokers", "zookeeper-and-brokers",
@@ -47,20 +49,20 @@ type groupWorld struct {
 
 	groups      []*group
 	memberCount int
-	admin       *groupClient // the operator's
+	admin       *groupClient // the operator's client
 
-	impaired *machine  // the one that is down, cut off or stalled; nil: none
+	impaired *machine  // the machine that is down, cut off or stalled, or nil
 	moving   []string  // the topics with reassignments that may not have ended
-	calmAt   time.Time // from then on no connection waits for a server that was silent
+	calmAt   time.Time // when the last connection to a silent server has timed out
 	settled  bool      // nothing was done to the cluster since it was last seen in full service
 
 	topics       topicRegistry
 	disturbances disturbances
 	metadata     atomic.Pointer[view] // what clients know; it may be stale
-	flawless     atomic.Bool          // members lose no answers
+	flawless     atomic.Bool          // stops members from dropping responses
 }
 
-// playGroups lets changes of the cluster meet events in groups, round after round.
+// playGroups runs rounds in which changes of the cluster coincide with changes in groups.
 func (w *world) playGroups(seed uint64, result *Result) {
 	g := &groupWorld{world: w, seed: seed}
 	g.buildCluster()
@@ -136,7 +138,8 @@ func (w *groupWorld) groupSettings() map[string]string {
 	return settings
 }
 
-// minISR is also the least number of replicas. With 2, a power failure of one broker takes nothing that was acknowledged.
+// minISR returns min.insync.replicas, which is also the lowest replication factor. With 2, a power
+// failure of one broker loses no acknowledged record.
 func (w *world) minISR() int { return (len(w.brokers()) + 1) / 2 }
 
 // startClients creates the topics, and starts the producer and the first members.
@@ -159,7 +162,8 @@ func (w *groupWorld) startClients() {
 	}
 }
 
-// newRandom returns the source of one client's choices. What one of them draws has no influence on the others.
+// newRandom returns a separate random source for one client, so that its choices do not affect
+// other clients.
 func (w *groupWorld) newRandom(client int) *rand.Rand {
 	return rand.New(rand.NewPCG(w.seed, uint64(1000+client)))
 }
@@ -182,7 +186,8 @@ func (w *groupWorld) playRound() {
 	w.pause(w.upTo(memberHeartbeat))
 }
 
-// keepFetchingMetadata asks any broker, also one that is cut off and knows no better, until ctx ends.
+// keepFetchingMetadata refreshes the clients' metadata until ctx ends. It asks random brokers,
+// including isolated brokers with stale metadata.
 func (w *groupWorld) keepFetchingMetadata(ctx context.Context, random *rand.Rand) {
 	c := w.newGroupClient(w.clientPort, random)
 	for sleep(ctx, 250*time.Millisecond) {

@@ -42,7 +42,7 @@ func (h *history) add(m *machine, text string) {
 	}
 }
 
-// Write takes the output of a tool on the operator's own computer.
+// Write records the output of a tool that runs on the operator's computer.
 func (h *history) Write(output []byte) (int, error) {
 	for text := range strings.Lines(string(output)) {
 		h.add(nil, strings.TrimSpace(text))
@@ -57,7 +57,8 @@ func (h *history) end() int {
 	return len(h.lines)
 }
 
-// find returns the first line from a position on that a process has printed and that matches, with the groups of the pattern.
+// find returns the machine and the submatches of the first log line at or after position from that
+// matches pattern.
 func (h *history) find(from int, pattern *regexp.Regexp) (by *machine, groups []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -22,11 +22,12 @@ import (
 	"gregor/internal/tiered/restore"
 )
 
-// emptyBucket removes all objects, or those of all segments as a lifecycle rule does. What the disks still have must not be lost.
+// emptyBucket removes all objects, or only the segments' objects, as a lifecycle rule does. Records
+// that are still on the disks must not be lost.
 func (w *lastCopyWorld) emptyBucket(meanwhile func()) {
 	takesClaim := w.oneIn(2)
 	if takesClaim {
-		w.endCopy() // without the claim nothing tells it from the cluster
+		w.endCopy() // without the bucket's claim, a copy is indistinguishable from the cluster
 	}
 	w.logf("remove all segments from the bucket; all other objects too: %v", takesClaim)
 	w.destroy(func() {
@@ -73,8 +74,10 @@ var (
 	adviceAfterMove = regexp.MustCompile(`has moved here for good, run gregor tiered claim`)
 )
 
-// claimIfAdvised is for brokers that have started on a bucket without their segments, and take it for another one. It is also for brokers
-// that no writer has admitted before the operator destroyed the last one. Nothing tells those from a copy of the cluster.
+// claimIfAdvised claims the bucket if the brokers recommend it. They do so if they started on a
+// bucket without their segments, and so consider it the wrong bucket. They also do so if the
+// operator destroyed the last admitted writer before it had admitted them, which makes them
+// indistinguishable from a copy of the cluster.
 func (w *lastCopyWorld) claimIfAdvised() bool {
 	isGiven := func(advice *regexp.Regexp) bool {
 		by, _ := w.history.find(w.lastClaim, advice)
@@ -95,7 +98,7 @@ func (w *lastCopyWorld) hasLostAllWriters() bool {
 	return len(writers) > 0 && !slices.ContainsFunc(writers, hasItsDisks)
 }
 
-// storedClaim is what the operator reads in the object that names the owner.
+// storedClaim is the content of the claim, the object that names the owner of the bucket.
 type storedClaim struct {
 	Since   time.Time
 	Writers []listedWriter
@@ -139,7 +142,7 @@ func (w *lastCopyWorld) deleteOrphans() {
 	})
 }
 
-// giveUpGaps takes the ways out for the partitions whose objects the operator has removed.
+// giveUpGaps takes the recovery steps for the partitions whose objects the operator has removed.
 func (w *lastCopyWorld) giveUpGaps() (hasChanged bool) {
 	for _, name := range w.ledger.partitions() {
 		removedEnd := w.census.gaps[partitionID{w.topicOf(name).id, name.index}]
@@ -180,7 +183,8 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 	return w.electLongestLog(name, v.partitions[name], removedEnd)
 }
 
-// giveUpAwaitedRecords releases what the end of the wait for the store gives up: the removed records after the end of a leader's log.
+// giveUpAwaitedRecords releases the records that are lost when a leader stops waiting for the
+// store: the removed records beyond the end of the leader's log.
 func (w *lastCopyWorld) giveUpAwaitedRecords(t *topic, v view) {
 	h := w.takeCensus()
 	for _, name := range t.partitions() {

@@ -27,9 +27,9 @@ import (
 type census struct {
 	objects map[string][]string // the values in each object, by its key
 	copied  map[string]bool     // the values for which a broker has relied on the store
-	image   *metadata.Image     // the newest that was seen
+	image   *metadata.Image     // the newest metadata seen
 	hadLoss bool                // some disk has lost something
-	// leftToStore has the values whose copies at replicas the operator has given up in an election.
+	// leftToStore contains the values whose local copies the operator has given up in an election.
 	leftToStore map[string]bool
 	// gaps has, for each partition, the end of the records whose objects the operator has removed.
 	gaps map[partitionID]int64
@@ -76,7 +76,7 @@ func (w *lastCopyWorld) promises() (all []promise) {
 	return all
 }
 
-// holdings says where the records are, by their values.
+// holdings records where copies of records exist. The maps are keyed by record value.
 type holdings struct {
 	inStore map[string]bool
 	inFiles map[string]bool           // in any segment on any disk
@@ -163,7 +163,8 @@ func (w *lastCopyWorld) takeCensus() holdings {
 	return h
 }
 
-// askWhatIsCopied adds the records that a leader calls copied to those that only the store has.
+// askWhatIsCopied asks a partition's leader which records it has copied to the store, and marks
+// them as copied.
 func (w *lastCopyWorld) askWhatIsCopied(name partitionName) {
 	last := w.awaitOffset(name, latestTieredOffset)
 	for _, r := range w.ledger.owed(name) {
@@ -173,7 +174,8 @@ func (w *lastCopyWorld) askWhatIsCopied(name partitionName) {
 	}
 }
 
-// isSafeInStore leaves out an upload that has just ended, which no broker may know of.
+// isSafeInStore reports whether the cluster can rely on the store for a record. That excludes an
+// upload that has just finished, because possibly no broker knows of it.
 func (w *lastCopyWorld) isSafeInStore(h holdings, p promise) bool {
 	return h.inStore[p.value] && w.census.copied[p.value]
 }
@@ -224,7 +226,8 @@ func (w *lastCopyWorld) judgeLoss(step func()) {
 	})
 }
 
-// release gives up records. It also drops the acknowledgements that are under way.
+// release allows the loss of the records that isLost selects. Acknowledgements that are in flight
+// are ignored too.
 func (w *lastCopyWorld) release(why string, isLost func(promise) bool) {
 	lost := map[string][]string{}
 	promises := slices.DeleteFunc(w.promises(), func(p promise) bool { return !isLost(p) })
@@ -241,7 +244,7 @@ func (w *lastCopyWorld) release(why string, isLost func(promise) bool) {
 	}
 }
 
-// releaseIn is release for one partition.
+// releaseIn is like release, but for one partition.
 func (w *lastCopyWorld) releaseIn(name partitionName, why string, isLost func(promise) bool) {
 	t := w.topicOf(name)
 	w.release(why, func(p promise) bool { return p.topic == t && p.index == name.index && isLost(p) })

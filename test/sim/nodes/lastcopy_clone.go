@@ -19,9 +19,9 @@ import (
 // virtual machines do, and the same bucket.
 type clusterCopy struct {
 	*world
-	isSnapshot bool // of the disks, so that even the inodes are the same
+	isSnapshot bool // the backup is a disk snapshot, so even the inodes are the same
 	topics     []*topic
-	tokens     []catalog.Token // that the claim has had since the backup
+	tokens     []catalog.Token // the tokens that the bucket's claim has had since the backup
 }
 
 // runCopy starts a backup beside the cluster, at once or later, and removes all records in that copy.
@@ -104,7 +104,8 @@ func (w *lastCopyWorld) canTellApart(c *clusterCopy, ending ...*machine) bool {
 	return !c.isSnapshot || len(c.tokens) > 2 || slices.ContainsFunc(without(w.brokers(), ending...), usesStore)
 }
 
-// removeRecords does what people do to a copy that they take for their own: they delete its topics, or keep next to nothing of them.
+// removeRecords does what people do to a copy that they believe is independent: it deletes the
+// topics, or discards nearly all their records.
 func (c *clusterCopy) removeRecords() {
 	requests := []kmsg.Request{alterRequest(metadata.BrokerConfig, "", map[string]string{trashRetentionKey: "0"})}
 	for _, t := range c.topics {

@@ -9,16 +9,17 @@ import (
 	"gregor/internal/storage/objstore/storetest"
 )
 
-// The subjects of the faults that are not those of one machine.
+// These are the values of lastingFault.subject for faults that do not concern a single machine.
 const (
 	storeSubject   = "the store"
 	networkSubject = "the network"
 	bucketSubject  = "the bucket"
 )
 
-// lastingFault lasts through the steps of any stories, until the operator ends it by chance or cannot go on with it.
+// lastingFault is a fault that persists across the steps of stories. The operator ends it at
+// random, or when it blocks progress.
 type lastingFault struct {
-	subject string // has one fault at a time
+	subject string // what has failed; each subject has one fault at a time
 	end     func()
 }
 
@@ -56,7 +57,8 @@ func (w *lastCopyWorld) bringServersBack() {
 	w.await("the servers do not come back", w.nodesAgree)
 }
 
-// removeObstacle implements overlaps. When no fault is left, it takes the ways out of the losses that the operator has caused.
+// removeObstacle implements overlaps. When no fault is left to end, it takes the recovery steps for
+// the losses that the operator has caused.
 func (w *lastCopyWorld) removeObstacle(cause error) bool {
 	w.takeCensus()
 	if time.Since(w.history.began) > longestWorld {

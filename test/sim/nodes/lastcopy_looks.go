@@ -9,11 +9,13 @@ import (
 	"gregor/internal/tiered/tasks"
 )
 
-// A broker cannot look at a copy and delete the local segment in one step, so the operator can remove the copy in between. That excuses
-// the loss of a record only if the process that has deleted its last file had read the copy before it vanished, and if its last such
-// read for that file was at most tasks.ProbeValidity before the deletion.
+// A broker cannot verify a remote copy and delete the local segment atomically, so the operator can
+// remove the copy in between. The resulting loss is tolerated only if the process that deleted the
+// record's last file had read the copy before it vanished, and its last such read for that file was
+// at most tasks.ProbeValidity before the deletion.
 
-// looks knows which deletions of files are excused. Any goroutine may use it.
+// looks tracks the brokers' reads of remote copies, to decide which deletions of local files were
+// justified. It is safe for concurrent use.
 type looks struct {
 	mu      sync.Mutex
 	seenAt  map[sighting]time.Time // only of objects that the operator has removed

@@ -14,7 +14,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// loseLogs takes the logs of all replicas of a partition. It must continue after what the store has.
+// loseLogs removes the logs of all replicas of a partition. The partition must resume after the
+// records in the store.
 func (w *lastCopyWorld) loseLogs(meanwhile func()) {
 	name, release := w.pickPartition()
 	w.askWhatIsCopied(name)
@@ -86,7 +87,8 @@ func (w *lastCopyWorld) electStaleReplica(meanwhile func()) {
 		w.await("gregor recover elects no leader", func() error { return w.confirmElection(name) })
 		return
 	}
-	// With this setting the operator accepts the loss of what any replica lacks, in all partitions of the topic. But the store counts.
+	// With this setting the operator accepts the loss of records that any replica lacks, in all
+	// partitions of the topic. Records in the store must still survive.
 	const key = "unclean.leader.election.enable"
 	w.servingBroker()
 	h := w.takeCensus()
@@ -102,7 +104,8 @@ func (w *lastCopyWorld) electStaleReplica(meanwhile func()) {
 	w.alter(metadata.TopicConfig, name.topic, map[string]string{key: "false"})
 }
 
-// leaveToStore gives up the copies that replicas have of some records. Those that the store has stay owed for as long as it does.
+// leaveToStore allows the loss of the local copies of some records. Records that are in the store
+// must remain readable for as long as the store has them.
 func (w *lastCopyWorld) leaveToStore(h holdings, why string, isMeant func(promise) bool) {
 	for _, p := range w.promises() {
 		if isMeant(p) {
@@ -144,7 +147,8 @@ func (w *lastCopyWorld) confirmElection(name partitionName) error {
 	return plan.Execute(w.failed, w.history)
 }
 
-// afterLastOf returns the records that were acknowledged after the last one of a log, which has some values from its local start on.
+// afterLastOf returns the records that were acknowledged after the last record of a log. The log
+// contains values, starting at localStart.
 func (l *ledger) afterLastOf(name partitionName, values map[string]bool, localStart int64) (later []*ackedRecord) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -165,7 +169,7 @@ func (w *lastCopyWorld) loseMetadata(meanwhile func()) {
 		return
 	}
 	w.bringServersBack()
-	w.pause(sessionTimeout) // the metadata of the last moments may be nowhere else
+	w.pause(sessionTimeout) // let the latest metadata reach the brokers
 	w.syncDisks()
 	w.takeAway(w.anyEnd(), w.machines...)
 	w.erase(server, dataRoot)
@@ -179,7 +183,7 @@ func (w *lastCopyWorld) loseMetadata(meanwhile func()) {
 	w.bringServersBack()
 }
 
-// awaitImages waits until the metadata of all brokers that serve has something.
+// awaitImages waits until has returns true for the metadata of every serving broker.
 func (w *lastCopyWorld) awaitImages(what string, has func(*metadata.Image) bool) {
 	w.await("the brokers do not get "+what, func() error {
 		err := errors.New("no broker serves")

@@ -19,7 +19,8 @@ import (
 // maxBrokers limits the cost of a world.
 const maxBrokers = 5
 
-// differences are what the file of a new broker may have. An empty value removes a setting.
+// differences are the ways in which a new broker's settings may differ from the cluster's. An empty
+// value removes a setting.
 var differences = []map[string]string{
 	{"log.retention.ms": "9000"},
 	{"log.retention.bytes": "1"},
@@ -47,7 +48,9 @@ func (w *lastCopyWorld) addBroker() {
 	w.awaitStart(m)
 }
 
-// letDifferingBrokersLead does what any later failure may do. The operator has given them no replica, so those that they have must be safe.
+// letDifferingBrokersLead makes the brokers with differing settings leaders, as any later failure
+// might. The operator has not placed replicas on them by hand, so any replicas that they have must
+// be safe there.
 func (w *lastCopyWorld) letDifferingBrokersLead() {
 	var wait time.Duration
 	for _, name := range w.ledger.partitions() {
@@ -98,8 +101,9 @@ func (w *lastCopyWorld) decommission(meanwhile func()) {
 	w.moves.leaving = nil
 }
 
-// throwAway does not wait for gregor tiered check. If the command has warned of that, it gives up the records whose objects the operator
-// has removed, and which no other disk has. It releases the cluster from no other record.
+// throwAway discards a broker's disks without waiting for gregor tiered check. If the command has
+// warned against that, the loss of records that are neither in the store nor on another disk,
+// because the operator removed their objects, is allowed. No other loss is.
 func (w *lastCopyWorld) throwAway(m *machine) {
 	w.takeCensus()
 	w.logf("throw %v away", m)
@@ -124,8 +128,9 @@ func (w *lastCopyWorld) runBeside(c command, meanwhile func()) (succeeded bool) 
 	return w.complete(c)
 }
 
-// complete runs a command, and removes one obstacle after each failure. In a healthy cluster it may refuse only for a broker that
-// differs, or for the trash.
+// complete runs a command repeatedly, and removes one obstacle after each failure. In a healthy
+// cluster the command may refuse only because of a broker with differing settings, or because of
+// the trash.
 func (w *lastCopyWorld) complete(c command) (succeeded bool) {
 	for healthyTries := 0; ; w.pause(2 * sessionTimeout) {
 		err := w.awaitCommand(w.moves.startCommand(c))

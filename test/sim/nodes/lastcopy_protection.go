@@ -62,7 +62,8 @@ func (w *lastCopyWorld) limitPinnedRetention() bool {
 	return pin != ""
 }
 
-// lowerDefaultBesidePin lets a short default count for a while. Nothing refuses it, and the protected topic must keep its records.
+// lowerDefaultBesidePin sets a short default retention for a while. The change is accepted, and the
+// protected topic must keep its records.
 func (w *lastCopyWorld) lowerDefaultBesidePin() {
 	heirs := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool { return t == w.protected || t.settings["retention.ms"] != "" })
 	for _, t := range heirs {

@@ -21,7 +21,7 @@ const (
 	readersGroup      = "readers"
 )
 
-// trashedTopic is a deleted topic whose records the cluster still owes.
+// trashedTopic is a deleted topic whose records the cluster must still keep.
 type trashedTopic struct {
 	*topic
 	records   [][]*ackedRecord // by partition
@@ -93,8 +93,8 @@ func (w *lastCopyWorld) reuseName(old *topic) {
 	w.awaitPosition(t, noOffset)
 }
 
-// restoreTopic brings a topic back. If the cluster refuses, the operator starts all servers, and adds --accept-loss. That releases the
-// cluster from no record: what has a copy must come back.
+// restoreTopic restores a topic from the trash. If the cluster refuses, the operator starts all
+// servers, and adds --accept-loss. Even then, every record that still has a copy must come back.
 func (w *lastCopyWorld) restoreTopic(t *trashedTopic, name string) {
 	r := trash.Request{ID: t.id, Name: name}
 	refusal := w.tryToRestore(t, r)
@@ -186,7 +186,8 @@ func (w *lastCopyWorld) excuseTrashThatGaveWay(h holdings) {
 	}
 }
 
-// commitPosition gives the group a new position in the first partition of a topic, which no power failure can take.
+// commitPosition commits a new offset for the first partition of a topic, durably enough to survive
+// a power failure.
 func (w *lastCopyWorld) commitPosition(t *topic) int64 {
 	p := kmsg.NewOffsetCommitRequestTopicPartition()
 	p.Offset = w.random.Int64N(1 << 20)

@@ -19,7 +19,8 @@ import (
 const (
 	storiesInAWorld = 7
 	storiesAtOnce   = 3
-	// longestWorld ends an operator who takes the same way out again and again.
+	// longestWorld limits a world's duration, in case the operator repeats a recovery step
+	// endlessly.
 	longestWorld = 10 * time.Minute
 )
 
@@ -30,30 +31,31 @@ type lastCopyWorld struct {
 	*tierWorld
 	*looks
 	moves *moveWorld   // runs the commands that move replicas
-	admin *groupClient // waits so long for an answer that no request takes effect after the next one
+	admin *groupClient // has a timeout so long that requests take effect in order
 
 	faults []*lastingFault // the oldest first
 	census census
 	trash  []*trashedTopic
-	clone  *clusterCopy // nil: none runs
+	clone  *clusterCopy // the running copy of the cluster, or nil
 
-	trashExpires time.Time // nothing leaves the trash before this; zero: not in this world
+	trashExpires time.Time // the earliest expiry of the trash; zero means never
 
 	protected *topic
-	reserved  map[*topic]bool // no story may pick these
+	reserved  map[*topic]bool // the topics that no story may pick
 	differing []*machine      // brokers whose settings would lose records
 	squeezed  []*machine      // brokers whose disks have been full
 	discarded []int32         // brokers of which the operator has thrown a disk away
 
-	repairsBucket bool // the operator is taking a way out of the loss of objects
+	repairsBucket bool // the operator is recovering from the loss of objects
 	lastClaim     int  // the position in the history after the last gregor tiered claim
 }
 
-// story is something that the operator does, or that happens to the cluster. Whenever it calls meanwhile, other stories go on, and
-// faults begin and end. So it can count on nothing but that await ends the faults which are in its way.
+// story is a sequence of operator actions or events. Whenever a story calls meanwhile, other
+// stories advance, and faults begin and end. A story can rely only on await to end the faults that
+// block it.
 type story struct {
 	name string
-	kind string // two stories of one kind do not overlap; "": any may
+	kind string // stories of the same nonempty kind never overlap
 	play func(w *lastCopyWorld, meanwhile func())
 }
 
@@ -285,7 +287,7 @@ func (w *lastCopyWorld) checkDisksAreFreed() {
 	}
 }
 
-// alter is setSettings through any broker that serves.
+// alter is like setSettings, but uses any broker that serves.
 func (w *lastCopyWorld) alter(kind metadata.ConfigKind, name string, values map[string]string) {
 	w.logf("set %s for the %v %q", describeSettings(values, nil), kind, name)
 	w.await("the cluster changes no setting", func() error { return w.send(alterRequest(kind, name, values)) })

@@ -15,7 +15,7 @@ import (
 // layout is the shape of a cluster.
 type layout struct {
 	name      string
-	roles     []string // of each node
+	roles     []string // process.roles of each node
 	zooKeeper bool
 }
 
@@ -89,7 +89,7 @@ func (w *world) build(l layout) {
 	w.dynamic = w.dynamic || !l.zooKeeper && w.oneIn(4)
 }
 
-// addNode adds a machine with the next node id. The caller tells it the quorum.
+// addNode adds a machine with the next node id. The caller must configure its quorum.
 func (w *world) addNode(roles string) *machine {
 	id := 1
 	for _, m := range w.nodes() {
@@ -196,7 +196,7 @@ func (w *world) format(m *machine, clusterID string, voters []format.InitialVote
 	syncAll(m.disk)
 }
 
-// describeSettings lists the settings that differ from those before.
+// describeSettings formats the entries of settings that differ from before.
 func describeSettings(settings, before map[string]string) string {
 	var changes []string
 	for _, key := range slices.Sorted(maps.Keys(settings)) {

@@ -19,9 +19,9 @@ type topic struct {
 	id       [16]byte
 	replicas [][]int32 // by partition
 	minISR   int
-	settings map[string]string // in addition to those that all topics have, or in their place; "" removes one
+	settings map[string]string // overrides of the common topic settings; "" removes a setting
 
-	firstName string    // stays in the keys of its objects; "" unless it has come back from the trash
+	firstName string    // the original name, used in object keys; "" unless restored from the trash
 	trashedAt time.Time // when the operator last asked for its deletion
 }
 
@@ -41,7 +41,7 @@ type ackedRecord struct {
 	destroyed  bool // the operator or a power failure has destroyed its last copy
 }
 
-// ledger is what the cluster has promised to its clients.
+// ledger records the topics and records that the cluster has acknowledged, and so must keep.
 type ledger struct {
 	mu           sync.Mutex
 	topics       []*topic
@@ -85,8 +85,9 @@ func (l *ledger) destructionCount() int {
 	return l.destructions
 }
 
-// acknowledge notes a record, unless something was destroyed since it was sent, when destructionCount returned destructions. The
-// acknowledgement may then have been under way while the last copy was destroyed.
+// acknowledge adds a record to the ledger. destructions is the value of destructionCount when the
+// record was sent. If the count has changed, the record is ignored, because its last copy may have
+// been destroyed while the acknowledgement was in flight.
 func (l *ledger) acknowledge(name partitionName, r *ackedRecord, destructions int) (noted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -109,8 +110,9 @@ func (l *ledger) owed(name partitionName) (records []*ackedRecord) {
 	return records
 }
 
-// destroy runs a step of the operator or a power failure, and releases the cluster from the records whose last copy that step
-// has taken. It compares the disks before and after, so a record that the nodes themselves have removed stays owed.
+// destroy runs a destructive step of the operator or a power failure, and allows the loss of the
+// records whose last copy the step removed. It compares the disks before and after, so a record
+// that the nodes themselves removed is still required.
 func (w *world) destroy(step func()) {
 	if w.overlaps != nil {
 		w.overlaps.judgeLoss(step)
@@ -119,7 +121,7 @@ func (w *world) destroy(step func()) {
 	w.destroyIn(w.ledger.allTopics(), step)
 }
 
-// destroyIn is destroy for a step that excuses only records of these topics.
+// destroyIn is like destroy, but allows losses only in the given topics.
 func (w *world) destroyIn(topics []*topic, step func()) {
 	synctest.Wait()
 	before := w.copies(topics)

@@ -21,7 +21,7 @@ const (
 	controllerPort = 9093
 	zooKeeperPort  = 2181
 
-	// dataRoot has all directories of a machine's server.
+	// dataRoot is the parent of all directories of a machine's server.
 	dataRoot = "/data"
 	// diskBytes is so small that a broker keeps no ballast file, which would take longer to write than a whole world to run.
 	diskBytes = 12 << 20
@@ -31,16 +31,16 @@ const (
 type machine struct {
 	name string
 	host string
-	id   int32 // of the node that belongs here, whatever the settings say
+	id   int32 // the intended node id, even if the settings have another
 
 	isZooKeeper bool
 	settings    map[string]string // the properties file
 	disk        *vfstest.Mem
 	unreadable  string   // a directory on a dead disk; "": none
-	process     *process // the last one; nil before the first start
+	process     *process // the latest process; nil before the first start
 
 	diskFault   atomic.Pointer[diskFault] // nil: all disks work
-	clockOffset atomic.Int64              // of its wall clock, in nanoseconds
+	clockOffset atomic.Int64              // the offset of the wall clock, in nanoseconds
 	// suspect means that the operator has made a mistake for which this node may refuse to start, or exit.
 	suspect atomic.Bool
 	// foreign means that the operator has made this node a cluster of its own. Clients and checks leave it alone.

@@ -2,15 +2,16 @@ package nodes
 
 import "slices"
 
-// mistake is something that an operator does wrong, with the way out of it.
+// mistake is an operator's error, together with the steps that recover from it.
 type mistake struct {
 	name    string
 	applies func(*world) bool
-	// play gets a cluster that serves. When it returns, the cluster must come to serve again without another step.
+	// play makes the mistake in a healthy cluster, and takes the recovery steps. When it returns,
+	// the cluster must recover without further help.
 	play func(*world)
 }
 
-// mistakes are all that a seed chooses from.
+// mistakes lists every mistake that a seed can choose.
 var mistakes = slices.Concat(operatorMistakes, losses, outages)
 
 var operatorMistakes = []mistake{
@@ -54,17 +55,18 @@ var operatorMistakes = []mistake{
 	{"automatic-balancing", always, automaticBalancing},
 }
 
-// movingMistakes are no mistakes, but move replicas while servers fail and people get in each other's way. They leave a cluster of
-// none of the layouts, so no other follows them.
+// movingMistakes names the scenarios that move replicas while servers fail and operators interfere
+// with each other. The resulting cluster matches no layout, so no other mistake can follow them.
 var movingMistakes = []string{"balance", "decommission", "replication-factor", "decommission-log-dir", "automatic-balancing"}
 
-// harmlessMistakes take no file from a broker.
+// harmlessMistakes names the mistakes that remove no file from a broker.
 var harmlessMistakes = []string{
 	"faults", "early-start", "swapped-disks", "changed-node-id", "moved-broker", "wrong-chroot", "voters-to-bootstrap", "wrong-voter-list",
 	"moved-controller",
 }
 
-// keepsData reports whether all records that were synced outlast a mistake. Only then can transactions be judged.
+// keepsData reports whether all synced records survive a mistake. Transactions can be checked only
+// if they do.
 func (m mistake) keepsData() bool {
 	return slices.Contains(harmlessMistakes, m.name) || slices.Contains(namesOf(outages), m.name)
 }

@@ -37,7 +37,7 @@ func (p place) hasVotersLog() bool {
 	return p.machine.isController() && p.dir == p.machine.metadataDir()
 }
 
-// replaceableDisks are those whose loss leaves a majority of the voters.
+// replaceableDisks returns the disks whose loss leaves a majority of the voters intact.
 func (w *world) replaceableDisks() []place {
 	return w.disksThat(func(p place) bool { return !p.hasVotersLog() || !w.isOnlyVoter(p.machine) })
 }
@@ -68,7 +68,8 @@ func (w *world) restore(p place, backup tree) {
 	w.destroy(func() { writeTree(p.machine.disk, p.dir, backup) })
 }
 
-// unmount puts a disk on the shelf, and leaves an empty directory. mount puts it back, which hides what was written there.
+// unmount moves a disk to the shelf, and leaves an empty mount point. The returned function mounts
+// the disk again, which hides anything written to the mount point.
 func (w *world) unmount(p place) (mount func()) {
 	onShelf := path.Join(shelf, path.Base(p.dir))
 	earlier := w.ledger.allTopics()
@@ -114,7 +115,8 @@ func replacedDisk(w *world) {
 func unmountedDisk(w *world) {
 	p := pick(w, w.disks())
 	m := p.machine
-	// The only voter cannot tell the loss of its only disk from a first start. That is lostMetadata.
+	// A sole voter cannot distinguish the loss of its only disk from a first start. lostMetadata
+	// covers that case.
 	foundsCluster := w.isOnlyVoter(m) && len(m.allDirs()) == 1
 	w.haltWithOthers(m)
 	w.blame(m)
@@ -167,7 +169,7 @@ func swappedDisks(w *world) {
 	swap()
 	w.startInAnyOrder()
 	w.liveWithFault()   // no new topic, because its logs could end up on a disk that is not in log.dirs
-	w.stop(machines...) // a power failure would be judged while the logs are in the wrong place
+	w.stop(machines...) // no power failure: the ledger would not find the swapped logs
 	swap()
 	w.forgive()
 	w.startInAnyOrder()
@@ -186,7 +188,7 @@ func removedPartition(w *world) {
 	dir := m.logOf(name)
 	how := w.random.IntN(3)
 	switch {
-	case dir == "": // the power failure has taken it
+	case dir == "": // a power failure has already removed the directory
 	case how == 0:
 		w.erase(m, dir)
 	case how == 1:
@@ -267,14 +269,15 @@ func restoredNode(w *world) {
 	w.giveUp(lost)
 }
 
-// electWithout lets the other voters elect a leader before a restored one starts. That one has forgotten its votes and what it has
-// acknowledged, and its disk may not show it. With a voter that is behind, it would elect a leader that lacks committed records.
+// electWithout lets the other voters elect a leader before a restored voter starts. The restored
+// voter has forgotten its votes and acknowledgements, and its disk may not reveal that. Together
+// with a lagging voter, it could elect a leader that lacks committed records.
 func (w *world) electWithout(restored *machine) {
 	w.start(without(w.controllers(), restored)...)
 	w.pause(sessionTimeout)
 }
 
-// clonableBrokers are those whose clone is not a whole cluster by itself.
+// clonableBrokers returns the brokers whose clone would not be a complete cluster by itself.
 func (w *world) clonableBrokers() []*machine { return slices.DeleteFunc(w.brokers(), w.isOnlyVoter) }
 
 func hasClonableBroker(w *world) bool { return len(w.clonableBrokers()) > 0 }

@@ -48,7 +48,8 @@ func (w *world) cutOff(machines []*machine) {
 	w.isolate()
 }
 
-// stall is what the others see of a paused process. Its own timers go on, because a goroutine cannot be paused from outside.
+// stall makes a server look paused to its peers. Its own timers keep running, because a goroutine
+// cannot be paused from outside.
 func (w *world) stall(m *machine) {
 	w.logf("stall the connections of %v", m)
 	w.network.setStalled(m.host, true)
@@ -132,7 +133,7 @@ func fewDescriptors(w *world) {
 	disk := m.process.disk
 	spare := w.random.Int64N(4)
 	w.logf("leave %v only %d more file descriptors", m, spare)
-	w.blame(m) // it cannot go on if it cannot write its metadata log
+	w.blame(m) // the node exits if it cannot write its metadata log
 	disk.openLimit.Store(disk.open.Load() + spare)
 	t := w.newTopicWith(len(w.brokers()))
 	t.replicas = slices.Repeat(t.replicas, 3)

@@ -27,8 +27,9 @@ func restoredMetadataLog(w *world) {
 	})
 }
 
-// replaceMetadataLog restarts a node with another metadata log. A broker or one of three voters must get the right one from the
-// others. The only voter needs its own back, or gregor recover.
+// replaceMetadataLog restarts a node with a different metadata log. A broker, or one of three
+// voters, must fetch the correct log from its peers. A sole voter needs its original log back, or
+// gregor recover.
 func (w *world) replaceMetadataLog(m *machine, replace func(metadataLog place)) {
 	metadataLog := place{m, path.Join(m.metadataDir(), metadataLogDir)}
 	w.syncDisks()
@@ -93,7 +94,7 @@ func lostMetadata(w *world) {
 		w.eraseBrokersMetadata()
 	}
 	w.blame(w.nodes()...)
-	server.foreign.Store(!server.isZooKeeper) // it cannot tell this start from the first one of a new cluster
+	server.foreign.Store(!server.isZooKeeper) // to a controller, this looks like a new cluster
 	since := w.history.end()
 	w.liveWithMistake()
 	w.recoverMetadata(w.recoveringNode(), since)
@@ -155,8 +156,9 @@ func restoredMetadata(w *world) {
 	}
 }
 
-// serversAndWaitingBrokers returns who must restart when the right metadata is back. Brokers must notice it by themselves, except on
-// ZooKeeper, whose sessions do not survive a restore.
+// serversAndWaitingBrokers returns the machines that must restart when the correct metadata is
+// back. Brokers must notice the change without a restart, except on ZooKeeper, whose sessions do
+// not survive a restore.
 func (w *world) serversAndWaitingBrokers() []*machine {
 	if w.onZooKeeper() {
 		return w.machines

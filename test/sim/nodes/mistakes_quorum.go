@@ -32,7 +32,7 @@ func wrongVoterList(w *world) {
 		switch w.random.IntN(4) {
 		case 0:
 			m.setQuorum(false, voters[:2])
-			w.isolate(voters[2]) // if this voter is elected, it sends that one nothing
+			w.isolate(voters[2]) // the misconfigured voter, if elected, sends nothing to voters[2]
 		case 1:
 			m.setQuorum(false, []*machine{m, {id: voters[1].id, settings: voters[2].settings}, {id: voters[2].id, settings: voters[1].settings}})
 		default:
@@ -110,8 +110,9 @@ func (w *world) restartFirstVoter(m *machine) {
 	}
 	w.erase(m, m.allDirs()...)
 	lost := w.partitionsWithoutLog()
-	// The node listens only for a moment. The others call that often when they have noticed that it is gone, and its machine refuses
-	// their connections. A machine that boots does so for some seconds.
+	// The node listens only briefly. Its peers dial often enough to reach it once they have noticed
+	// that it is gone and its machine refuses connections. A booting machine does that for several
+	// seconds.
 	w.network.boot(m.host)
 	w.pause(sessionTimeout + w.upTo(2*sessionTimeout))
 	w.blame(m)
@@ -124,7 +125,8 @@ func (w *world) restartFirstVoter(m *machine) {
 	w.giveUp(lost)
 }
 
-// tellAllTheQuorum writes the present controllers into the files of all nodes. Those that run read it at their next start.
+// tellAllTheQuorum writes the current controllers into the properties of all nodes. Running nodes
+// see the change at their next start.
 func (w *world) tellAllTheQuorum(bootstrap bool) {
 	for _, m := range w.nodes() {
 		before := maps.Clone(m.settings)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// tryFile restarts a node with a changed file, and later puts the old file back.
+// tryFile restarts a node with a changed properties file, and later restores the old file.
 func (w *world) tryFile(m *machine, change func()) {
 	w.haltWithOthers(m)
 	w.blame(m)
@@ -96,7 +96,7 @@ func changedRoles(w *world) {
 	w.logf("edit the file of %v: %s", m, describeSettings(m.settings, before))
 	w.startInAnyOrder()
 	w.liveWithFault() // no new topic, because it could get a replica on a broker that is about to vanish
-	w.stop(m)         // a power failure would be judged while the node is no broker
+	w.stop(m)         // no power failure: the ledger would not find the logs of a non-broker
 	m.settings = before
 	w.logf("put the old file of %v back", m)
 	w.forgive()
@@ -107,7 +107,7 @@ func changedRoles(w *world) {
 func (w *world) startForeignController() *machine {
 	m := newMachine("other", 60, 60)
 	m.foreign.Store(true)
-	w.blame(m) // it may notice that its callers belong to a cluster
+	w.blame(m) // the controller may exit when another cluster's nodes contact it
 	m.settings = map[string]string{"node.id": "60", "log.dirs": dataRoot + "/a"}
 	m.setRoles("controller")
 	m.setQuorum(false, []*machine{m})

@@ -17,9 +17,11 @@ import (
 const (
 	// autoInterval is balance.auto.interval.ms.
 	autoInterval = time.Second
-	// deadAfter is balance.auto.dead.broker.ms. A broker is back from a restart before that, and mostly from a fault.
+	// deadAfter is balance.auto.dead.broker.ms. It is longer than a restart, and longer than most
+	// faults.
 	deadAfter = 5 * sessionTimeout
-	// deleteDelay is how long the old copies take space. That is longer than the pause after a relief.
+	// deleteDelay is how long the old copies of moved replicas occupy space. It is longer than the
+	// balancer's pause after relieving a full disk.
 	deleteDelay = 13 * autoInterval
 )
 
@@ -56,7 +58,7 @@ func (w *moveWorld) unregisterFormerBrokers() {
 	}
 }
 
-// turnOn makes settings for the whole cluster, or puts them into the files of the controllers only.
+// turnOn applies settings either cluster-wide, or only in the properties files of the controllers.
 func (w *moveWorld) turnOn(settings map[string]string) {
 	if w.onZooKeeper() || w.oneIn(2) {
 		w.setSettings(metadata.BrokerConfig, "", settings)
@@ -86,7 +88,8 @@ func (w *moveWorld) addBrokerToFill() *machine {
 	return m
 }
 
-// awaitShare waits until a broker is filled, and the run has ended.
+// awaitShare waits until a broker has received its share of replicas, and the balancing run has
+// ended.
 func (w *moveWorld) awaitShare(m *machine) {
 	w.await("a broker is not filled", func() error {
 		counts := replicaCounts(w.image())
@@ -125,7 +128,8 @@ func (w *moveWorld) rollingRestart(*machine) {
 	})
 }
 
-// deadBroker ends a broker until its replicas are replaced. When it is back it must first prove that it stays.
+// deadBroker stops a broker until its replicas are replaced. After its return, the broker must stay
+// up for a while before it gets replicas again.
 func (w *moveWorld) deadBroker(*machine) {
 	m := pick(w.world, w.machinesThat(func(m *machine) bool { return m.isBroker() && !w.isNeededByAll(m) }))
 	from := w.history.end()
@@ -148,7 +152,7 @@ func (w *moveWorld) deadBroker(*machine) {
 	if left == 0 {
 		w.awaitShare(m)
 	} else {
-		w.pause(4 * autoInterval) // it is filled if it has lost enough
+		w.pause(4 * autoInterval) // the broker gets replicas again if it has lost enough
 	}
 }
 
@@ -234,7 +238,7 @@ func (w *moveWorld) fullDisk(m *machine) {
 		w.withoutMoves("off a disk that still has the old copies", func() { w.pause(deleteDelay - autoInterval) })
 	}
 	for _, m := range w.brokers() {
-		_ = m.disk.Remove("/other") // not all have it
+		_ = m.disk.Remove("/other") // not every machine has this file
 	}
 	w.pause(3 * autoInterval) // each broker measures its disks at its own time, so one may still seem full when another has room
 }

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// watchInterval is the time between two looks at the metadata. A replica that has left the ISR needs longer to come back.
+// watchInterval is the time between two checks of the metadata. It is shorter than a replica needs
+// to rejoin the ISR.
 const watchInterval = 20 * time.Millisecond
 
 // moveWatch checks the metadata while replicas move.
@@ -21,12 +22,12 @@ type moveWatch struct {
 
 	mu         sync.Mutex
 	last       *metadata.Image
-	factors    map[metadata.UUID]int // by topic
-	newFactors map[string]int        // by topic: the one that a command changes it to
+	factors    map[metadata.UUID]int // the replication factor of each topic
+	newFactors map[string]int        // the replication factor that a command is setting, by topic
 	excused    map[int32]bool        // brokers that may be out of sync
 	allExcused bool
-	count      int    // of the reassignments that have begun
-	forbidden  string // why none may begin; "" if they may
+	count      int    // the number of reassignments that have begun
+	forbidden  string // why no reassignment may begin; "" if they are allowed
 }
 
 func (w *world) watchMoves() *moveWatch {
@@ -87,7 +88,8 @@ func (v *moveWatch) checkInSync(topic metadata.UUID, name partitionName, p *meta
 	}
 }
 
-// checkBeginning counts a reassignment that has begun between two looks. One that is taken back does not count.
+// checkBeginning counts a reassignment that has begun since the previous check. Reverting a
+// reassignment does not count.
 func (v *moveWatch) checkBeginning(name partitionName, old, now *metadata.Partition) {
 	isNew := func(id int32) bool { return !old.IsReplica(id) }
 	reordered := !old.IsReassigning() && !slices.Equal(old.Replicas, now.Replicas)
@@ -113,7 +115,7 @@ func (v *moveWatch) allowFactor(topic string, factor int) {
 	v.newFactors[topic] = factor
 }
 
-// excuse allows the replicas of a server to be out of sync, or all replicas.
+// excuse allows the replicas on m to be out of sync, or all replicas if all is set.
 func (v *moveWatch) excuse(m *machine, all bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -121,7 +123,7 @@ func (v *moveWatch) excuse(m *machine, all bool) {
 	v.allExcused = v.allExcused || all
 }
 
-// endExcuses is for a cluster that serves again.
+// endExcuses undoes excuse, once the cluster is in full service again.
 func (v *moveWatch) endExcuses() {
 	v.look()
 	v.mu.Lock()
@@ -181,7 +183,8 @@ func (w *moveWorld) wantedSettings(resource metadata.ConfigResource) map[string]
 func (w *moveWorld) endMoves() {
 	w.awaitRest()
 	w.watch.stop()
-	// The ledger excuses what a power failure takes. But a copy must be on its disk before the original goes.
+	// The ledger tolerates losses from a power failure, so check separately that a move syncs the
+	// new copy before it deletes the original.
 	for _, r := range w.synced {
 		if r.destroyed {
 			w.fail("a move has cost a record that was on a disk: %s", r.value)

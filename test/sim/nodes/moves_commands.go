@@ -18,7 +18,7 @@ import (
 // commandLimit is how long a command may take.
 const commandLimit = 3 * patience
 
-// command is what gregor balance or gregor decommission does behind its options.
+// command is a run of gregor balance or gregor decommission, without the parsing of options.
 type command struct {
 	name    string
 	execute func(context.Context, run.Client, run.Options) error
@@ -92,7 +92,8 @@ func (w *world) startTool(name string, do func(context.Context, run.Client, func
 	return t
 }
 
-// client sends each request on a new connection. Any broker is each in turn, so that the command meets metadata of different ages.
+// client returns a requestor that opens a new connection for each request. Requests for any broker
+// rotate through all brokers, so that the command sees metadata of different ages.
 func (t *tool) client(broker int32) kmsg.Requestor { return toolRequestor{t, broker} }
 
 type toolRequestor struct {
@@ -124,7 +125,7 @@ func (w *moveWorld) startCommand(c command) *tool {
 	})
 }
 
-// awaitTool returns the error of a tool.
+// awaitTool waits for a tool to end, and returns its error.
 func (w *world) awaitTool(t *tool) error {
 	if sleep(t.ended, commandLimit) {
 		w.fail("a command does not end")
@@ -203,7 +204,7 @@ func (w *moveWorld) mustSucceed(c command, t *tool) {
 	}
 }
 
-// awaitReassignments waits for the moves that no command looks after.
+// awaitReassignments waits for the reassignments that no running command supervises.
 func (w *moveWorld) awaitReassignments() {
 	w.await("a reassignment does not end", func() error {
 		for _, name := range w.ledger.partitions() {

@@ -124,7 +124,7 @@ func decommission(world *world) {
 		w.fail("a decommissioned broker has replicas: %v has %d", leaving, count)
 	}
 	if leaving.isRunning() {
-		w.stop(leaving) // it has no replica, so it needs no excuse
+		w.stop(leaving) // the broker has no replicas, so no ISR shrinks
 		w.awaitDown(leaving)
 		w.mustSucceed(remove, w.startCommand(remove))
 	}
@@ -165,8 +165,9 @@ func (w *moveWorld) awaitDown(machines ...*machine) {
 	})
 }
 
-// awaitOthers waits for what is not the work of a command: until all brokers but one are unfenced, all partitions have a leader, and a
-// reassignment by hand has ended. one may be nil.
+// awaitOthers waits for the conditions that no command brings about: all brokers are unfenced, all
+// partitions have a leader, and any manual reassignment has ended. The broker passed as one, which
+// may be nil, is exempt.
 func (w *moveWorld) awaitOthers(one *machine) {
 	w.await("the cluster does not serve", func() error {
 		for _, m := range without(w.brokers(), one) {

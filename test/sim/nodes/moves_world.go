@@ -24,7 +24,7 @@ const (
 // moveWorld is a world in which replicas move.
 type moveWorld struct {
 	*world
-	leaving  *machine // it is decommissioned, so its cordon refuses new topics; may be nil
+	leaving  *machine // the broker being decommissioned, whose cordon refuses new topics, or nil
 	watch    *moveWatch
 	bulk     *topic
 	settings map[metadata.ConfigResource]map[string]string // as the operator has set them
@@ -134,7 +134,7 @@ func alterRequest(kind metadata.ConfigKind, name string, values map[string]strin
 	return &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 }
 
-// setLasting changes a setting of all brokers that must be there in the end.
+// setLasting changes a setting of all brokers, which the final check expects to be still in effect.
 func (w *moveWorld) setLasting(key, value string) {
 	w.setSettings(metadata.BrokerConfig, "", map[string]string{key: value})
 	resource := metadata.ConfigResource{Kind: metadata.BrokerConfig}
@@ -188,7 +188,8 @@ func (w *moveWorld) failServer() {
 	}
 }
 
-// failPower takes the power from a server for a while: mostly from one that copies between its directories, if there is one.
+// failPower cuts the power of a server for a while. It prefers a broker that is copying a replica
+// between its directories.
 func (w *moveWorld) failPower() {
 	if len(w.machinesThat((*machine).isRunning)) < len(w.machines) {
 		w.failServer() // a partition would rightly wait for the dead broker, which may then have more records
@@ -228,7 +229,8 @@ func (w *moveWorld) deleteBulk() {
 
 func isServingBroker(m *machine) bool { return m.isBroker() && m.hasStarted() }
 
-// reassignByHand gives a partition that does not move other replicas on running brokers, as kafka-reassign-partitions does.
+// reassignByHand moves a partition that is not being reassigned to other running brokers, as kafka-reassign-partitions
+// does.
 func (w *moveWorld) reassignByHand() {
 	name := pick(w.world, w.ledger.partitions())
 	brokers := nodeIDs(shuffled(w.world, w.machinesThat(isServingBroker)))
@@ -257,9 +259,10 @@ func (w *moveWorld) reassignTo(name partitionName, replicas []int32) error {
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// awaitFirstMove returns a moment after the first reassignment since a count of them or a copy between directories, or when ctx ends.
+// awaitFirstMove returns shortly after the number of reassignments exceeds before or a copy between
+// directories begins, or when ctx ends.
 func (w *moveWorld) awaitFirstMove(ctx context.Context, before int) {
-	_ = w.within(patience, func() error { // whoever waits for the result complains
+	_ = w.within(patience, func() error { // a later check reports the failure
 		if w.watch.begun() == before && ctx.Err() == nil && !slices.ContainsFunc(w.brokers(), hasFutureLog) {
 			return errors.New("nothing moves")
 		}

@@ -15,10 +15,12 @@ import (
 )
 
 const (
-	// silenceLimit is how long a connection outlives a cut or the power of the other machine, as with peer.NoticeLoss.
+	// silenceLimit is how long a connection survives a network cut or the peer's power failure, as
+	// with peer.NoticeLoss.
 	silenceLimit = 4 * time.Second
-	// oneWaySilenceLimit takes its place for a one-way link, over which heartbeats still arrive. There a failover begins only when the
-	// connection ends, so this time must be to the short sessions of a world what 4 s are to the default of 9 s.
+	// oneWaySilenceLimit replaces silenceLimit for a one-way link, over which heartbeats still
+	// arrive. On such a link a failover begins only when the connection ends, so the limit is
+	// scaled to the short simulated sessions, as 4 s is to the default session of 9 s.
 	oneWaySilenceLimit = sessionTimeout / 2
 	// redialAfter is how often a dial tries again while the other machine is silent.
 	redialAfter = time.Second
@@ -33,7 +35,7 @@ type network struct {
 	listeners map[string]*listener
 	ports     map[*port]bool
 	off       map[string]bool // hosts without power
-	cut       map[string]bool // hosts that are cut off from the hosts that are not; clients reach both sides
+	cut       map[string]bool // the hosts on one side of a network partition; clients reach both sides
 	stalled   map[string]bool // hosts that accept connections, but neither send nor receive
 	oneWay    oneWay
 	dials     map[[2]string]uint64
@@ -48,7 +50,7 @@ func newNetwork(seed uint64) *network {
 type port struct {
 	network *network
 	host    string
-	conns   []*conn // the open ones, oldest first
+	conns   []*conn // the open connections, oldest first
 	closed  bool
 	foreign bool // the process belongs to another cluster, and clients stay away from it
 }
@@ -69,7 +71,8 @@ func (n *network) attach(host string, foreign bool) *port {
 	return p
 }
 
-// close is the end of a process. Its peers see their connections closed, or only silence if the machine has lost power.
+// close disconnects a process that has ended. Its peers see their connections close, or only
+// silence if the machine has lost power.
 func (p *port) close(powerLost bool) {
 	n := p.network
 	n.mu.Lock()
@@ -97,8 +100,9 @@ func (p *port) close(powerLost bool) {
 type oneWay struct {
 	host    string
 	inbound bool
-	// byConnection is a firewall: connections that were opened in the other direction work. Otherwise all packets of this direction
-	// are lost. Data then flows the other way on open connections, until these end for lack of acknowledgements.
+	// byConnection makes the fault act like a firewall: connections that were opened in the other
+	// direction still work. If it is not set, all packets in this direction are lost, and data
+	// flows the other way on open connections until they time out for lack of acknowledgements.
 	byConnection bool
 }
 
@@ -113,7 +117,8 @@ func (o oneWay) String() string {
 	return what + " " + direction
 }
 
-// loses reports whether the packets from one host to another are lost, on a connection that the first or the second has opened.
+// loses reports whether packets from one host to another are lost. senderHasDialed is set if the
+// sender opened the connection.
 func (n *network) loses(from, to string, senderHasDialed bool) bool {
 	if from == clientHost || to == clientHost || from == to {
 		return false
@@ -137,7 +142,7 @@ func (n *network) separated(a, b string, firstHasDialed bool) bool {
 
 func (n *network) setOneWay(o oneWay) { n.update(func() { n.oneWay = o }) }
 
-// setCut cuts these hosts off from the others, and heals the cut before.
+// setCut cuts these hosts off from the others, and heals any previous cut.
 func (n *network) setCut(hosts ...string) {
 	n.update(func() {
 		clear(n.cut)

@@ -31,7 +31,8 @@ func (w *world) startOne(m *machine, killsFirstTry bool) {
 	w.pause(w.upTo(5 * time.Millisecond))
 }
 
-// startToBeKilled starts a server that is killed between two changes of its disk. It returns then, or when that takes too long.
+// startToBeKilled starts a server that is killed between two changes of its disk. It returns after
+// the kill, or after a timeout.
 func (w *world) startToBeKilled(m *machine) {
 	w.logf("start %v, to be killed soon", m)
 	w.launchUntil(m, 1+w.random.Int64N(100))
@@ -94,14 +95,15 @@ func (w *world) cutPower(machines ...*machine) {
 			if m.process != nil {
 				m.process.end(true)
 			}
-			// What a disk holds must not change the operator's later choices, so the failure has its own source.
+			// Use a separate random source, so that the disk's contents do not affect the
+			// operator's later choices.
 			m.disk = m.disk.CrashSectors(rand.New(rand.NewPCG(w.random.Uint64(), 0)))
 			m.disk.SetLimit(diskBytes)
 		}
 	})
 }
 
-// halt ends servers in any way.
+// halt ends servers in a randomly chosen way.
 func (w *world) halt(machines ...*machine) {
 	switch w.random.IntN(6) {
 	case 0:
@@ -140,14 +142,15 @@ func (w *world) haltWithOthers(m *machine) {
 	}
 }
 
-// blame allows nodes to refuse their start or to exit, until forgive.
+// blame allows nodes to refuse to start, or to exit, until forgive is called.
 func (w *world) blame(machines ...*machine) {
 	for _, m := range machines {
 		m.suspect.Store(true)
 	}
 }
 
-// forgive is called when no mistake is left. From now on no node may refuse or exit.
+// forgive undoes blame once no mistake is in effect. From now on, no node may refuse to start or
+// exit.
 func (w *world) forgive() {
 	for _, m := range w.machines {
 		m.suspect.Store(false)
@@ -208,7 +211,7 @@ func (w *world) awaitStart(m *machine) {
 // waitForRefusals gives the nodes time to act on answers that are under way, before they are forgiven.
 func (w *world) waitForRefusals() { w.pause(time.Second) }
 
-// anyView asks the first broker that answers.
+// anyView returns the metadata of the first broker that answers.
 func (w *world) anyView() (v view, err error) {
 	err = errors.New("no broker serves")
 	for _, addr := range w.bootstrap.list() {
@@ -237,7 +240,7 @@ func (w *world) tryToWrite() {
 	}
 }
 
-// newTopic draws a topic.
+// newTopic returns a topic with a random shape, without creating it.
 func (w *world) newTopic() *topic { return w.newTopicWith(1 + w.random.IntN(len(w.brokers()))) }
 
 func (w *world) newTopicWith(replicationFactor int) *topic {
@@ -302,7 +305,8 @@ func (w *world) deleteTopicVia(t *topic, via *machine) {
 	})
 }
 
-// letTimePass is ordinary life between a backup and its restore: new records, and perhaps a new topic and restarts.
+// letTimePass simulates normal operation between a backup and its restore: new records, and perhaps
+// a new topic and restarts.
 func (w *world) letTimePass() {
 	w.startInAnyOrder()
 	w.awaitService()
@@ -318,7 +322,8 @@ func (w *world) letTimePass() {
 	w.age()
 }
 
-// age mostly lets the operating system write all it has to the disks, and the nodes do what they do in the background.
+// age usually lets enough time pass for the operating system to flush its cache, and for the nodes'
+// background work to run.
 func (w *world) age() {
 	if w.oneIn(4) {
 		return
@@ -327,8 +332,9 @@ func (w *world) age() {
 	w.syncDisks()
 }
 
-// syncDisks is what the operating systems do within half a minute. Mistakes that take all copies of the metadata begin with it:
-// nothing could find a topic whose directories a power failure has taken in its first seconds.
+// syncDisks flushes all disks, as operating systems do within half a minute. Mistakes that destroy
+// all copies of the metadata call it first, because no tool could recover a new topic whose
+// directories were also lost in a power failure.
 func (w *world) syncDisks() {
 	w.logf("all disks are synced")
 	for _, m := range w.machines {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// outages are no mistakes of the operator. Something fails, and the rest of the cluster must serve without any help.
+// outages are failures that the operator does not cause. The rest of the cluster must keep serving
+// without help.
 var outages = []mistake{
 	{"slow-disk", always, slowDisk},
 	{"hung-disk", always, hungDisk},
@@ -70,7 +71,8 @@ func (w *world) pickVictim() *machine {
 	return m
 }
 
-// slowestCall is well below log.dir.hang.timeout.ms, but a new segment takes tens of calls.
+// slowestCall is the longest delay of a call to a slow disk. It is well below
+// log.dir.hang.timeout.ms, but creating a segment takes tens of calls.
 const slowestCall = 200 * time.Millisecond
 
 func slowDisk(w *world) {
@@ -130,7 +132,8 @@ func (w *world) burden(m *machine) *topic {
 	return t
 }
 
-// silentMachine lets a machine die without a word. It returns only when the cluster has shown that it can do without.
+// silentMachine makes a machine die without closing its connections. The machine comes back only
+// after the cluster has served without it.
 func silentMachine(w *world) {
 	w.awaitReadiness()
 	m := w.pickVictim()
@@ -162,7 +165,8 @@ func allKilled(w *world, killsStart bool) {
 	w.start(silent)
 }
 
-// staleReplica lets a broker go silent, and the others go on without it. Then their power fails. They must not wait for the first.
+// staleReplica makes a broker go silent while the other brokers continue, and then cuts their
+// power. After their restart, they must not wait for the silent broker.
 func staleReplica(w *world) {
 	stale := pick(w, w.brokers())
 	w.cutPower(stale)
@@ -185,19 +189,19 @@ func staleReplica(w *world) {
 func oneWayLink(w *world) {
 	m := w.pickVictim()
 	links := []oneWay{{}, {inbound: true}, {byConnection: true}}
-	if !m.isBroker() { // for a broker this is unreachableBroker
+	if !m.isBroker() { // unreachableBroker covers brokers
 		links = append(links, oneWay{inbound: true, byConnection: true})
 	}
 	w.liveWithLink(m, pick(w, links))
 }
 
-// firewall lets no other server in.
+// firewall blocks all incoming connections from other servers.
 var firewall = oneWay{inbound: true, byConnection: true}
 
 // unreachableBroker puts a broker behind a firewall. Its heartbeats arrive, but nobody can fetch from it.
 func unreachableBroker(w *world) {
 	brokers := w.brokers()
-	if w.onZooKeeper() { // that is unreachableController
+	if w.onZooKeeper() { // unreachableController covers the active controller
 		brokers = without(brokers, w.activeControllers()...)
 	}
 	w.known.leaderStays = hasTwoBrokers(w)

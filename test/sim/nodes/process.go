@@ -30,17 +30,17 @@ type process struct {
 	node      atomic.Pointer[node.Node] // nil until a node has started
 	terminate context.CancelFunc        // sends SIGTERM
 	started   atomic.Bool               // the server serves
-	exiting   atomic.Bool               // it has decided to exit, which may take a while
-	ended     atomic.Bool               // it has exited or was killed, and has no effect on the world any more
-	killed    context.Context           // ends together with ended
+	exiting   atomic.Bool               // the process has begun to exit, which may take a while
+	ended     atomic.Bool               // the process has exited or was killed, and has no more effects
+	killed    context.Context           // cancelled when ended is set
 	kill      context.CancelFunc
 
-	hasSavedBackup atomic.Bool // it has begun to write its part of the backup to the store
+	hasSavedBackup atomic.Bool // the broker has begun to write its part of the backup
 }
 
 func (w *world) newProcess(m *machine) *process {
 	if !m.isRunning() {
-		m.disk.Kill() // releases the locks of the processes before
+		m.disk.Kill() // releases the file locks of earlier processes
 	}
 	p := &process{world: w, machine: m, port: w.network.attach(m.host, m.foreign.Load()), firstLine: w.history.end(), began: time.Now()}
 	w.processes = append(w.processes, p)
@@ -52,7 +52,8 @@ func (w *world) newProcess(m *machine) *process {
 // launch starts the server of a machine, and does not wait for it.
 func (w *world) launch(m *machine) { w.launchUntil(m, 0) }
 
-// launchUntil is launch for a server that is killed before its nth change of the disk, unless n is 0.
+// launchUntil is like launch, but kills the server before its nth change of the disk, unless n is
+// 0.
 func (w *world) launchUntil(m *machine, n int64) {
 	p := w.newProcess(m)
 	p.disk.changesToEnd.Store(n)
@@ -71,7 +72,8 @@ func (w *world) launchUntil(m *machine, n int64) {
 	w.goroutines.Go(func() { p.runNode(ctx, file, before) })
 }
 
-// runNode does what kafka-server-start.sh does. before is what the disks held before.
+// runNode does what kafka-server-start.sh does. before is the content of the disks before the
+// start.
 func (p *process) runNode(ctx context.Context, propertiesFile []byte, before tree) {
 	defer p.end(false)
 	values, err := parseConfig(propertiesFile)
@@ -140,7 +142,7 @@ func (p *process) exited(reason error) {
 	p.world.checkExit(p, reason)
 }
 
-// end takes the network and the disk from the process.
+// end disconnects the process from the network and the disk.
 func (p *process) end(powerLost bool) {
 	if p.ended.Swap(true) {
 		return
@@ -149,7 +151,8 @@ func (p *process) end(powerLost bool) {
 	p.kill()
 }
 
-// Write takes the output of the process. The history has its own times, so the time of a log line is left out.
+// Write adds the output of the process to the history. It strips the timestamps, because the
+// history has its own.
 func (p *process) Write(output []byte) (int, error) {
 	for text := range bytes.Lines(output) {
 		if _, rest, ok := bytes.Cut(text, []byte("] ")); ok && text[0] == '[' {

@@ -13,16 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// producer is an idempotent producer with acks=all that is started again after a few records or an error. So logs remember the
-// first sequence numbers of many producer ids, and an id that is handed out twice loses a record.
+// producer is an idempotent producer with acks=all that restarts after a few records or an error.
+// The logs therefore hold low sequence numbers for many producer ids, so a producer id that is
+// allocated twice shows up as a lost record.
 type producer struct {
 	world  *world
 	client *client
 	name   string // makes its records unique
 	sent   int
-	key    []byte // of each record; it only takes space
+	key    []byte // the key of every record, used only as padding
 
-	id         int64 // -1: it needs a new one
+	id         int64 // the producer id; -1 if a new id is needed
 	epoch      int16
 	sequences  map[partitionName]int32
 	topicNames map[[16]byte]string // by id
@@ -131,7 +132,8 @@ func (p *producer) writeToAll(v view) error {
 // keepWriting writes to any partition through any broker, a few times a second, until ctx ends.
 func (p *producer) keepWriting(ctx context.Context, random *rand.Rand) {
 	for sleep(ctx, time.Duration(random.Int64N(int64(time.Second)))) {
-		// Each round draws the same amount, so that what the cluster does has no influence on later rounds.
+		// Draw the same number of random values in each round, so that the cluster's behavior does
+		// not affect later rounds.
 		server, partition, restarts := random.Uint32(), random.Uint32(), random.Uint32()%3 == 0
 		servers, partitions := p.world.bootstrap.list(), p.world.ledger.partitions()
 		if len(servers) == 0 || len(partitions) == 0 {

@@ -15,16 +15,16 @@ import (
 
 // bucket is the store of a world with tiered storage.
 type bucket struct {
-	objects *storetest.Memory // has no faults, and is for the checks
-	other   *storetest.Memory // what a broker with a wrong address reaches
+	objects *storetest.Memory // the objects, which the checks access without faults
+	other   *storetest.Memory // the bucket that a misconfigured broker reaches
 	layout  *objects.Bucket
 
 	mu        sync.Mutex
 	random    *rand.Rand
 	faults    faultSource
 	trap      *trap
-	writtenAt map[string]time.Time    // when the last write of a key has arrived, or will
-	deletedAt map[string]time.Time    // when the first deletion of a key has
+	writtenAt map[string]time.Time    // when the last write of each key reaches the store
+	deletedAt map[string]time.Time    // when the first deletion of each key reaches the store
 	reads     map[string][]objectRead // by key
 
 	segments map[string]tiered.Segment // by the key of the manifest; only the operator uses it
@@ -39,7 +39,7 @@ type objectRead struct {
 // faultSource draws the fault of a request. It is called with the lock of the bucket.
 type faultSource func(*rand.Rand, storetest.Request) storetest.Fault
 
-// trap waits for the next request of a kind, and tells the operator who has sent it.
+// trap intercepts the next store request of a given kind, and reports its sender to the operator.
 type trap struct {
 	op     storetest.Op
 	kind   objects.Kind

@@ -23,7 +23,8 @@ const (
 	earliestOffset = -2
 )
 
-// localLatency is more than a write and a read of local records take, and less than any wait for the store.
+// localLatency is longer than a write and a read of local records take, and shorter than any wait
+// for the store.
 const localLatency = 400 * time.Millisecond
 
 // allowedStarts has the offset of each partition below which the operator has deleted the records.
@@ -51,7 +52,7 @@ func (a *allowedStarts) raise(name partitionName, offset int64) {
 	a.set(name, max(a.get(name), offset))
 }
 
-// giveUp releases the cluster from some records of a partition.
+// giveUp allows the loss of the records of a partition that isLost selects.
 func (l *ledger) giveUp(name partitionName, isLost func(*ackedRecord) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,7 +104,8 @@ func (w *tierWorld) awaitOffset(name partitionName, timestamp int64) (offset int
 	return offset
 }
 
-// leaderReader reads one partition from one leader. What that answers must be right, whatever the store does. Any goroutine may use one.
+// leaderReader reads one partition from one leader, whose responses must be correct despite any
+// fault of the store. Any goroutine may create and use a leaderReader.
 type leaderReader struct {
 	*tierWorld
 	client *client
@@ -182,7 +184,8 @@ func (r leaderReader) search(wanted *ackedRecord) error {
 func (w *tierWorld) keepReading(ctx context.Context, random *rand.Rand) {
 	c := w.newClient()
 	for sleep(ctx, time.Duration(random.Int64N(int64(time.Second)))) {
-		// Each round draws the same amount, so that what the cluster does has no influence on later rounds.
+		// Draw the same number of random values in each round, so that the cluster's behavior does
+		// not affect later rounds.
 		server := random.Uint32()
 		partition := random.Uint32()
 		choice := random.Uint32()
@@ -281,8 +284,9 @@ func (w *tierWorld) checkTieredRecords(name partitionName) {
 	})
 }
 
-// checkRepeatedRecord sends the only record of a producer again, when it has long left the disks. A replica that has begun after the
-// remote records knows that producer only from the snapshot in the store.
+// checkRepeatedRecord resends a producer's only record long after it has left the disks, to check
+// deduplication. A replica whose log starts after the remote records knows that producer only from
+// the snapshot in the store.
 func (w *tierWorld) checkRepeatedRecord(name partitionName) {
 	w.await("the cluster accepts no records", func() error {
 		v := w.currentView()
@@ -310,7 +314,8 @@ func (w *tierWorld) checkRepeatedRecord(name partitionName) {
 	})
 }
 
-// checkNobodyWaits writes a record to each partition, and reads it back.
+// checkNobodyWaits checks that a write to each partition, and a read of that record, do not wait
+// for the store.
 func (w *tierWorld) checkNobodyWaits() {
 	w.producer.restart() // a power failure may have taken the only copy of its last record, and its sequence number with it
 	v := w.currentView()
@@ -428,7 +433,8 @@ func (w *tierWorld) awaitNoObjects(t *topic) {
 	})
 }
 
-// checkNothingIsLeft deletes all topics. That takes every object that a broker has ever begun to write for them.
+// checkNothingIsLeft deletes all topics, and checks that this removes every object that a broker
+// has ever begun to write for them.
 func (w *tierWorld) checkNothingIsLeft() {
 	for _, t := range w.ledger.allTopics() {
 		w.deleteTieredTopic(t)

@@ -14,7 +14,7 @@ import (
 // latestTieredOffset is the timestamp with which ListOffsets asks for the last copied record.
 const latestTieredOffset = -5
 
-// keepCopied plays a loss that excuses none of the records which the leaders know to be copied.
+// keepCopied runs loss, but still requires all records that the leaders know to be in the store.
 func (w *tierWorld) keepCopied(names []partitionName, loss func()) {
 	var copied []*ackedRecord
 	for _, name := range names {
@@ -29,7 +29,8 @@ func (w *tierWorld) keepCopied(names []partitionName, loss func()) {
 	}
 }
 
-// losePartition takes the logs of all replicas of a partition. The operator gives them up with gregor recover.
+// losePartition removes the logs of all replicas of a partition. The operator accepts the loss with
+// gregor recover.
 func (w *tierWorld) losePartition() {
 	holders := shuffled(w.world, w.brokers())[:min(len(w.brokers()), 1+w.random.IntN(2))]
 	t := w.newTieredTopic()

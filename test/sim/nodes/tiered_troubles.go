@@ -90,8 +90,9 @@ func (w *tierWorld) storeHasFaults() {
 	w.live(6 * time.Second)
 }
 
-// dieInCopy ends a leader just before or just after it stores one of the objects of a segment. Before the first, the catalog has the
-// start of the copy. After the last, the record of its end is on the way.
+// dieInCopy ends a leader just before or just after it uploads one of the objects of a segment.
+// Before the first upload, the catalog already records that the copy has started. After the last
+// upload, the record that the copy has finished is in flight.
 func (w *tierWorld) dieInCopy() {
 	for range 2 {
 		kind := pick(w.world, []objects.Kind{objects.LogObject, objects.IndexesObject, objects.ManifestObject, objects.ManifestObject})
@@ -159,7 +160,8 @@ func (w *tierWorld) dieAt(op storetest.Op, kind objects.Kind, provoke func()) {
 	w.awaitService()
 }
 
-// losePower takes what was not synced, on one machine or all, at some moment of copying and of local retention.
+// losePower cuts the power of one machine or all, at a random moment of copying and local
+// retention.
 func (w *tierWorld) losePower() {
 	w.fill()
 	w.pause(w.upTo(pick(w.world, []time.Duration{30 * time.Millisecond, 3 * time.Second})))
@@ -170,7 +172,8 @@ func (w *tierWorld) losePower() {
 	w.keepCopied(w.ledger.partitions(), func() { w.cutPower(machines...) })
 }
 
-// loseReplica gives a broker an empty disk, or takes the directory of one partition. It must begin again after the remote records.
+// loseReplica gives a broker an empty disk, or removes the directory of one partition. The new log
+// must start after the remote records.
 func (w *tierWorld) loseReplica() {
 	name := pick(w.world, w.ledger.partitions())
 	m := w.broker(pick(w.world, w.currentView().partitions[name].Replicas))
@@ -186,7 +189,7 @@ func (w *tierWorld) loseReplica() {
 	}
 }
 
-// letLead restarts the other brokers, so that one leads all of its partitions.
+// letLead restarts the other brokers, so that m leads all of its partitions.
 func (w *tierWorld) letLead(m *machine) {
 	for _, other := range without(w.brokers(), m) {
 		w.awaitService()
@@ -277,7 +280,8 @@ func (w *tierWorld) deleteRecords(name partitionName, offset int64) error {
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// forgetStore starts a broker from a file without the store. Its logs must not come to begin at their first local segments.
+// forgetStore starts a broker without the settings of the store. Its log start offsets must not
+// advance to its first local segments.
 func (w *tierWorld) forgetStore() {
 	m := pick(w.world, w.brokers())
 	w.stop(m)

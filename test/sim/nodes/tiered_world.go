@@ -12,7 +12,8 @@ const (
 	storeURLKey = "remote.log.storage.url"
 	// remoteRetention is retention.ms of the topics that have one.
 	remoteRetention = 15 * time.Second
-	// hourSeeds says that every so many worlds have a store that is down for an hour. That costs as much as several others.
+	// One world in hourSeeds has a store that is down for an hour. Such a world costs as much as
+	// several ordinary worlds.
 	hourSeeds = 50
 )
 
@@ -32,14 +33,14 @@ type tierWorld struct {
 	*world
 	starts    allowedStarts
 	deleted   []*topic
-	repeaters map[partitionName]*producer // each has written one record
+	repeaters map[partitionName]*producer // producers that wrote one record each, for checkRepeatedRecord
 }
 
 // trouble is something that happens to a cluster with tiered storage. It begins with a cluster in full service. When play returns,
 // the operator ends the faults of the store and starts all servers.
 type trouble struct {
 	name    string
-	brokers int // the fewest that it needs
+	brokers int // the minimum number of brokers
 	play    func(*tierWorld)
 }
 
@@ -133,7 +134,7 @@ func (w *tierWorld) buildTiered(name string) map[string]string {
 	w.build(layouts[slices.IndexFunc(layouts, func(l layout) bool { return l.name == name })])
 	replicas := strconv.Itoa(len(w.brokers()))
 	settings := map[string]string{
-		storeURLKey:                                                "file:///bucket", // the store in memory takes its place
+		storeURLKey:                                                "file:///bucket", // replaced by the in-memory store
 		"remote.log.manager.task.interval.ms":                      "2000",
 		"remote.log.manager.task.retry.backoff.max.ms":             "3000",
 		"rlmm.config.remote.log.metadata.topic.num.partitions":     "2",

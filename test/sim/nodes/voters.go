@@ -68,7 +68,8 @@ func (w *world) quorumIsWhole() error {
 
 type quorumReplica = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 
-// findReplica returns the entry of a node that has the longest log. An observer with a new disk has two for a while.
+// findReplica returns a node's entry in replicas. An observer with a new disk has two entries for a
+// while, and the entry with the longer log wins.
 func findReplica(replicas []quorumReplica, m *machine) (found *quorumReplica) {
 	for i, r := range replicas {
 		if r.ReplicaID == m.id && (found == nil || r.LogEndOffset > found.LogEndOffset) {

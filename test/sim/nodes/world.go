@@ -24,14 +24,14 @@ type Options struct {
 	Mistakes []string   // the names of the mistakes to choose from; empty: all
 	Layouts  []string   // the names of the layouts to choose from; empty: all
 	Trace    io.Writer  // gets the history while it happens; may be nil
-	LogLevel slog.Level // of the nodes
+	LogLevel slog.Level // the log level of the nodes
 }
 
 // Result is the outcome of a world.
 type Result struct {
 	Err      error // the first check that failed
 	Layout   string
-	Mistakes []string // those that were begun
+	Mistakes []string // the mistakes that were started
 	Took     time.Duration
 	History  fmt.Stringer
 }
@@ -44,14 +44,14 @@ type world struct {
 	network *network
 
 	layout   string
-	settings map[string]string // those that all nodes have
-	machines []*machine        // those that belong to the cluster
+	settings map[string]string // the settings that all nodes share
+	machines []*machine        // the machines that belong to the cluster
 	dynamic  bool              // the voters are in the metadata log (kraft.version 1)
 
 	clientPort *port
 	bootstrap  bootstrapServers
-	client     *client   // the operator's
-	producer   *producer // the operator's
+	client     *client   // the operator's client
+	producer   *producer // the operator's producer
 	topicCount int
 	probeCount int
 
@@ -59,7 +59,7 @@ type world struct {
 	waitsForFailover bool         // see perhapsCheckAvailability
 
 	bucket   *bucket  // nil without tiered storage
-	overlaps overlaps // nil: one thing happens after the other
+	overlaps overlaps // nil if faults and operator steps do not overlap
 
 	ledger ledger
 	seen   observations
@@ -67,15 +67,15 @@ type world struct {
 
 	goroutines sync.WaitGroup
 	processes  []*process
-	failed     context.Context // its cause is the first check that failed
+	failed     context.Context // cancelled with the error of the first failed check
 	setFailed  context.CancelCauseFunc
 }
 
-// overlaps is a world in which faults last while the operator does other things.
+// overlaps is implemented by worlds in which faults persist while the operator does other things.
 type overlaps interface {
 	// removeObstacle is called when the operator has waited for obstaclePatience. It returns false if nothing is left to wait for.
 	removeObstacle(cause error) bool
-	// judgeLoss takes the place of destroy.
+	// judgeLoss replaces world.destroy in such a world.
 	judgeLoss(step func())
 	// noteRename is called by a process that has renamed a file or a directory.
 	noteRename(by *process, newName string)
@@ -88,7 +88,7 @@ type aborted struct{}
 
 func recoverAbort() {
 	if reason := recover(); reason != nil && reason != (aborted{}) {
-		panic(fmt.Sprintf("%v\n%s", reason, debug.Stack())) // that of a story would be lost
+		panic(fmt.Sprintf("%v\n%s", reason, debug.Stack())) // keep the stack of a story's coroutine
 	}
 }
 
@@ -212,7 +212,7 @@ func (w *world) violate(format string, args ...any) {
 	}
 }
 
-// fail is violate for the operator. It does not return.
+// fail is like violate, but does not return. Only the operator's goroutine may call it.
 func (w *world) fail(format string, args ...any) {
 	w.violate(format, args...)
 	panic(aborted{})
