@@ -12,7 +12,7 @@ const (
 	zooKeeperAuthorizer = "kafka.security.authorizer.AclAuthorizer"
 )
 
-// HasAuthorizer reports whether clients need permissions.
+// HasAuthorizer reports whether an authorizer is configured, so that ACLs are enforced.
 func (v *Values) HasAuthorizer() bool { return v.String(authorizerKey) != "" }
 
 // SuperUsers returns the principals that may do everything, such as "User:admin".

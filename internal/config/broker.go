@@ -181,8 +181,9 @@ func (v *Values) Directories() []string {
 	return append(append([]string(nil), dirs...), own)
 }
 
-// Set returns the values with some static properties changed. An empty string removes a property. Callers use it for
-// values that they find during the start, such as the node id in a log directory.
+// Set returns a copy of v with some static properties changed. An empty string removes a property.
+// Callers use Set for values that are discovered at startup, such as the node id in a log
+// directory.
 func (v *Values) Set(props map[string]string) (*Values, error) {
 	next := maps.Clone(v.staticProps())
 	for k, text := range props {
@@ -259,7 +260,7 @@ func (v *Values) doubts() []Warning {
 	return list
 }
 
-// nearest returns the known key that differs from name in at most two letters.
+// nearest returns a known broker key within an edit distance of two from name, or "".
 func nearest(name string) string {
 	for _, k := range Keys(ScopeBroker) {
 		if d := len(k.Name) - len(name); d >= -2 && d <= 2 && distance(name, k.Name) <= 2 {

@@ -112,7 +112,8 @@ type Key struct {
 	Internal bool
 	Update   Update
 	Status   Status
-	// Why explains the Status. For the status Later, it is a key of missingFeatures.
+	// Why explains the Status. If Status is [Later] (not implemented yet), Why is a key of the map
+	// missingFeatures.
 	Why string
 	// Removed is set for keys that exist in Kafka 3.9, but not in 4.x.
 	Removed bool
@@ -143,8 +144,8 @@ const (
 
 var statusNames = map[string]Status{"used": Used, "refused": Refused, "irrelevant": Irrelevant, "later": Later}
 
-// missingFeatures maps Key.Why of a key with the status Later to a description of the missing
-// feature.
+// missingFeatures describes the Kafka features that this version lacks. Settings with the status
+// [Later] refer to an entry through Key.Why.
 var missingFeatures = map[string]string{
 	"metrics": "JMX and Java reporters of metrics (web.listener serves Prometheus)",
 }

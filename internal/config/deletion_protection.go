@@ -18,7 +18,9 @@ const DeletionProtectionKey = "deletion.protection"
 // records that it cannot read. After that time the leader gives these records up.
 const RecoveryTimeoutKey = "remote.log.recovery.timeout.ms"
 
-// GivesUpSooner reports whether a change of a topic's overrides sets or lowers the limit of [RecoveryTimeoutKey].
+// GivesUpSooner reports whether a change of a topic's overrides sets or lowers
+// remote.log.recovery.timeout.ms, so that a new leader would abandon unreadable remote records
+// sooner.
 func GivesUpSooner(before, after map[string]string) bool {
 	limit := func(overrides map[string]string) int64 {
 		ms, err := strconv.ParseInt(trim(overrides[RecoveryTimeoutKey]), 10, 64)
@@ -48,8 +50,8 @@ func checkBrokerProtection(props map[string]string) error {
 	return nil
 }
 
-// ShortestCleanup returns the Cleanup that removes records soonest. Callers assume it for a broker
-// whose settings they do not know.
+// ShortestCleanup returns the retention and compaction settings that remove records soonest.
+// Callers assume this worst case for a broker whose settings they do not know.
 func ShortestCleanup() Cleanup {
 	return InheritedCleanup().With(map[string]string{
 		"cleanup.policy": "compact,delete", "retention.ms": "0", "retention.bytes": "0",
@@ -71,19 +73,20 @@ func DeleteRecordsRefusal(topic string) string {
 	return ProtectionRefusal(topic, "so its records cannot be deleted")
 }
 
-// Pins returns the overrides that keep a topic from losing records sooner when the brokers'
-// defaults change. before and after list the topic's effective Cleanup on the brokers, before and
-// after the change. With the overrides, no Cleanup in after removes a record that any Cleanup in
-// before keeps.
+// Pins returns the topic overrides that are needed so that a change of the brokers' defaults does
+// not remove the topic's records sooner. The two arguments list the topic's effective retention and
+// compaction settings on the brokers, before and after the change. With the overrides, no broker
+// removes a record that any broker would have kept before the change.
 //
-// undecided names a setting for which no value in before achieves that, for example if one broker
-// deletes and another compacts. Pins then uses the value of before[0], if it is valid.
+// undecided names a setting for which none of the old values achieves that, for example if one
+// broker deletes and another compacts. Pins then uses the value of before[0], if it is valid.
 func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
-	// A broker never compacts a tiered topic, even if compact is its default policy, so ignore such
-	// a Cleanup.
+	// A broker never compacts a tiered topic, even if compact is its default policy. So ignore the
+	// entries that combine tiering with compaction.
 	before = slices.DeleteFunc(slices.Clone(before), func(c Cleanup) bool { return isTrue(c.text(TieredKey)) && c.hasPolicy("compact", false) })
 	pins = map[string]string{}
-	// cleanup.policy is the first key, because it determines which of the limits apply.
+	// cleanupKeys starts with cleanup.policy, because the policy determines which of the other
+	// settings apply.
 	for _, name := range cleanupKeys {
 		keepsLess := func(c Cleanup) bool {
 			return slices.ContainsFunc(before, func(b Cleanup) bool { return changeRemovesSooner(name, b.With(pins), c.With(pins)) })

@@ -61,7 +61,7 @@ func (l *Live) DescribeBroker(asked ...string) []Entry {
 		if Lookup(ScopeBroker, name) != nil || mayBeSecret(name, others[name]) && v.synonyms(name)[0].Source == SourceStatic {
 			continue
 		}
-		synonyms := v.synonyms(name) // These have no values, because an unknown property may be a secret.
+		synonyms := v.synonyms(name) // without values, because an unknown property may be a secret
 		source := synonyms[0].Source
 		entries = append(entries, Entry{Name: name, Source: source, Sensitive: true, ReadOnly: source == SourceStatic, Synonyms: synonyms})
 	}
@@ -212,8 +212,8 @@ func (k *Key) format(v any) string {
 	return ""
 }
 
-// doc returns a short description of a key. For most keys it has the type, the valid values, and whether the key
-// works.
+// doc returns a short description of a key: its type, its valid values, and a note if gregor does
+// not support the key as Kafka does.
 func doc(k *Key) string {
 	s := strings.ToLower(k.Type.String())
 	if k.ValidText != "" {

@@ -71,7 +71,8 @@ func (v *Values) listenerWarning(name string) string {
 	return "this setting is ignored, so it protects nothing: this node has no such listener; the prefix has the name of a listener, not its protocol"
 }
 
-// hasOtherListener reports whether name is a misspelled setting of a listener with a longer name than l.
+// hasOtherListener reports whether a setting that seems to have the prefix of l really belongs to
+// another listener, whose name is longer.
 func hasOtherListener(known []Listener, name string, l Listener) bool {
 	return slices.ContainsFunc(known, func(other Listener) bool {
 		dotted := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(other.Name))

@@ -17,8 +17,8 @@ import (
 
 // JavaKey describes how gregor treats one Java property. It is a row of facts/java.tsv.
 type JavaKey struct {
-	// Name is the name of the property. A final * matches all names with that prefix that have no
-	// row of their own.
+	// Name is the name of the property. A final * matches all properties with that prefix that are
+	// not listed separately.
 	Name string
 	// Kind is where Java reads the property: "system", "security" or "both". For "only system" and
 	// "only security", see JavaKey.ignores.
@@ -85,7 +85,7 @@ func parseJavaKey(line string) (*JavaKey, error) {
 	return k, nil
 }
 
-// JavaKeys returns the rows of the table. The caller must not change them.
+// JavaKeys returns all Java properties that facts/java.tsv lists. The caller must not modify them.
 func JavaKeys() []*JavaKey { return javaFacts().keys }
 
 // LookupJava returns the row for a Java property: the row with exactly this name, or else the row

@@ -76,7 +76,8 @@ func CheckJava(props map[string]string, uses Uses) ([]Warning, error) {
 	return c.warnings, checkMechanisms(props, uses)
 }
 
-// checkMechanisms refuses a mechanism that is both enabled and disabled. Java would offer it, and fail each login.
+// checkMechanisms refuses a SASL mechanism that is in use, but is listed in
+// jdk.sasl.disabledMechanisms. Java would offer the mechanism, and then fail each login.
 func checkMechanisms(props map[string]string, uses Uses) error {
 	const key = "jdk.sasl.disabledMechanisms"
 	if uses&^(UsesTLS|UsesServer) == UsesSASL {
@@ -251,7 +252,8 @@ func refuseJava(o jvm.Option, why string) error {
 	return verbatimError(o.Name, "%s%s %s. Remove it, or go on without it: add -D%s=%[1]s to KAFKA_OPTS", o.Name, where, why, IgnoreJavaKey)
 }
 
-// javaUses returns the features that a node with these settings uses.
+// javaUses returns the security-related features, such as TLS and SASL, that a node with these
+// settings uses.
 func (v *Values) javaUses() Uses {
 	uses := UsesServer
 	consoleUsesHTTPS := strings.Contains(strings.ToLower(v.String("web.console.schema.registry.url")), "https://")
@@ -280,14 +282,15 @@ func (v *Values) javaUses() Uses {
 	return uses
 }
 
-// ClientUses returns the features that a Kafka client with these properties uses.
+// ClientUses returns the security-related features, such as TLS and SASL, that a Kafka client with
+// these properties uses.
 func ClientUses(props map[string]string) Uses {
 	mechanism := cmp.Or(props["sasl.mechanism"], "GSSAPI")
 	return protocolUses(props["security.protocol"], mechanism)
 }
 
-// ZooKeeperUses returns the features that a ZooKeeper client with these properties uses. Call
-// [AddJava] first.
+// ZooKeeperUses is like ClientUses, but takes the properties of a ZooKeeper client. Call [AddJava]
+// first.
 func ZooKeeperUses(props map[string]string) Uses {
 	uses := UsesZooKeeper
 	if strings.EqualFold(trim(props["zookeeper.ssl.client.enable"]), "true") || strings.EqualFold(props["zookeeper.client.secure"], "true") {

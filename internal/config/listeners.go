@@ -224,8 +224,9 @@ func (v *Values) InterBrokerListener() string {
 	return ""
 }
 
-// advertised parses advertised.listeners. Without it, the listeners themselves are advertised, with the name of this
-// machine if they have no host. The same applies to controller listeners that it does not name.
+// advertised parses advertised.listeners. If that setting is absent, the bound listeners are
+// advertised, with this machine's host name in place of an empty host. The same applies to
+// controller listeners that the setting omits.
 func (v *Values) advertised(ls *Listeners, protocols map[string]string, isController func(string) bool) error {
 	const key = "advertised.listeners"
 	given, err := v.parseListeners(key, protocols)

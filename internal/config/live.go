@@ -27,8 +27,9 @@ func NewLive(static *Values) *Live {
 	return l
 }
 
-// SetStatic replaces the properties with a copy that has values found during the start, such as a node id that ZooKeeper has
-// generated. It must be called before the first Update, and does not call the subscribers.
+// SetStatic replaces the static properties, to add values that were discovered at startup, such as
+// a node id that ZooKeeper has generated. It must be called before the first Update, and does not
+// notify the subscribers.
 func (l *Live) SetStatic(static *Values) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -53,10 +54,10 @@ func (l *Live) Subscribe(f func(old, new *Values)) (cancel func()) {
 	}
 }
 
-// Update replaces all dynamic settings: defaults applies to the whole cluster, and own to this
-// broker. If a value is invalid, nothing changes. Each call resolves the references to config
-// providers again. A reference that cannot be resolved does not keep the other settings from being
-// applied; see [Values.Unresolved].
+// Update replaces all dynamic settings. The first map contains the cluster-wide defaults, and the
+// second the settings of this broker. If a value is invalid, nothing changes. Each call resolves
+// the references to config providers again. A reference that cannot be resolved does not keep the
+// other settings from being applied; see [Values.Unresolved].
 func (l *Live) Update(defaults, own map[string]string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,11 +70,11 @@ func (l *Live) Update(defaults, own map[string]string) error {
 		l.current.Store(next)
 		return nil
 	}
-	// While a dynamic security setting is unresolved, subscribers fall back to the static value,
-	// which may admit clients that the dynamic value keeps out. So the listener must be blocked
-	// before any subscriber sees the setting disappear, and must stay blocked until every
-	// subscriber has seen it return. Blocking the union of the old and the new set during the
-	// callbacks achieves both.
+	// While the ${...} in a dynamic security setting cannot be resolved, subscribers fall back to
+	// the static value, which may admit clients that the dynamic value keeps out. So the listener
+	// must be blocked before any subscriber sees the setting disappear, and must stay blocked until
+	// every subscriber has seen it return. To achieve both, the previously and the newly blocked
+	// listeners are all blocked during the callbacks.
 	blocked := next.blockedListeners()
 	l.blocked.Store(new(append(old.blockedListeners(), blocked...)))
 	l.current.Store(next)
@@ -105,7 +106,7 @@ func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
 }
 
 // Blocked reports whether a listener must refuse all connections, because one of its security
-// settings is unresolved (see [Values.Blocked]). It takes no lock.
+// settings contains a ${...} that cannot be resolved (see [Values.Blocked]). It takes no lock.
 func (l *Live) Blocked(listener string) bool { return slices.Contains(l.BlockedListeners(), listener) }
 
 // BlockedListeners returns the names of all listeners for which Blocked is true. The caller must

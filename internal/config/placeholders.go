@@ -17,7 +17,8 @@ import (
 // like placeholders.
 const literalKeysKey = "config.literal.keys"
 
-// keyOf returns the key that a name sets, for the broker or for one listener; nil if it is unknown.
+// keyOf returns the definition of a broker setting, whose name may have a listener prefix. It
+// returns nil for an unknown setting.
 func keyOf(name string) *Key {
 	if k := Lookup(ScopeBroker, name); k != nil {
 		return k

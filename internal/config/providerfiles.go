@@ -23,7 +23,7 @@ const (
 	maxPendingReads = 8
 )
 
-// readFunc reads a file of a provider. With regularOnly it refuses pipes and devices.
+// readFunc reads a file for a config provider. If regularOnly is set, it refuses pipes and devices.
 type readFunc func(path string, regularOnly bool) ([]byte, error)
 
 // readOwnFile reads a file that the operator has named. Unless regularOnly is set, the file may be

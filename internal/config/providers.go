@@ -25,7 +25,8 @@ const (
 	kafkaProvider       = "org.apache.kafka.common.config.provider."
 )
 
-// provider returns the value of a key at a path. ok is false if there is none.
+// provider is a config provider. It resolves the reference ${name:path:key}, and returns ok = false
+// if it has no such value.
 type provider func(path, key string) (value string, ok bool, err error)
 
 // providerClasses are the providers that come with Apache Kafka.
@@ -108,14 +109,15 @@ func (all providers) replace(text string) (replacement, error) {
 	return r, nil
 }
 
-// IsProviderKey reports whether a setting defines providers.
+// IsProviderKey reports whether name is config.providers or one of the config.providers.* settings.
 func IsProviderKey(name string) bool {
 	return name == providersKey || strings.HasPrefix(name, providersKey+".")
 }
 
 func providerClassKey(name string) string { return providersKey + "." + name + ".class" }
 
-// checkProviderClasses refuses the providers whose class is not in a list.
+// checkProviderClasses returns an error if the class of a config provider is not in the
+// comma-separated list of allowed classes.
 func checkProviderClasses(props map[string]string, allowed string) error {
 	for _, name := range splitList(props[providersKey]) {
 		key := providerClassKey(name)

@@ -52,7 +52,7 @@ func (v *Values) Roles() Roles {
 	return Roles{Broker: slices.Contains(roles, "broker"), Controller: slices.Contains(roles, "controller")}
 }
 
-// IsAlone reports whether this node is the only one of its quorum.
+// IsAlone reports whether this node is the only member of its controller quorum.
 func (v *Values) IsAlone() bool {
 	if !v.Roles().Controller || v.OnZooKeeper() {
 		return false

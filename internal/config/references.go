@@ -26,7 +26,7 @@ type reference struct {
 // references contains the dynamic settings of one Source that have a ${...}, by name.
 type references map[string]reference
 
-// resolver resolves the settings of one update.
+// resolver replaces the ${...} references during one update of the dynamic settings.
 type resolver struct {
 	static    map[string]string
 	providers providers
@@ -112,7 +112,7 @@ func (r *resolver) replace(k *Key, name, text string) (replacement, error) {
 	return replaced, nil
 }
 
-// An Unresolved is a setting that was made at run time, and whose reference cannot be resolved on this node.
+// Unresolved describes a dynamic setting whose ${...} reference cannot be resolved on this node.
 type Unresolved struct {
 	Key    string
 	Source Source

@@ -60,7 +60,8 @@ func (v *Values) usesSASL() bool {
 	return err == nil && slices.ContainsFunc(append(slices.Clone(ls.Broker), ls.Controller...), func(l Listener) bool { return strings.HasPrefix(l.Protocol, "SASL_") })
 }
 
-// texts returns the properties of all layers, including unknown ones.
+// texts returns the unparsed values of all settings that are explicitly set, including unknown
+// settings.
 func (v *Values) texts() map[string]string {
 	all := map[string]string{}
 	for _, l := range slices.Backward(v.layers) {

@@ -13,10 +13,12 @@ var cleanupKeys = [...]string{
 	"cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms", TieredKey,
 }
 
-// IsCleanupKey reports whether a topic setting is part of a [Cleanup].
+// IsCleanupKey reports whether a topic setting determines how long records are kept, and so is part
+// of a [Cleanup].
 func IsCleanupKey(name string) bool { return slices.Contains(cleanupKeys[:], name) }
 
-// BrokerCleanupKeys returns the broker settings from which topics inherit their [Cleanup].
+// BrokerCleanupKeys returns the broker settings from which topics inherit their retention and
+// compaction settings.
 func BrokerCleanupKeys() []string {
 	var names []string
 	for _, name := range cleanupKeys {
@@ -58,7 +60,7 @@ func (c Cleanup) With(topic map[string]string) Cleanup {
 	return c
 }
 
-// Settings returns the cleanup as the overrides of a topic.
+// Settings returns the values of c as a map of topic settings.
 func (c Cleanup) Settings() map[string]string {
 	settings := map[string]string{}
 	for i, name := range cleanupKeys {

@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// The table is in facts/, with one line for each key.
+// facts contains the tables that define all settings, with one line for each key.
 //
 //go:embed facts/*.tsv
 var facts embed.FS
@@ -23,7 +23,8 @@ type table struct {
 	keys   []*Key // keys is sorted by name.
 }
 
-// tables reads the table once. It is part of the program, so a syntax error means a broken build.
+// tables parses the embedded definitions of all settings on first use. It panics on a syntax error,
+// which would mean a broken build.
 var tables = sync.OnceValue(func() [4]table {
 	var all [4]table
 	for _, f := range []struct {

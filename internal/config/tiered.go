@@ -38,7 +38,8 @@ var (
 // HasTiering reports whether tiered storage is on.
 func (v *Values) HasTiering() bool { return v.Bool(TieringKey) }
 
-// implyTiering turns tiered storage on in properties that name a store, unless they turn it off.
+// implyTiering enables tiered storage if the properties configure a remote store, unless they
+// disable tiered storage explicitly.
 func implyTiering(static map[string]string) {
 	_, hasStore := static[StoreURLKey]
 	_, decided := static[TieringKey]
@@ -85,7 +86,7 @@ func (v *Values) usualPluginKey(name string) (usual string, ok bool) {
 	return "", false
 }
 
-// isPluginKey reports whether a name is a known setting of a plugin.
+// isPluginKey reports whether name is a known setting of a tiered storage plugin.
 func (v *Values) isPluginKey(name string) bool {
 	usual, ok := v.usualPluginKey(name)
 	if !ok {

@@ -124,7 +124,8 @@ func checkTopic(v *Values) error {
 	return nil
 }
 
-// scale multiplies an inherited number by its factor. Negative numbers (no limit) stay as they are.
+// scale converts a broker's value to the unit of the topic or group key that inherits it, such as
+// hours to milliseconds. Negative numbers (no limit) stay unchanged.
 func scale(text string, factor int64) string {
 	if factor == 1 {
 		return text

@@ -123,8 +123,8 @@ const (
 	OpSubtract Op = 3
 )
 
-// maxValue is the maximum length of a value in bytes, so that it fits into a response (see DescribeConfigs before
-// version 4).
+// maxValue is the maximum length of a setting's value in bytes. DescribeConfigs responses before
+// version 4 cannot encode longer strings.
 const maxValue = 1<<15 - 1
 
 // Apply performs one operation on props. It does not change props if it returns an error. APPEND and SUBTRACT work on

@@ -11,7 +11,7 @@ import (
 type Values struct {
 	scope  Scope
 	layers []layer           // the first layer that has a key wins
-	extra  map[string]string // properties that are not in the table
+	extra  map[string]string // properties with unknown names
 	typed  map[string]any    // typed contains the parsed value of each key that a layer sets.
 	source map[string]Source
 	parent *Values // parent is the broker's configuration, from which a topic or group inherits.
@@ -51,7 +51,8 @@ func newValues(scope Scope, parent *Values, layers ...layer) (*Values, error) {
 	return v, nil
 }
 
-// raw returns the text of a key. ok is false if it has no value.
+// raw returns the unparsed effective value of a key, and its source. ok is false if the key has no
+// value.
 func (v *Values) raw(k *Key) (text string, source Source, ok bool) {
 	for _, l := range v.layers {
 		if s, ok := l.props[k.Name]; ok {
@@ -67,8 +68,8 @@ func (v *Values) raw(k *Key) (text string, source Source, ok bool) {
 	return *k.Default, SourceDefault, true
 }
 
-// inherited returns the value that a topic or group key takes from the broker: the first of its broker keys that is
-// set, or the first one with a default.
+// inherited returns the value that a topic or group key inherits from the broker. It uses the first
+// broker key in k.Inherits that is explicitly set, or else the first that has a default.
 func (v *Values) inherited(k *Key) (text string, source Source, ok bool) {
 	var first *Inherit
 	for i := range k.Inherits {
@@ -89,7 +90,7 @@ func (v *Values) inherited(k *Key) (text string, source Source, ok bool) {
 	return scale(s, first.Factor), SourceDefault, true
 }
 
-// value returns the typed value, or nil.
+// value returns the parsed value of the named setting, or nil if the setting has no value.
 func (v *Values) value(name string, want ...Type) any {
 	k := Lookup(v.scope, name)
 	if k == nil {
@@ -151,8 +152,8 @@ func (v *Values) List(name string) []string {
 	return l
 }
 
-// Millis returns a number of milliseconds (a key that ends in .ms) as a duration. Larger numbers become the longest
-// duration.
+// Millis returns a setting in milliseconds as a duration. A value that would overflow is capped at
+// the maximum duration.
 func (v *Values) Millis(name string) time.Duration {
 	ms := v.Int64(name)
 	if ms > int64(maxDuration/time.Millisecond) {
@@ -173,7 +174,7 @@ func (v *Values) Has(name string) bool {
 	return ok
 }
 
-// Text returns the value as written.
+// Text returns the unparsed value of a setting, and whether the setting has a value.
 func (v *Values) Text(name string) (string, bool) {
 	k := Lookup(v.scope, name)
 	if k == nil {
@@ -197,5 +198,5 @@ func (v *Values) Source(name string) Source {
 	return s
 }
 
-// Extra returns the properties that are not in the table.
+// Extra returns a copy of the properties whose names are not known keys.
 func (v *Values) Extra() map[string]string { return maps.Clone(v.extra) }

@@ -27,7 +27,8 @@ func NodeFeatures(settings map[string]string) []string {
 	return names
 }
 
-// AnnouncedSettings returns the settings in the features of a registration.
+// AnnouncedSettings extracts the settings that a node has encoded as feature names in its
+// registration; see [NodeFeatures].
 func AnnouncedSettings(features map[string]VersionRange) map[string]string {
 	settings := map[string]string{}
 	for feature := range features {

@@ -114,8 +114,8 @@ func (d *Delta) configsTo(target *Image) {
 		}
 	}
 	for resource, values := range target.Configs() {
-		// removeTopic may have cleared the settings of a topic that target has again with another
-		// id.
+		// If a topic was deleted and re-created under the same name, removeTopic has cleared its
+		// settings. They must then be set again, even if they are unchanged.
 		_, removed := d.configs[resource]
 		if removed || !maps.Equal(values, d.base.Config(resource.Kind, resource.Name)) {
 			d.configs[resource] = values

@@ -67,9 +67,9 @@ func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 // HasLost reports whether dir, the directory id that the metadata stores for a replica on b, marks
 // that replica as lost. b may be nil.
 //
-// The id that gregor's format version 1 uses for a lost replica means UNASSIGNED in Apache Kafka. A
-// Kafka broker with several directories keeps that id for a newly reassigned replica until it
-// restarts. So with several directories, that id counts as a loss only if b runs gregor.
+// Older gregor releases mark a lost replica with dirLostInFormat1, which means UNASSIGNED in Apache
+// Kafka. A Kafka broker with several directories keeps that id for a newly reassigned replica until
+// it restarts. So with several directories, that id counts as a loss only if b runs gregor.
 func (b *Broker) HasLost(dir UUID) bool {
 	if dir == dirLostInFormat1 && b != nil && len(b.Dirs) > 1 {
 		return b.Features[logreport.Feature].Max >= 1

@@ -17,7 +17,8 @@ type Comeback struct {
 	EarlierNames []string
 }
 
-// Names returns each name under which the topic was deleted. An older release may have copied segments under any of them. c may be nil.
+// Names returns all names that the topic had when it was deleted, once or repeatedly. An older
+// release may have copied segments to the remote store under any of these names. c may be nil.
 func (c *Comeback) Names() []string {
 	if c == nil {
 		return nil
@@ -57,11 +58,11 @@ type PartitionComeback struct {
 	TxnEnds []TxnEnd
 	// EndsLost is set if a transaction may have ended without an entry in TxnEnds.
 	EndsLost bool
-	// DoubtedEpoch is the leader epoch below which an open transaction may have ended, without a
-	// marker, even before the deletion.
+	// DoubtedEpoch marks transactions that may have missed their marker even before the topic was
+	// deleted. This applies to the open transactions from lower leader epochs.
 	DoubtedEpoch int32
-	// LossAccepted is set if the operator allows the first leader to abort transactions whose
-	// result is unknown.
+	// LossAccepted is set if the operator allows the first leader after the restore to abort
+	// transactions whose result is unknown.
 	LossAccepted bool
 }
 
@@ -83,7 +84,8 @@ func (c *PartitionComeback) addTo(r *PartitionRecord) {
 	r.DoubtedEpoch = c.DoubtedEpoch
 }
 
-// IsComingBack reports whether a partition has had no leader since it went into the trash.
+// IsComingBack reports whether the partition's topic was deleted into the trash, and the partition
+// has had no leader since then.
 func (p *Partition) IsComingBack() bool { return p.Comeback != nil && p.Comeback.Pending }
 
 // ComesBackWith reports whether the partition has had no leader since its deletion, and the

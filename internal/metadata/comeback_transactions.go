@@ -23,12 +23,13 @@ import "slices"
 // it is running or was committed. That abort may hide committed records, so the partition gets no
 // leader until the operator accepts the risk.
 
-// EpochInDoubt replaces the producer epoch of an open transaction that may have ended before the
-// deletion. Its result is always unknown, because a stored end could belong to a later transaction.
+// EpochInDoubt replaces the producer epoch of a transaction that is open in the log, but may have
+// ended before the topic was deleted. Its result is always unknown, because a commit or abort that
+// the metadata stores could belong to a later transaction.
 const EpochInDoubt = -1
 
-// maxEarlyEnds limits the transaction results that a partition stores before all brokers have
-// reported their open transactions.
+// maxEarlyEnds limits the transaction results that the metadata stores for a deleted partition, as
+// long as some brokers have not reported which transactions are open in their logs.
 const maxEarlyEnds = 1000
 
 // TxnResult is the known outcome of a transaction that was open when its topic was deleted.
@@ -42,7 +43,7 @@ const (
 	TxnUnknown
 )
 
-// Result returns the result of a transaction that is open in a log.
+// Result returns the outcome of a transaction that was open in the log when the topic was deleted.
 func (c *PartitionComeback) Result(open OpenTxn) TxnResult {
 	end, stored := c.TxnEnd(open.ProducerID)
 	// The stored result belongs to this transaction only if the epochs fit. From transaction
@@ -73,7 +74,8 @@ func (c *PartitionComeback) TxnEnd(producerID int64) (end TxnEnd, stored bool) {
 	return c.TxnEnds[i], true
 }
 
-// OpenOn returns the transactions that are open in the log of a broker.
+// OpenOn returns the open transactions that a broker has reported for its replica. listed is false
+// if there is no report from that broker.
 func (c *PartitionComeback) OpenOn(broker int32) (open []OpenTxn, listed bool) {
 	i := slices.IndexFunc(c.TxnLists, func(l TxnList) bool { return l.BrokerID == broker })
 	if i < 0 {
@@ -82,7 +84,8 @@ func (c *PartitionComeback) OpenOn(broker int32) (open []OpenTxn, listed bool) {
 	return c.TxnLists[i].Open, true
 }
 
-// HasResult reports whether the log of a broker has an open transaction with this result.
+// HasResult reports whether any transaction that is still open in the broker's replica has the
+// given outcome according to the metadata.
 func (c *PartitionComeback) HasResult(broker int32, result TxnResult) bool {
 	open, _ := c.OpenOn(broker)
 	return slices.ContainsFunc(open, func(t OpenTxn) bool { return c.Result(t) == result })
@@ -147,8 +150,8 @@ func (c *PartitionComeback) LoseEnds() {
 	}
 }
 
-// DoubtEnds marks the stored results as in doubt, because the transactions that are open in the log
-// may not be the ones that the results belong to. Commits of transaction version 2 stay valid,
+// DoubtEnds marks the stored transaction results as unreliable, because they may belong to other
+// transactions than those that are open in the log. Commits of transaction version 2 stay valid,
 // because their producer epoch identifies a single transaction.
 func (c *PartitionComeback) DoubtEnds() {
 	c.EndsLost = true

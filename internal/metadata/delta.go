@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// ErrInconsistent is wrapped if a record does not match the image to which it is applied. Then the image was not made
-// from this log.
+// ErrInconsistent is wrapped by the error for a record that contradicts the image to which it is
+// applied. It indicates that the image was built from a different log.
 var ErrInconsistent = fmt.Errorf("metadata record does not match the image")
 
 // Delta collects the changes that records make to an image. Until Image is called, only one
@@ -36,9 +36,9 @@ type Delta struct {
 	acls     map[UUID]struct{} // changed access control entries
 	scram    bool
 	tokens   bool
-	snapshot bool // snapshot is the result of FromSnapshot.
+	snapshot bool // set if the delta was computed by DeltaBetween
 
-	deletions bool // deletions is the result of HasDeletions.
+	deletions bool // set if next may list deleted topics that base does not
 }
 
 // TopicDelta describes the change of one topic.

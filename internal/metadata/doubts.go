@@ -16,8 +16,9 @@ func (p *Partition) PresentSince() int32 {
 // so that its coordinator must be asked for the result. It returns 0 if there is no such doubt.
 func (p *Partition) doubtedEpoch() int32 {
 	c := p.Comeback
-	// The first election after a restore from the trash is recorded as unclean. EndsLost shows
-	// whether markers can really be missing.
+	// The first election after a restore from the trash is recorded as unclean, even if nothing was
+	// lost. So ignore that election, unless transaction results were lost or the operator has
+	// accepted a loss.
 	if c != nil && !c.EndsLost && !c.LossAccepted && p.UncleanEpoch() <= c.LeaderEpoch+1 {
 		return max(p.RecoveredEpoch, c.DoubtedEpoch)
 	}

@@ -2,12 +2,14 @@ package metadata
 
 const (
 	floorsBeginMs = 1_767_225_600_000 // 2026-01-01
-	// maxFloorMs caps the elapsed time in Floor at 34 years, so that a clock that is far ahead uses
-	// up at most half of all epochs.
+	// maxFloorMs caps the time since floorsBeginMs from which [Floor] derives the starting value of
+	// a counter. The cap is 34 years, so that a clock that is far ahead uses up at most half of all
+	// epochs.
 	maxFloorMs = 1000 << 30
 )
 
-// ProducerIDsPerSecond is the rate to pass to Floor for producer ids.
+// ProducerIDsPerSecond is the assumed maximum rate at which producer ids are allocated. Pass it to
+// [Floor] to get an id above all ids that may be in use.
 const ProducerIDsPerSecond = 100_000
 
 // ProducerIDMargin is the number of producer ids that a cluster skips after it has lost metadata.

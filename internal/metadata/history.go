@@ -13,7 +13,8 @@ type history struct {
 	// cleanEpochs counts the latest consecutive leader epochs that began without the risk of losing
 	// a committed record.
 	cleanEpochs int32
-	// uncleanEpoch is the result of Partition.UncleanEpoch.
+	// uncleanEpoch is the last leader epoch that is known to have begun with an unclean election,
+	// or 0.
 	uncleanEpoch int32
 	// removals lists the most recently removed replicas, oldest first, each with the leader epoch
 	// after its removal.

@@ -27,7 +27,9 @@ type Image struct {
 
 	// The remaining fields are indexes, which are derived from the fields above.
 	partitions partitionCounts
-	supporters tree[int32]    // supporters holds broker ids, keyed by supported feature and id.
+	// supporters indexes the broker ids by supported feature. The key is the feature name followed
+	// by the broker id.
+	supporters tree[int32]
 	validated  tree[struct{}] // validated holds the names of the topics with schema validation.
 }
 

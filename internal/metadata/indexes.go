@@ -68,7 +68,7 @@ func supportedBy(b *Broker) map[string]VersionRange {
 	return b.Features
 }
 
-// ValidatedTopic returns the first topic with schema validation, or "".
+// ValidatedTopic returns the name of the first topic that has schema validation enabled, or "".
 func (i *Image) ValidatedTopic() string {
 	for topic := range i.validated.from("") {
 		return topic

@@ -40,8 +40,8 @@ type Restore struct {
 	// ProducerID is above all producer ids in the restored records. New producers must not get a
 	// lower id.
 	ProducerID int64
-	// Starts contains the log start offsets of the partitions for which the remote segments do not
-	// determine that offset.
+	// Starts contains explicit log start offsets by partition. For all other partitions, the remote
+	// segments determine the log start offset.
 	Starts map[int32]int64
 	// RefusesDone means that only RestoreFinished ends the restore, and RestoreDone does not. It is
 	// encoded as a plus sign before the leader epoch, which older releases can still parse.

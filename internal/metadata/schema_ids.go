@@ -32,8 +32,8 @@ const (
 	// decreases, so one mistaken import of an id near the maximum would otherwise exhaust a context
 	// permanently.
 	maxSavedSchemaID = math.MaxInt32 - 100_000
-	// skippedPrefix is prepended to the context name for ids that a restore has reserved. No real
-	// context starts with it.
+	// skippedPrefix is prepended to the name of a registry context to mark schema ids that were
+	// reserved by a restore from the remote store. No real context starts with this prefix.
 	skippedPrefix = "skipped "
 )
 
@@ -43,7 +43,8 @@ func (id SchemaID) AsSkipped() SchemaID {
 	return SchemaID{Context: skippedPrefix + id.Context, Highest: id.Highest}
 }
 
-// Skipped returns the context name without any marker, and reports whether id came from AsSkipped.
+// Skipped returns the name of the registry context, and reports whether the id was reserved by a
+// restore; see AsSkipped.
 func (id SchemaID) Skipped() (context string, isSkipped bool) {
 	return strings.CutPrefix(id.Context, skippedPrefix)
 }
@@ -52,7 +53,7 @@ func (id SchemaID) Skipped() (context string, isSkipped bool) {
 // modify the slice.
 func (i *Image) SchemaIDs() []SchemaID { return i.schemaIDs }
 
-// SchemaID returns the highest schema id of a context, or 0.
+// SchemaID returns the highest id that was assigned in a schema registry context, or 0.
 func (i *Image) SchemaID(context string) int32 {
 	if at, found := findSchemaID(i.schemaIDs, context); found {
 		return i.schemaIDs[at].Highest
@@ -64,8 +65,9 @@ func findSchemaID(ids []SchemaID, context string) (at int, found bool) {
 	return slices.BinarySearchFunc(ids, context, func(id SchemaID, context string) int { return cmp.Compare(id.Context, context) })
 }
 
-// raiseSchemaIDs merges given into a copy of known, and keeps the higher id for each context. It
-// drops new contexts that would exceed maxSchemaIDsBytes, except for the default context.
+// raiseSchemaIDs merges two lists of schema ids without modifying them, and keeps the higher id for
+// each registry context. It drops new contexts that would exceed maxSchemaIDsBytes, except for the
+// default context.
 func raiseSchemaIDs(known, given []SchemaID) []SchemaID {
 	if len(given) == 0 {
 		return known

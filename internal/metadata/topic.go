@@ -177,7 +177,8 @@ func (p *Partition) Merge(r *PartitionChangeRecord) *Partition {
 	return &next
 }
 
-// carryDirs keeps the directories of the remaining replicas. New ones are unassigned.
+// carryDirs returns the log directories for a new replica list. Existing replicas keep their
+// directories, and added replicas are unassigned.
 func carryDirs(p *Partition, replicas []int32) []UUID {
 	dirs := make([]UUID, len(replicas))
 	for i, id := range replicas {

@@ -10,7 +10,7 @@ import (
 type TrashedTopic struct {
 	Name      string
 	ID        UUID
-	Restored  bool // Restored preserves Topic.Restored.
+	Restored  bool // the value of Topic.Restored at the deletion
 	DeletedMs int64
 	ExpiresMs int64
 	Settings  map[string]string
@@ -19,8 +19,9 @@ type TrashedTopic struct {
 	PauseLeftMs int64
 	// EarlierNames lists the names that the topic had at earlier deletions.
 	EarlierNames []string
-	// Held is set if the topic may have been restored by metadata records that are now lost. Only
-	// the operator can purge a held topic; expiry and full disks do not.
+	// Held is set if metadata records were lost, and these may have included a restore of the
+	// topic. Only the operator can purge such a topic; it is not purged on expiry or when a disk is
+	// full.
 	Held bool
 	// Partitions holds each partition in the state that a restore gives it: leaderless, in the next
 	// leader epoch, and with a Departure for each replica.
@@ -84,12 +85,13 @@ func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 	d.storeTrashed(t)
 }
 
-// trashedPartition returns the state of p in the trash. It converts the ISR and the ELR to
-// departures, because nothing maintains these sets while the topic is deleted.
+// trashedPartition returns the state that p has while its topic is in the trash. Nothing maintains
+// the ISR and the ELR of a deleted topic, so they are converted to [Departure] entries, which
+// record for each replica whether it may lack committed records.
 //
 // A member of the ISR or ELR has all committed records, and that stays true: a leader that has not
 // yet seen the deletion can no longer shrink its ISR. If there is such a member, all other replicas
-// are marked as behind. Otherwise the existing departures are kept.
+// are marked as behind. Otherwise the existing entries are kept.
 func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 	next := &Partition{
 		Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing, Dirs: p.Dirs, ISR: []int32{},
@@ -129,8 +131,9 @@ func (p *Partition) nextComeback(topic string, departures []Departure) *Partitio
 	}
 	c := &PartitionComeback{Pending: true, WrittenAs: topic, DoubtedEpoch: p.doubtedEpoch()}
 	if old := p.Comeback; old != nil && p.RecoveryState == LeaderRecovering {
-		// The leader is still recovering, so it may not have written the markers from the previous
-		// deletion yet.
+		// The topic was deleted and restored before, and the leader is still recovering. So it may
+		// not yet have written the transaction markers that the partition missed while it was in
+		// the trash.
 		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0
 	}
 	for _, d := range departures {

@@ -58,7 +58,8 @@ func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest in
 	return longest
 }
 
-// Keepers returns the brokers that have all committed records of a partition of the trash, as far as the metadata knows.
+// Keepers returns the brokers that, according to the metadata, have all committed records of p, a
+// partition of a topic in the trash.
 func (i *Image) Keepers(p *Partition) []int32 {
 	keepers := []int32{}
 	for _, d := range p.Departures {
@@ -88,9 +89,10 @@ func (d *Delta) markUnregistered(broker int32, unregistered bool) {
 	}
 }
 
-// noteOlderNode is called when a node starts to serve. A node without support for the trash does
-// not store the results of transactions. So for such a node, noteOlderNode sets EndsLost on all
-// partitions that have had no leader since their deletion.
+// noteOlderNode is called when a node starts to serve. A node that does not support the trash
+// completes transactions without storing their results for deleted partitions. So for such a node,
+// noteOlderNode marks the stored results as incomplete (EndsLost) in all partitions that have had
+// no leader since their deletion.
 func (d *Delta) noteOlderNode(features map[string]VersionRange) {
 	if HasTrash(features) {
 		return

@@ -48,7 +48,7 @@ func (d *Delta) applyTrash(r *NoOpRecord) error {
 	return nil
 }
 
-// storeKept replaces a partition that KeptPartition has returned.
+// storeKept replaces a partition of a topic that either exists or is in the trash.
 func (d *Delta) storeKept(id UUID, index int32, p *Partition) {
 	if t := d.ownTrashed(id); t != nil {
 		t.Partitions[index] = p
@@ -80,8 +80,8 @@ func (d *Delta) loadTrashed(e TrashEntry) {
 	})
 }
 
-// afterTrashChange returns a copy of p with the departures, open transactions and transaction
-// results of c applied.
+// afterTrashChange returns a copy of p that is updated with the replica states, open transactions
+// and transaction results in c.
 func (p *Partition) afterTrashChange(c TrashChange) *Partition {
 	next := *p
 	next.Departures = slices.Clone(p.Departures)

@@ -9,7 +9,6 @@ type tree[T any] struct {
 	size int
 }
 
-// get returns the value of a key, or the zero value.
 func (t tree[T]) get(key string) T {
 	value, _ := t.root.get(key).(T)
 	return value
@@ -29,7 +28,7 @@ func (t *tree[T]) delete(o *owner, key string) {
 	}
 }
 
-// from returns the entries whose key is equal to or after first.
+// from iterates in key order over the entries, starting at the given key.
 func (t tree[T]) from(first string) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
 		t.root.walk(first, func(n *node) bool { return yield(n.key, n.value.(T)) })

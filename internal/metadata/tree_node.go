@@ -37,7 +37,8 @@ func (n *node) get(key string) any {
 	return n.value
 }
 
-// ownedBy returns n, or a copy of it that o may change.
+// ownedBy returns a version of n that the delta with token o may modify: n itself if the delta owns
+// it, and otherwise a copy.
 func (n *node) ownedBy(o *owner) *node {
 	if o != nil && n.owner == o {
 		return n

@@ -18,12 +18,13 @@ var (
 	DirUnassigned = UUID{}
 	// DirLost means that the log directory of a replica has failed.
 	DirLost = UUID{15: 2}
-	// dirLostInFormat1 is the id that gregor's format version 1 uses instead of DirLost. In Kafka
-	// this id means UNASSIGNED.
+	// dirLostInFormat1 is the id that older gregor releases (format version 1) use instead of
+	// DirLost. In Kafka this id means UNASSIGNED.
 	dirLostInFormat1 = UUID{15: 1}
 )
 
-// lastLevelOfFormat1 is the highest metadata.version of a cluster that can have nodes of format version 1.
+// lastLevelOfFormat1 is the highest metadata.version at which a cluster can still contain older
+// gregor nodes that use dirLostInFormat1.
 const lastLevelOfFormat1 = 30
 
 // IsLostDir reports whether a directory id marks a replica as lost. Such a replica must not lead or
@@ -31,7 +32,8 @@ const lastLevelOfFormat1 = 30
 // which a new replica has for a moment. For a replica on another broker, use [Broker.HasLost].
 func IsLostDir(dir UUID) bool { return dir == DirLost || dir == dirLostInFormat1 }
 
-// LostDir returns the id that a broker reports for a lost replica, so that all of gregor's nodes understand it.
+// LostDir returns the directory id with which a broker reports a lost replica. The id depends on
+// metadata.version, so that older gregor nodes in the cluster understand it too.
 func (i *Image) LostDir() UUID {
 	if i.MetadataVersion() <= lastLevelOfFormat1 {
 		return dirLostInFormat1

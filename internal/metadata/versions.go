@@ -53,7 +53,8 @@ func (i *Image) HasScram() bool { return i.MetadataVersion() >= LevelScram }
 // HasDelegationTokens reports whether delegation tokens can be stored.
 func (i *Image) HasDelegationTokens() bool { return i.MetadataVersion() >= levelTokens }
 
-// HasDirectories reports whether records have log directories.
+// HasDirectories reports whether metadata.version is high enough to store the log directory of each
+// replica (KIP-858).
 func (i *Image) HasDirectories() bool { return i.MetadataVersion() >= levelDirectories }
 
 // HasAddressRanges reports whether the host of an ACL may be a range of addresses.

@@ -33,7 +33,7 @@ func New(superUsers []string, allowUnguarded bool) *Authorizer {
 func (a *Authorizer) Publish(delta *metadata.Delta, image *metadata.Image) {
 	index := a.index.Load()
 	if index == nil {
-		// An image without records is not loaded metadata, so keep denying.
+		// An image without records means that the metadata is not loaded yet, so keep denying.
 		if image.Offset() < 0 {
 			return
 		}

@@ -47,8 +47,8 @@ func (f *Filter) matchesName(acl *metadata.AccessControlEntryRecord) bool {
 	return *f.ResourceName == acl.ResourceName || acl.ResourceName == anyName
 }
 
-// Unknown reports whether the filter contains an enum value that this version does not know.
-// pattern is true if that value is the resource type or the pattern type.
+// Unknown reports whether the filter contains an enum value that this version does not know. The
+// second result is true if the unknown value is the resource type or the pattern type.
 func (f *Filter) Unknown() (is, pattern bool) {
 	if f.ResourceType.String() == unknown || f.PatternType.String() == unknown {
 		return true, true

@@ -95,7 +95,8 @@ type Event struct {
 	Resources []Resource `json:"resources,omitempty"`
 	Part      int        `json:"part,omitempty"`
 	Parts     int        `json:"parts,omitempty"`
-	// Omitted counts, by result, the resources of a very large request that no event lists.
+	// Omitted counts the resources that were left out of the audit log because the request was too
+	// large, for each result.
 	Omitted map[Result]int `json:"omitted,omitempty"`
 
 	Reason string `json:"reason,omitempty"`
@@ -111,7 +112,7 @@ type Resource struct {
 	Partition *int32            `json:"partition,omitempty"`
 	Values    map[string]string `json:"values,omitempty"`
 	Settings  []Setting         `json:"settings,omitempty"`
-	// OmittedSettings counts the settings for which MaxResourceBytes left no room.
+	// OmittedSettings counts the settings that were left out to stay within MaxResourceBytes.
 	OmittedSettings int    `json:"omitted_settings,omitempty"`
 	Result          Result `json:"result,omitempty"`
 	// Error is the name of the Kafka error code. The error message is not recorded, because it
@@ -158,7 +159,7 @@ func Clip(text string) string {
 	return fmt.Sprintf("%s...(%d bytes)", text[:end], len(text))
 }
 
-// Size estimates the bytes of a setting.
+// Size estimates the size of the setting in bytes.
 func (s *Setting) Size() int {
 	size := 2*fieldBytes + len(s.Name)
 	if s.Value != nil {
@@ -167,7 +168,7 @@ func (s *Setting) Size() int {
 	return size
 }
 
-// Size estimates the bytes of a resource.
+// Size estimates the size of the resource in bytes.
 func (r *Resource) Size() int {
 	size := 3*fieldBytes + len(r.Name)
 	for _, value := range r.Values {

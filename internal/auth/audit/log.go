@@ -12,7 +12,7 @@ import (
 	"gregor/internal/base/logging"
 )
 
-// Rate limits for each source and class of event.
+// Rate limits. They apply separately to each class of event from each principal or address.
 const (
 	denialsPerMinute = 100  // distinct denials; repeats are only counted
 	eventsPerMinute  = 1000 // an event larger than eventBytes counts as several
@@ -58,7 +58,7 @@ func New(s Settings, log *slog.Logger) *Log {
 	return l
 }
 
-// Topic returns the name of the topic that this node writes, or "".
+// Topic returns the name of the audit topic, or "" if none is configured.
 func (l *Log) Topic() string {
 	if l == nil {
 		return ""
@@ -97,7 +97,8 @@ func (l *Log) Open(node int32) error {
 	return nil
 }
 
-// OpenTopic begins to write to the topic. The Log closes the destination.
+// OpenTopic starts writing events to the audit topic through the given destination, which the Log
+// closes when it is done.
 func (l *Log) OpenTopic(to Destination) { l.topic.start(l.node, to) }
 
 // Login records a login that has succeeded or failed.
@@ -218,7 +219,8 @@ func commonResult(resources []Resource) (result Result) {
 
 func sourceOf(e *Event) logging.Source { return logging.SourceOf(e.Principal, e.Address) }
 
-// limited adds an event, unless its source has exceeded this minute's rate limit for the class.
+// limited queues an event, unless the principal or address that caused it has exceeded this
+// minute's rate limit for the class of event.
 func (l *Log) limited(e Event, h account, class string) {
 	size := e.clip()
 	if l.rates.Spend(h.source, class, 1+size/eventBytes) {

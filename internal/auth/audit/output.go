@@ -13,7 +13,8 @@ import (
 	"gregor/internal/base/health"
 )
 
-// Destination stores lines. One goroutine calls Write.
+// Destination is a file or topic that stores the lines of the audit log. Only one goroutine calls
+// Write.
 type Destination interface {
 	// Write stores the first n lines, where n is at least 1 unless err is set. The caller passes
 	// the remaining lines again later. The lines have no trailing newlines. If durable is set, they
@@ -40,7 +41,7 @@ const (
 	stopTimeout = 3 * time.Second
 )
 
-// output is a queue with the goroutine that writes it to its destination.
+// output combines a queue of events with the goroutine that writes them to one destination.
 type output struct {
 	name    string // "file" or "topic"
 	queue   *queue
@@ -85,7 +86,7 @@ func (o *output) drain(ctx context.Context) {
 		if len(batch) == 0 {
 			return
 		}
-		// Report the problem before the write, in case the write never returns.
+		// Mark the destination as failing in advance, so that a write that hangs is reported too.
 		if retries.Failures() == 0 {
 			o.faults.Set(health.AuditLogFailing, o.name, "the destination does not answer")
 		}
@@ -139,8 +140,8 @@ func (o *output) flush(ctx context.Context) {
 	o.queue.await(o.node, ctx.Done())
 }
 
-// close flushes the queue, and stops the writer goroutine. Later events are still queued, for
-// logUnwritten.
+// close flushes the queue, and stops the writer goroutine. Events that arrive later are still
+// queued, so that logUnwritten can report them.
 func (o *output) close(ctx context.Context) {
 	if o.destination == nil || o.closed {
 		return

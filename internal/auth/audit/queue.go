@@ -37,7 +37,8 @@ const (
 	tooLarge  = "too large for the destination"
 )
 
-// maxDropCounts limits the size of queue.drops. Beyond it, drops are counted without their source.
+// maxDropCounts limits the number of counters in queue.drops. Once it is reached, dropped events
+// are counted without the principal or address that caused them.
 const maxDropCounts = 1000
 
 // entry is a queued event. The event must not be modified, because two queues may share it.
@@ -47,7 +48,8 @@ type entry struct {
 	size    int
 }
 
-// account identifies the lane and source that an entry's bytes are charged to.
+// account identifies the share of a queue that an event is charged to: the event's category (lane),
+// and the principal or address that caused it (source).
 type account struct {
 	lane   lane
 	source logging.Source
@@ -81,9 +83,10 @@ func (q *queue) add(e entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	lane := e.account.lane
-	// A source may hold only as many bytes as are still free in its lane. So one flooding source
-	// gets half of the lane, and n flooding sources get n/(n+1) of it. Room remains for a source
-	// that holds little, and no queued event ever has to be evicted.
+	// A source (a principal or address) may occupy only as many bytes as are still free in the
+	// lane, which is the part of the queue for this category of events. So one flooding source gets
+	// half of the lane, and n flooding sources get n/(n+1) of it. Room remains for a source that
+	// occupies little, and no queued event ever has to be evicted.
 	if lane != notes && q.held[e.account]+e.size > laneBytes[lane]-q.used[lane] {
 		q.dropped++
 		q.countLocked(dropKey{e.account.source, laneNames[lane], queueFull}, 1)
@@ -117,7 +120,7 @@ func (q *queue) countLocked(key dropKey, times int) {
 	wake.Up(q.wake)
 }
 
-// noteDropsLocked turns the counts of drops into events.
+// noteDropsLocked queues a Dropped event for each counter of dropped events.
 func (q *queue) noteDropsLocked(node int32) {
 	for _, key := range slices.SortedFunc(maps.Keys(q.drops), compareDrops) {
 		e := &Event{Time: Time{time.Now()}, Node: node, Type: Dropped, Kind: key.kind, Reason: key.reason, Times: q.drops[key]}
@@ -135,8 +138,9 @@ func compareDrops(a, b dropKey) int {
 func (q *queue) peek(node int32, bytes int) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	// Add Dropped events only when the previous batch has been written. Until then only the
-	// counters grow, which keeps the unlimited notes lane small.
+	// Add Dropped events only after all earlier notes (events about the audit log itself) have been
+	// written. Notes have no size limit, so they would otherwise pile up while the destination
+	// fails.
 	if q.used[notes] == 0 {
 		q.noteDropsLocked(node)
 	}
@@ -170,7 +174,8 @@ func (q *queue) remove(n int) {
 func (q *queue) reject(e entry) {
 	q.mu.Lock()
 	q.dropped++
-	// Do not count a rejected note, because the Dropped event about it would be rejected too.
+	// Do not count a rejected event that is about the audit log itself. That would produce another
+	// Dropped event, which would be rejected too.
 	if e.account.lane != notes {
 		q.countLocked(dropKey{e.account.source, laneNames[e.account.lane], tooLarge}, 1)
 	}

@@ -41,7 +41,7 @@ func (r *Receipt) Wait() {
 	defer cancel()
 	haveLeft := r.to.queue.awaitRemoved(r.goal, ctx.Done())
 	_, lost := r.to.queue.totals()
-	// If any event was dropped in the meantime, it may have been one of ours.
+	// If the queue has dropped any event in the meantime, that event may belong to this receipt.
 	if haveLeft && lost == r.lost {
 		return
 	}

@@ -42,7 +42,7 @@ func NewAcceptor(s Settings, modules []sasl.LoginModule) (*Acceptor, error) {
 	return &Acceptor{id, rules, &Replays{}}, nil
 }
 
-// Keep takes over the replay cache of the acceptor that a replaces. old may be nil.
+// Keep takes over the replay cache of old, the acceptor that is being replaced. old may be nil.
 func (a *Acceptor) Keep(old *Acceptor) {
 	if old != nil {
 		a.replays = old.replays

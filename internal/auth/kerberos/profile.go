@@ -71,9 +71,11 @@ type profileParser struct {
 	root    *section
 	include func(path string, isDirectory bool) error
 
-	open      []*section // the current section, followed by its open brace blocks
-	inUse     bool       // this package uses the current section's settings
-	valueless string     // the previous line's name if it had no value, since "{" may follow
+	open  []*section // the current section, followed by its open brace blocks
+	inUse bool       // this package uses the current section's settings
+	// valueless is the name on the previous line, if that line had no value. A "{" on the current
+	// line then opens a block with that name.
+	valueless string
 }
 
 // parseProfile parses a file into root, and calls include for each include directive. Errors never

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// maxLogins limits the authenticators that Replays stores per period. Only logins with a valid
-// ticket are stored.
+// maxLogins limits the authenticators that Replays stores in one period, which lasts twice the
+// permitted clock skew. Only logins with a valid ticket are stored.
 const maxLogins = 1 << 20
 
 // Replays remembers authenticators for as long as they are valid, so that a recorded login cannot be played again. The zero value is

@@ -76,7 +76,7 @@ type labeled[T any] struct {
 }
 
 // implicitKeyID is the default localKeyID. It links a store's first key to the first certificate of
-// a later safe, if neither has an id.
+// a later safe (a PKCS12 container of entries), if neither has an id.
 const implicitKeyID = "01"
 
 func (b *bagReader) readSafe(data []byte) error {

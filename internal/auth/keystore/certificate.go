@@ -129,7 +129,8 @@ func isChain(certs []*certificate) bool {
 	return true
 }
 
-// buildChain returns leaf followed by its chain of issuers, as far as the slice all contains them.
+// buildChain returns leaf followed by its chain of issuers, as far as they are among the given
+// certificates.
 func buildChain(leaf *certificate, all []*certificate) []*certificate {
 	chain := []*certificate{leaf}
 	for at := leaf; !at.isSelfSigned() && len(chain) < maxChain; {

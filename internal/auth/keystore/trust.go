@@ -85,8 +85,9 @@ func (all *entries) anchors() []*certificate {
 		}
 	}
 	if len(anchors) == 0 {
-		// Java cannot use such a store at all, so this fallback adds no trust to any setup that
-		// works in Java.
+		// The store has no certificate that Java would trust, so fall back to the certificates of
+		// its unencrypted keys. Java cannot use such a store at all, so this adds no trust to any
+		// setup that works in Java.
 		return ofPlainKeys
 	}
 	return anchors

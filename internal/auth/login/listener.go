@@ -21,7 +21,7 @@ type Listener struct {
 	sessions   map[string]time.Duration
 	scram      map[string]*scramUsers
 	checkToken sasl.TokenCheck    // validates OAUTHBEARER tokens
-	kerberos   *kerberos.Acceptor // nil: the listener does not have GSSAPI
+	kerberos   *kerberos.Acceptor // nil unless GSSAPI is enabled
 	maxMessage int
 }
 

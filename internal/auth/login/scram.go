@@ -40,13 +40,13 @@ func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 	})}
 }
 
-// noUsers is the credential that decoys imitate while no real user exists. Its salt and iterations
-// resemble the output of Kafka's tools. Clients never see this random salt, so its decoys need no
-// other secret.
+// noUsers is the template for the fake credentials (decoys) of unknown users while no real user
+// exists. Its salt and iterations resemble the output of Kafka's tools. Clients never see this
+// random salt, so the decoys that are derived from it need no other secret.
 var noUsers = metadata.UserScramCredentialRecord{Salt: []byte(strings.ToLower(rand.Text())), Iterations: sasl.MinIterations}
 
-// find implements [sasl.ScramLookup]. Decoys use the cluster id as their secret, because a SASL
-// listener reveals that id only after a login.
+// find implements [sasl.ScramLookup]. The fake credential for an unknown user is derived from the
+// cluster id. That id can serve as a secret, because a SASL listener reveals it only after a login.
 func (u *scramUsers) find(name string, token bool) (c sasl.ScramCredential, user string, expiresMs int64) {
 	if token && u.tokens.secret != "" {
 		return u.tokens.find(u.mechanism, name)
@@ -60,7 +60,8 @@ func (u *scramUsers) find(name string, token bool) (c sasl.ScramCredential, user
 		}
 		found = image.ScramCredential(number, name)
 	}
-	// Compute the decoy even if the user exists, so that timing does not reveal which users exist.
+	// Compute the fake credential even if the user exists, so that timing does not reveal which
+	// users exist.
 	decoy := sasl.Decoy(u.mechanism, secret, name, stored(like))
 	switch {
 	case token:

@@ -32,7 +32,8 @@ type scramModel struct {
 	user *metadata.UserScramCredentialRecord
 }
 
-// choose returns the user to imitate for name, or nil if the mechanism has no users.
+// choose returns the real user whose credential is imitated if name is unknown, or nil if the
+// mechanism has no users.
 func (m *scramModels) choose(image *metadata.Image, mechanism int8, name string) (chosen *metadata.UserScramCredentialRecord) {
 	seed := seedOf(name)
 	var highest uint64

@@ -30,11 +30,13 @@ type Shared struct {
 	faults  health.Board
 	inForce atomic.Pointer[map[string]*oauth.Checker]
 
-	mu          sync.Mutex
-	values      *config.Values // the settings from which byListener was built
-	byListener  map[string]*oauth.Checker
-	signed      map[string]bool // the listeners that have checked signatures since the start
-	unsubscribe func()          // nil unless keys are being fetched
+	mu         sync.Mutex
+	values     *config.Values // the settings from which byListener was built
+	byListener map[string]*oauth.Checker
+	// signed contains the listeners that have required signed OAuth tokens at any time since the
+	// node started.
+	signed      map[string]bool
+	unsubscribe func() // nil unless keys are being fetched
 }
 
 // NewShared reads the settings and any JWKS files. It does not contact an identity provider.
@@ -48,7 +50,7 @@ func NewShared(live *config.Live, log *slog.Logger) (*Shared, error) {
 	return s, nil
 }
 
-// Start fetches the keys of providers in the background, until Close.
+// Start fetches the signing keys of the OAuth identity providers in the background, until Close.
 func (s *Shared) Start() {
 	unsubscribe := s.live.Subscribe(func(_, _ *config.Values) { s.current() })
 	s.mu.Lock()
@@ -147,7 +149,7 @@ func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Che
 	checkers := map[string]*oauth.Checker{}
 	var errs []error
 	for _, l := range slices.Concat(ls.Broker, ls.Controller) {
-		mechanisms, _ := settings{v, l.Name, ""}.parse("sasl.enabled.mechanisms") // NewListener reports a wrong list
+		mechanisms, _ := settings{v, l.Name, ""}.parse("sasl.enabled.mechanisms") // NewListener reports parse errors
 		enabled, _ := mechanisms.([]string)
 		if !strings.HasPrefix(l.Protocol, "SASL_") || !slices.Contains(enabled, sasl.OAuthBearer) {
 			continue
@@ -202,8 +204,8 @@ func (s *Shared) use(checkers map[string]*oauth.Checker) {
 	s.inForce.Store(&checkers)
 }
 
-// NoteSettings reports or clears the health problem for a reload of the listeners' SASL settings,
-// whose result is err. s may be nil.
+// NoteSettings records the result of reloading the listeners' SASL settings. An error raises a
+// health problem, and nil clears the problem. s may be nil.
 func (s *Shared) NoteSettings(err error) {
 	if s != nil {
 		s.faults.Track(health.SettingNotApplied, "SASL settings", err)

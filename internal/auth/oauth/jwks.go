@@ -25,7 +25,7 @@ const (
 // in every Keycloak JWKS.
 var errNotForSignatures = errors.New("it is not meant for signatures")
 
-// key is a key of a provider that verifies tokens (RFC 7517).
+// key is an identity provider's key for verifying token signatures (RFC 7517).
 type key struct {
 	id         string
 	algorithms []string // the token algorithms that this key may verify

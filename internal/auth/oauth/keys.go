@@ -22,7 +22,8 @@ import (
 const (
 	// maxFetchWait is how long a login waits for a JWKS request that another login has started.
 	maxFetchWait = 2 * time.Second
-	// minPause is the shortest time between two scheduled requests, whatever the settings say.
+	// minPause is the shortest time between two scheduled JWKS requests, regardless of the
+	// settings.
 	minPause = 50 * time.Millisecond
 	// maxReported limits how many skipped keys of one JWKS are reported.
 	maxReported = 10
@@ -47,8 +48,9 @@ type keys struct {
 	client   *http.Client // nil for a file
 	warnings []string     // warnings about the TLS settings
 	timing   timing
-	id       string // fingerprint of the settings; equal ids can share one keys value
-	log      *slog.Logger
+	// id is a fingerprint of the settings. A new Checker with the same id reuses these keys.
+	id  string
+	log *slog.Logger
 
 	ctx       context.Context // canceled by close
 	cancel    context.CancelFunc
@@ -165,8 +167,8 @@ func (k *keys) fileHasChanged() bool {
 	return !os.SameFile(now, k.file) || !now.ModTime().Equal(k.file.ModTime()) || now.Size() != k.file.Size() || now.Mode() != k.file.Mode()
 }
 
-// newerThan tries to fetch a newer key set after old has failed to verify a token. It returns the
-// current set, which may still be old.
+// newerThan tries to fetch a newer key set after the set old has failed to verify a token. It
+// returns the current set, which may be unchanged.
 func (k *keys) newerThan(old *keySet) *keySet {
 	k.mu.Lock()
 	running := k.demanded

@@ -9,7 +9,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// signed checks tokens with the keys of the provider.
+// signed validates signed tokens with the identity provider's keys.
 type signed struct {
 	keys     *keys
 	expected expectations

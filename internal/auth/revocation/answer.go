@@ -91,7 +91,8 @@ func (r *responders) readAnswer(q *question, encoded, nonce []byte) (*answer, er
 	}
 	for _, e := range data.Extensions {
 		isNonce := e.Id.Equal(nonceID())
-		// As in Java, an answer may lack the nonce: many responders sign their answers in advance.
+		// As in Java, an OCSP response may lack the nonce, because many responders sign their
+		// responses in advance.
 		if isNonce && nonce != nil && !bytes.Equal(e.Value, nonce) {
 			return nil, errors.New("the answer has the nonce of another request")
 		}

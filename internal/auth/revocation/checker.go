@@ -121,7 +121,7 @@ type Peer struct {
 	// Chains contains at least one verified chain of the peer's certificate. Each chain ends with a
 	// trust anchor, which is not checked for revocation.
 	Chains [][]*x509.Certificate
-	// Staple is the OCSP answer that a server has sent about its own certificate, or nil.
+	// Staple is the OCSP response that a server has stapled to its certificate, or nil.
 	Staple []byte
 }
 

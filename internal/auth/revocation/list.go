@@ -74,7 +74,7 @@ type entry struct {
 	unknownCritical bool
 }
 
-// parseLists reads the content of a file: one or more lists, as DER or as PEM.
+// parseLists parses the content of a file with one or more CRLs, as DER or as PEM.
 func parseLists(data []byte, source string) ([]*list, error) {
 	split := splitPEM
 	if isDER(data) {

@@ -126,8 +126,8 @@ func (l *list) replaces(other *list, now time.Time) bool {
 	return byTime > 0 || byTime == 0 && byNumber > 0
 }
 
-// rolledBack returns the CRLs in inUse for which read contains only older versions. The caller
-// keeps using them, so that an old CRL cannot undo a revocation.
+// rolledBack returns the CRLs in use of which only older versions were just read. The caller keeps
+// using the returned CRLs, so that an old CRL cannot undo a revocation.
 func rolledBack(inUse, read []*list, now time.Time) (kept []*list) {
 	for _, old := range inUse {
 		earlier, later := false, false

@@ -130,10 +130,10 @@ func (r *responders) request(ctx context.Context, q *question, address string, b
 	return a, a.checkReplaces(before, time.Now().Add(r.skew))
 }
 
-// checkReplaces returns an error if a must not replace the cached response before. An attacker on
-// the network can replay old responses, so only a newer response can lift a revocation. A cached
-// response that is dated after latest comes from a wrong clock, so its date does not block other
-// responses.
+// checkReplaces returns an error if this OCSP response must not replace before, the cached
+// response. An attacker on the network can replay old responses, so only a newer response can lift
+// a revocation. If the cached response is dated after the time latest, it comes from a wrong clock,
+// and its date does not block other responses.
 func (a *answer) checkReplaces(before *answer, latest time.Time) error {
 	wasRevoked := before.status == ocsp.Revoked
 	switch {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// maxDownloadsBytes limits the memory of all lists from distribution points.
+// maxDownloadsBytes limits the memory for all CRLs that were downloaded from distribution points.
 const maxDownloadsBytes = 256 << 20
 
 // download contains the CRLs of one issuer that were fetched from one URL.

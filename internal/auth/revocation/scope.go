@@ -21,7 +21,7 @@ const (
 	tagURI           = der.Tag(0x86)
 )
 
-// name is a name of a distribution point.
+// name is a GeneralName, such as a URL, that identifies a CRL distribution point.
 type name struct {
 	kind  der.Tag
 	value string
@@ -31,7 +31,7 @@ func (n name) equal(other name) bool {
 	return n == other || n.kind == tagURI && other.kind == tagURI && strings.EqualFold(n.value, other.value)
 }
 
-// point is a distribution point of a certificate.
+// point is a CRL distribution point that a certificate lists.
 type point struct {
 	names   []name
 	reasons reasons

@@ -195,7 +195,7 @@ func (r *reader) boolean(key string, unset bool) bool {
 	return text == "true"
 }
 
-// duration reads seconds, or milliseconds with "ms".
+// duration reads a setting whose value is in seconds, or in milliseconds if it ends in "ms".
 func (r *reader) duration(key string, unset time.Duration) time.Duration {
 	text := strings.ToLower(r.text(key))
 	if text == "" {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// watchEvery is how often the peer of an open connection is checked.
+// watchEvery is how often the peer certificate of an open connection is checked for revocation.
 const watchEvery = 10 * time.Second
 
 // Watch periodically rechecks the peer of an open connection with the Checker that current returns.

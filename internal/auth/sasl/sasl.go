@@ -24,7 +24,7 @@ type Server interface {
 	// Claimed returns the unverified user name that the client has sent, or "" if it has not sent
 	// one yet. It is for logging.
 	Claimed() string
-	// Terms returns the conditions of a successful login.
+	// Terms returns the expiry and kind of the credential with which the client has logged in.
 	Terms() Terms
 }
 

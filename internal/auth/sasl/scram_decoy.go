@@ -32,8 +32,8 @@ const (
 	base64Salt = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 )
 
-// saltLike converts random bytes into a salt with the same format as like. random must have at
-// least 32 bytes, and at least len(like).
+// saltLike converts random bytes into a salt with the same format as the given example. random must
+// have at least 32 bytes, and be at least as long as the example.
 func saltLike(like, random []byte) []byte {
 	consistsOf := func(characters string) bool { return strings.Trim(string(like), characters) == "" }
 	// Kafka's tools generate a salt as a 130-bit number in base 36.

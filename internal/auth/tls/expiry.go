@@ -90,8 +90,10 @@ type expiries struct {
 type trustedAuthority struct {
 	cert      *x509.Certificate
 	outlasted bool // another certificate in the trust store expires later
-	chosen    bool // the store is in use, and no larger than maxChosenAuthorities
-	needed    atomic.Bool
+	// chosen is set if the CA is monitored even before it is seen in a chain. That is the case if
+	// the trust store is in use, and has at most maxChosenAuthorities certificates.
+	chosen bool
+	needed atomic.Bool
 }
 
 // newExpiries selects the certificates to monitor from a key store and a trust store. checksPeers

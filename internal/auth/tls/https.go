@@ -59,7 +59,8 @@ func (p httpsPort) Accept() (net.Conn, error) {
 	return &batchingConn{Conn: conn, in: conn}, nil
 }
 
-// forbiddenInHTTP2 tells whether a suite of TLS 1.2 lacks an ephemeral key or authenticated encryption (RFC 9113, 9.2.2).
+// forbiddenInHTTP2 reports whether a TLS 1.2 cipher suite lacks an ephemeral key or authenticated
+// encryption (RFC 9113, 9.2.2).
 func forbiddenInHTTP2(suite uint16) bool {
 	name := tls.CipherSuiteName(suite)
 	authenticated := strings.Contains(name, "_GCM_") || strings.Contains(name, "_CHACHA20_")

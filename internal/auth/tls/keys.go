@@ -46,8 +46,8 @@ func (p *policy) checkOwnKey(public any) error {
 	return nil
 }
 
-// bestKey returns the key that does best in the tests, or the first such key in a tie. Each test
-// outweighs all later tests together.
+// bestKey ranks the keys by the predicates in tests, and returns the best key, or the first in a
+// tie. Each predicate outweighs all later predicates together.
 func bestKey(pairs []tls.Certificate, tests ...func(*tls.Certificate) bool) *tls.Certificate {
 	best, bestScore := 0, -1
 	for i := range pairs {

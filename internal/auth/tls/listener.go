@@ -68,7 +68,8 @@ func (c *Conn) HandshakeContext(ctx context.Context) error {
 	return err
 }
 
-// Authenticate does the handshake, and returns the principal of the client's certificate, "" without one.
+// Authenticate runs the handshake, and returns the principal of the client's certificate, or "" if
+// there is none.
 func (c *Conn) Authenticate(ctx context.Context) (principal string, err error) {
 	if err := c.HandshakeContext(ctx); err != nil {
 		return "", err

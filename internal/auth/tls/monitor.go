@@ -34,8 +34,8 @@ type condition struct {
 	refused   *health.Problem // the problem of the last reload, or nil if it succeeded
 }
 
-// refusalOf converts a reload error into a health problem, and returns nil if err is nil. It keeps
-// the Since time of the previous problem, before.
+// refusalOf converts a reload error into a health problem, and returns nil if err is nil. If
+// before, the previous problem, is not nil, its Since time is kept.
 func refusalOf(err error, before *health.Problem) *health.Problem {
 	if err == nil {
 		return nil
@@ -66,8 +66,8 @@ func NewMonitor(log *slog.Logger) *Monitor {
 	return &Monitor{log: log, endpoints: map[string]Endpoint{}}
 }
 
-// Add starts monitoring an Endpoint. use describes it, as in "listener SSL", and replaces any
-// Endpoint with the same description.
+// Add starts monitoring an Endpoint. The argument use is a description, such as "listener SSL". Add
+// replaces any Endpoint with the same description.
 func (m *Monitor) Add(use string, e Endpoint) {
 	m.mu.Lock()
 	m.endpoints[use] = e

@@ -18,7 +18,7 @@ func NewNodeServer(s Settings, log *slog.Logger) (*Server, error) {
 	return newServer(s, log, true)
 }
 
-// HasKeyStore tells whether the settings name a key store.
+// HasKeyStore reports whether a key store is configured.
 func (s Settings) HasKeyStore() bool { return s.keyStore().isSet() }
 
 // Client returns the Client that shares this server's settings. s must come from NewNodeServer.

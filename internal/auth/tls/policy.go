@@ -69,8 +69,8 @@ func readPolicy(s Settings, r role, w *warnings) (*policy, error) {
 	return p, nil
 }
 
-// disabledAlgorithms parses one of Java's lists of disabled algorithms, with otherwise as its
-// default. It always adds jdk.disabled.namedCurves, even without an include entry, because an
+// disabledAlgorithms parses one of Java's lists of disabled algorithms. The second argument is the
+// default value. It always adds jdk.disabled.namedCurves, even without an include entry, because an
 // operator who sets that property wants the curves disabled.
 func (s Settings) disabledAlgorithms(property, otherwise string) (disabled.List, error) {
 	value, set := s(property)

@@ -48,10 +48,10 @@ func (s *Server) revocationHistory() revocationHistory {
 	return h
 }
 
-// checkOwnRevocation returns an error if, under the next settings of a listener between nodes, this
-// node's own certificate would be revoked or impossible to check. It applies only to requests that
-// alter settings. Refusing settings that are already stored would leave their revocation checks
-// off.
+// checkOwnRevocation returns an error if new settings for an inter-broker or controller listener
+// would make this node's own certificate count as revoked or impossible to check. It applies only
+// to requests that alter settings. Refusing settings that are already stored would leave their
+// revocation checks off.
 func checkOwnRevocation(old, next *serverConfig) error {
 	err := tryRevocation(next)
 	if err == nil || tryRevocation(old) != nil {

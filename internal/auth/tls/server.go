@@ -188,7 +188,8 @@ func (s *Server) Reload() {
 	s.tried, s.retry = now, time.Time{}
 	read, err := s.read(s.settings)
 	s.refused.Store(refusalOf(err, s.refused.Load()))
-	// A new certificate may become valid soon, if the CA's clock is ahead.
+	// Retry later if a certificate was refused for its dates. It may become valid soon, if the CA's
+	// clock is ahead.
 	if errors.Is(err, errDates) {
 		s.retry = time.Now().Add(retryEvery)
 	}
@@ -200,8 +201,9 @@ func (s *Server) Reload() {
 	}
 	old := s.current.Swap(read)
 	read.warnings.log(s.log, old.warnings)
-	// Only warn if changed files are incompatible with the old files. There is no request to
-	// refuse, and a restart would load them anyway. Changed settings have already passed Check.
+	// If new store files would keep this node from connecting to nodes with the old files, only log
+	// a warning. There is no request to refuse, and a restart would load the files anyway. Changed
+	// settings have already passed Check.
 	if onlyFiles := read.values == old.values; onlyFiles && s.betweenNodes {
 		if err := checkWithOld(old, read); err != nil {
 			s.log.Warn("the changed TLS stores are in force, but new connections between nodes fail until all nodes have them", "error", err.Error())

@@ -102,7 +102,7 @@ func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
 type peer struct {
 	certs    []*x509.Certificate // the certificates that the peer sent, leaf first
 	resumed  []*x509.Certificate // the verified chain of a resumed session; nil in a full handshake
-	staple   []byte              // the OCSP answer that a server has sent
+	staple   []byte              // the OCSP response that a server has stapled
 	keyUsage x509.KeyUsage       // the key usage that this handshake needs of the peer's key
 	// selfTest is true in a self-test, where the node tries its settings in an in-memory
 	// handshake. A self-test skips online revocation checks, because its result must not depend on
@@ -133,7 +133,7 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	if p.selfTest {
 		return accepted[0], v.checkOwn(accepted)
 	}
-	// With several valid chains, the peer does not depend on any single CA.
+	// Mark the CA as needed, for expiry monitoring, only if the peer has no other valid chain.
 	if len(accepted) == 1 {
 		v.expiries.noteChain(accepted[0])
 	}
@@ -142,7 +142,7 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	return v.revocation.Check(ctx, revocation.Peer{Chains: accepted, Staple: p.staple})
 }
 
-// chains returns at least one chain whose signatures are right, or an error.
+// chains returns at least one certificate chain with valid signatures for the peer, or an error.
 func (v *verifier) chains(p peer) ([][]*x509.Certificate, error) {
 	if p.resumed != nil {
 		return [][]*x509.Certificate{p.resumed}, nil

@@ -49,8 +49,8 @@ func New(now, wall func() time.Time) Clock {
 // Now reads the wall clock and the monotonic clock.
 func (c Clock) Now() Time { return Time{WallMs: c.WallMs(), MonotonicMs: c.MonotonicMs()} }
 
-// WallMs returns the time for a timestamp.
+// WallMs returns the wall-clock time in Unix milliseconds. Use it for timestamps.
 func (c Clock) WallMs() int64 { return c.wall().UnixMilli() }
 
-// MonotonicMs returns the time for a deadline or an age.
+// MonotonicMs returns the monotonic time in milliseconds. Use it for deadlines and ages.
 func (c Clock) MonotonicMs() int64 { return originMs + c.now().Sub(c.origin).Milliseconds() }

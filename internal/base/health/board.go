@@ -82,11 +82,12 @@ func (b *Board) Track(kind Kind, subject string, err error) {
 	b.Set(kind, subject, err.Error())
 }
 
-// Watch registers look, which is called on each query for the problems, until stop is called. Calls
-// of look may overlap, and a call may still be running when stop returns.
+// Watch registers a callback, look, that reports a component's problems. The Board calls it on each
+// query, until stop is called. Calls may overlap, and a call may still be running when stop
+// returns.
 //
-// look must not wait for a disk, another node or an event loop, because it is needed most when
-// these hang. If look cannot avoid reading a disk, it must give up after one second.
+// The callback must not wait for a disk, another node or an event loop, because it is needed most
+// when these hang. If it cannot avoid reading a disk, it must give up after one second.
 func (b *Board) Watch(look func(Report)) (stop func()) {
 	if b == nil {
 		return func() {}

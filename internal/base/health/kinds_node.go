@@ -19,7 +19,7 @@ const (
 	ClockSkew             Kind = "clock_skew"
 )
 
-// The problems with ZooKeeper, and of the ZooKeeper server.
+// Problems with the connection to ZooKeeper, and problems of the ZooKeeper server itself.
 const (
 	ZooKeeperUnreachable   Kind = "zookeeper_unreachable"
 	ZooKeeperOutdated      Kind = "zookeeper_outdated"
@@ -51,7 +51,7 @@ const (
 // rounds fail.
 const electionGracePeriod = 10 * time.Second
 
-// nodeKinds are the problems of starts, the metadata log, ZooKeeper, listeners and logins.
+// nodeKinds describes the problems with startup, the metadata log, ZooKeeper, listeners and logins.
 func nodeKinds() []Description {
 	return slices.Concat(membershipKinds(), zooKeeperKinds(), securityKinds(), listenerKinds())
 }

@@ -1,6 +1,7 @@
 package health
 
-// LogNotRotated is the problem of a server in the background whose log file grows beyond its limit.
+// LogNotRotated means that the log file of a server that runs in the background is growing beyond
+// its size limit.
 const LogNotRotated Kind = "log_not_rotated"
 
 // processKinds describes the problems of the server process, as opposed to the node that runs in

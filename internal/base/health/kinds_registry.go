@@ -2,7 +2,7 @@ package health
 
 import "time"
 
-// The problems of the topic of the schema registry.
+// Problems with the topic in which the schema registry stores its schemas.
 const (
 	SchemasUnavailable   Kind = "schemas_unavailable"
 	SchemasTopicUnfit    Kind = "schemas_topic_unfit"

@@ -28,7 +28,7 @@ func Ask(request *kmsg.Tags) {
 	request.Set(problemsTag, nil)
 }
 
-// IsAsked reports whether a request asks for the problems.
+// IsAsked reports whether a DescribeCluster request asks for the node's health problems.
 func IsAsked(request *kmsg.Tags) bool {
 	return tagged.Has(request, problemsTag)
 }
@@ -48,7 +48,7 @@ func IsAskedForNodes(request *kmsg.Tags) bool {
 	return len(value) > 0 && value[0] == forNodes
 }
 
-// Put adds the answer to a response.
+// Put encodes the Answer into the tagged fields of a DescribeCluster response.
 func (a Answer) Put(response *kmsg.Tags) {
 	text, _ := json.Marshal(a) // Encoding strings and numbers cannot fail.
 	response.Set(problemsTag, text)

@@ -38,7 +38,7 @@ func (n Node) String() string {
 }
 
 // EncodeNodes encodes nodes as JSON of at most limit bytes. To fit the limit, it first drops
-// examples, and then nodes from the end of the list.
+// example problems (Tally.Examples), and then nodes from the end of the list.
 func EncodeNodes(nodes []Node, limit int) []byte {
 	for examples := MaxExamples; ; examples /= 2 {
 		text, _ := json.Marshal(withExamples(nodes, examples)) // Encoding strings and numbers cannot fail.

@@ -11,8 +11,9 @@ const (
 	// defaultLasts is the default of Recent.Lasts. It exceeds the retry interval of every loop that
 	// relies on it.
 	defaultLasts = 2 * time.Minute
-	// maxRecent limits the subjects of each kind in a Recent, because clients can invent subjects.
-	// The limit applies to each kind separately, so a flood of one kind cannot hide another kind.
+	// maxRecent limits the number of subjects (such as topic or group names) that a Recent tracks
+	// for each kind of problem, because clients can invent such names. The limit applies to each
+	// kind separately, so a flood of one kind cannot hide another kind.
 	maxRecent = 1000
 )
 

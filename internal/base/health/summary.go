@@ -83,7 +83,7 @@ func shortenSubject(subject string) string {
 	return strings.ToValidUTF8(subject[:maxSubjectBytes-len(end)], "") + end
 }
 
-// Summary returns a tally for each kind.
+// Summary counts the board's current problems, and returns one Tally for each kind of problem.
 func (b *Board) Summary() []Tally {
 	return Summarize(Kinds(), b.Problems(), time.Now())
 }

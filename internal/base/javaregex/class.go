@@ -74,7 +74,7 @@ func (t *translator) classOperand() (set runeSet, found bool, err error) {
 	}
 }
 
-// classRange reads a character, a range of them, or an escape that stands for several.
+// classRange parses a character, a range such as a-z, or an escape such as \d in a character class.
 func (t *translator) classRange() (runeSet, error) {
 	low, set, err := t.classChar()
 	if err != nil || set != nil {

@@ -21,7 +21,8 @@ import (
 // exponential time.
 const maxTime = 2 * time.Second
 
-// Pattern is a compiled pattern for whole texts. It may be used by several goroutines.
+// Pattern is a compiled pattern that is matched against an entire text. It is safe for concurrent
+// use.
 type Pattern struct {
 	text string
 	// source is the translation for package regexp. It is empty if regexp cannot express the

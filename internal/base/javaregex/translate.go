@@ -118,7 +118,8 @@ func (t *translator) set(s runeSet) {
 // maxDepth limits the nesting of groups. It is far above the depth of any handwritten pattern.
 const maxDepth = 200
 
-// alternatives reads up to the end or a closing parenthesis.
+// alternatives translates branches that are separated by |, up to a closing parenthesis or the end
+// of the pattern.
 func (t *translator) alternatives() error {
 	t.depth++
 	if t.depth > maxDepth {
@@ -304,7 +305,7 @@ func (t *translator) namedReference() error {
 	return nil
 }
 
-// name reads the name of a group and its >.
+// name reads the name of a capturing group, and consumes the closing >.
 func (t *translator) name() (string, error) {
 	start := t.at
 	for c := t.peekAt(0); c < 0x80 && (unicode.IsLetter(c) || t.at > start && unicode.IsDigit(c)); c = t.peekAt(0) {

@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// jsonHandler writes a part's messages as JSON:
+// jsonHandler writes the messages of one component as JSON:
 //
 //	{"time":"2026-03-01T12:00:00.000Z","level":"INFO","message":"text","component":"broker","fields":{"key":"value"}}
 //
-// The keys of a message are in an object of their own, so none of them can replace the time or the level.
+// The attributes of a message are nested under "fields", so that they cannot replace the time or
+// the level.
 type jsonHandler struct {
 	slog.Handler
 	logs  *Logs

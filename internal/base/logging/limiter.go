@@ -9,16 +9,18 @@ import (
 )
 
 const (
-	// LimitInterval is how often a line may be repeated, and how often a [Limiter] reports what it has left out.
+	// LimitInterval is the minimum time between two identical log lines. It is also the interval at
+	// which a [Limiter] reports how many lines it has suppressed.
 	LimitInterval = time.Minute
 
-	// maxShares and maxLines limit a table to a few megabytes. A single source cannot fill a table:
-	// it gets one share for each class of lines, and the program defines at most a few hundred
-	// classes.
+	// maxShares and maxLines limit the budgets (shares) and the remembered log lines in each of a
+	// Limiter's two tables, which keeps a table at a few megabytes. A single client cannot fill a
+	// table: it gets one budget for each class of lines, and the program defines at most a few
+	// hundred classes.
 	maxShares = 10_000
 	maxLines  = 50_000
-	// minShare is the number of distinct lines that each share may hold even when its table has
-	// reached maxLines.
+	// minShare is the number of distinct lines that a client may log in each class, even if the
+	// Limiter's table has reached maxLines.
 	minShare = 3
 )
 
@@ -123,8 +125,8 @@ func (l *Limiter) Allow(source Source, class, text string) (times int, ok bool) 
 	return known.repeats + 1, true
 }
 
-// Spend is like Allow, but does not suppress repetitions. It charges cost lines to the budget of
-// the source and class.
+// Spend is like Allow, but does not suppress repetitions. The event counts as the given number of
+// lines (cost) against the budget of the source and class.
 func (l *Limiter) Spend(source Source, class string, cost int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -206,8 +208,8 @@ func (t *table) sweep(now time.Time, all bool) (reports []LeftOut) {
 		s.spent, s.excess = 0, 0
 		for hash, known := range s.lines {
 			keep := LimitInterval
-			// Keep a repeating line for a second interval. If it occurs again, Allow returns its
-			// count, and no separate report is needed.
+			// Remember a line with suppressed repetitions for one more interval. If the line occurs
+			// again, Allow returns the number of repetitions, and no separate report is needed.
 			if known.repeats > 0 {
 				keep *= 2
 			}

@@ -47,7 +47,7 @@ func levelName(level slog.Level) string {
 //
 //	[2026-03-01 12:00:00,000] INFO [broker] message key=value
 //
-// Each part has its own logger, see [Logs.Part]. Its level can be changed while the process runs.
+// Each component has its own logger, whose level can be changed at run time; see [Logs.Part].
 type Logs struct {
 	mu   sync.Mutex // mu serializes the writes to out.
 	out  io.Writer
@@ -131,7 +131,7 @@ func (l *Logs) Part(name string) *slog.Logger {
 	return slog.New(&handler{logs: l, part: name, level: p})
 }
 
-// Levels returns the current level of each part and of root.
+// Levels returns the current log level of each component, and of the root logger.
 func (l *Logs) Levels() map[string]string {
 	l.partMu.Lock()
 	defer l.partMu.Unlock()
@@ -142,8 +142,9 @@ func (l *Logs) Levels() map[string]string {
 	return levels
 }
 
-// Set changes the level of a part or of root. "" removes the level of a part, which then uses root's. It returns
-// false if the part or the level is unknown.
+// Set changes the log level of a component, or of the logger "root". An empty level makes the
+// component inherit the root level again. Set returns false if the component or the level is
+// unknown.
 func (l *Logs) Set(part, level string) bool {
 	var parsed slog.Level
 	if level != "" {
@@ -170,7 +171,7 @@ func (l *Logs) Set(part, level string) bool {
 	return true
 }
 
-// Parts returns the names of the parts, sorted.
+// Parts returns the sorted names of the components that have a logger.
 func (l *Logs) Parts() []string {
 	l.partMu.Lock()
 	defer l.partMu.Unlock()

@@ -21,7 +21,8 @@ func Rotate(path string, oldFiles int) error {
 		}
 		return path + "." + strconv.Itoa(n)
 	}
-	// Renaming ends at the first free number. So a rotation that fails again and again does not push the old files out.
+	// Shift the old files only up to the first unused number. Otherwise a rotation that keeps
+	// failing would overwrite one old file after another.
 	free := 1
 	for ; free < oldFiles; free++ {
 		if _, err := os.Lstat(numbered(free)); errors.Is(err, fs.ErrNotExist) {

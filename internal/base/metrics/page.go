@@ -16,7 +16,7 @@ import (
 	"gregor/internal/base/timing"
 )
 
-// Page is the answer to one scrape.
+// Page collects the metrics for the response to one Prometheus scrape.
 type Page struct {
 	OpenMetrics bool
 	families    []*Family
@@ -48,13 +48,13 @@ func (l Labels) With(name, value string) Labels {
 	return Labels(name + `="` + value + `"`)
 }
 
-// Label returns one label.
+// Label returns a label set that contains a single label.
 func Label(name, value string) Labels { return Labels("").With(name, value) }
 
 // Gauge adds a metric of type gauge to the page. Each name may be added only once.
 func (p *Page) Gauge(name, help string) *Family { return p.add(name, "gauge", help) }
 
-// Counter adds a family whose name ends with _total.
+// Counter adds a metric of type counter to the page. Its name must end with _total.
 func (p *Page) Counter(name, help string) *Family { return p.add(name, "counter", help) }
 
 // Histogram adds a metric of type histogram to the page. Add its series with [Family.Times].
@@ -70,13 +70,13 @@ func (p *Page) add(name, kind, help string) *Family {
 	return f
 }
 
-// Int adds a series.
+// Int adds a series with the given labels and an integer value.
 func (f *Family) Int(l Labels, v int64) {
 	var digits [24]byte
 	f.line("", l, strconv.AppendInt(digits[:0], v, 10))
 }
 
-// Float adds a series.
+// Float adds a series with the given labels and a floating-point value.
 func (f *Family) Float(l Labels, v float64) { f.line("", l, strconv.AppendFloat(nil, v, 'g', -1, 64)) }
 
 // Times adds the series of one histogram of durations, in seconds. It exports only every other
@@ -115,7 +115,7 @@ func (p *Page) ContentType() string {
 	return "text/plain; version=0.0.4; charset=utf-8"
 }
 
-// WriteTo writes the page.
+// WriteTo writes all metrics to w in the text format.
 func (p *Page) WriteTo(w io.Writer) (int64, error) {
 	var all net.Buffers
 	for _, f := range p.families {

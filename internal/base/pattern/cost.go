@@ -47,8 +47,8 @@ type width struct {
 	// once is the bound if the subexpression is entered only once, as after a prefix of fixed
 	// length.
 	once int
-	// often is the bound if it may be entered again at every character, as after .*, while earlier
-	// attempts continue.
+	// often is the bound if the subexpression may be entered again at every character, as after .*,
+	// while earlier attempts continue.
 	often int
 	// length is the common length of all texts that the subexpression matches, or 0 if their
 	// lengths differ.

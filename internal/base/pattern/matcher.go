@@ -10,7 +10,7 @@ import (
 // Program is a compiled expression. It is immutable.
 type Program struct{ code *syntax.Prog }
 
-// Compile compiles an expression.
+// Compile converts the parsed expression into a Program for matching.
 func (e *Expression) Compile() *Program {
 	code, err := syntax.Compile(e.tree.Simplify())
 	if err != nil {
@@ -22,7 +22,8 @@ func (e *Expression) Compile() *Program {
 // Size returns the number of instructions. Each takes 40 bytes.
 func (p *Program) Size() int { return len(p.code.Inst) }
 
-// maxStateBytes limits the memory of a Matcher. Above it, the matcher forgets its states.
+// maxStateBytes limits the memory of a Matcher's cached DFA states. If it is exceeded, the cache is
+// cleared.
 const maxStateBytes = 2 << 20
 
 // Matcher matches names against a Program. It is not safe for concurrent use.
@@ -41,7 +42,10 @@ type Matcher struct {
 	stateBytes int
 
 	// The remaining fields are scratch space for building a state.
-	visited []uint32 // visited stores the round in which each instruction was last reached.
+
+	// visited marks the instructions that the current call of expand has reached: their entries
+	// equal round, which each call increments.
+	visited []uint32
 	round   uint32
 	stack   []uint32
 	reached []uint32
@@ -72,14 +76,14 @@ const (
 	afterOther   = ' '
 )
 
-// Matcher returns a new matcher.
+// Matcher returns a new Matcher for the program, with its own cache of DFA states.
 func (p *Program) Matcher() *Matcher {
 	m := &Matcher{code: p.code, visited: make([]uint32, p.Size()), steps: p.Size() / 16}
 	m.forget()
 	return m
 }
 
-// Steps returns how much work the matcher has done.
+// Steps returns the work that the matcher has done so far, in steps of about 10 ns.
 func (m *Matcher) Steps() int { return m.steps }
 
 // Matches reports whether the whole name matches.
@@ -120,7 +124,7 @@ func (s *state) after(r rune) *state {
 	return s.next[r/16][r%16]
 }
 
-// follow computes the state after a character.
+// follow computes the DFA state that is reached from the given state by reading r.
 func (m *Matcher) follow(from *state, r rune) *state {
 	m.key = append(m.key[:0], kindOf(r))
 	for _, pc := range m.expand(from, r) {
@@ -203,7 +207,7 @@ func (m *Matcher) expand(s *state, r rune) []uint32 {
 	return m.reached
 }
 
-// forget drops all states.
+// forget clears the cache of DFA states.
 func (m *Matcher) forget() {
 	m.start = &state{key: string(binary.LittleEndian.AppendUint32([]byte{atStart}, uint32(m.code.Start)))}
 	m.states = map[string]*state{}

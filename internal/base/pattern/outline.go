@@ -14,7 +14,8 @@ type outline struct {
 	// operators is the largest number of classes and operators in any branch of an alternation.
 	operators      int
 	unicodeClasses int
-	// foldedRanges counts the character ranges after a flag i that may extend beyond ASCII.
+	// foldedRanges counts the character ranges that follow the case-insensitive flag (?i), and may
+	// extend beyond ASCII.
 	foldedRanges int
 }
 
@@ -30,7 +31,7 @@ type outliner struct {
 type openGroup struct {
 	// operators counts the classes and operators in the current alternative.
 	operators int
-	// most is the largest such count among the earlier alternatives of the group.
+	// most is the largest number of classes and operators in any earlier alternative of the group.
 	most            int
 	hasAlternatives bool
 }

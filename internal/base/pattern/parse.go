@@ -11,9 +11,10 @@ const (
 	// MaxBytes limits the length of an expression to the longest string that fits into the key of a
 	// coordinator's record.
 	MaxBytes = 32767
-	// MaxCost limits the time for one character of a name. See [Expression.Cost].
+	// MaxCost limits the work of matching one character of a name. See [Expression.Cost].
 	MaxCost = 5000
-	// MaxRepeated limits memory: how many elements counted repetitions such as {1,249} may add when they are written out.
+	// MaxRepeated limits how many elements the expansion of counted repetitions, such as {1,249},
+	// may add. This bounds the memory of the compiled expression.
 	MaxRepeated = 100_000
 	// MaxDepth limits the nesting of groups. The parser copies the contents of a group once for each group around it.
 	MaxDepth = 64
@@ -32,7 +33,7 @@ type SyntaxError struct{ Reason string }
 
 func (e *SyntaxError) Error() string { return e.Reason }
 
-// LimitError says that an expression is above a limit.
+// LimitError means that a regular expression exceeds one of the limits on size and complexity.
 type LimitError struct {
 	What       string
 	Has, Limit int
@@ -82,13 +83,13 @@ func ParseStored(text string) (*Expression, error) {
 	return &Expression{tree: tree, size: size(tree, true), cost: measure(tree).once}, nil
 }
 
-// ParseSteps estimates from the text how many steps it takes to parse.
+// ParseSteps estimates the work of parsing text, in steps of about 10 ns.
 func ParseSteps(text string) int {
 	o := outlineOf(text)
 	return len(text)*(30+5*o.depth+o.operators) + 20_000*o.unicodeClasses + 500_000*o.foldedRanges
 }
 
-// CompileSteps estimates how many steps [Expression.Compile] takes.
+// CompileSteps estimates the work of [Expression.Compile], in steps of about 10 ns.
 func (e *Expression) CompileSteps() int { return 20 * e.size }
 
 // Cost returns an upper bound for the number of positions in the expression that can be active at

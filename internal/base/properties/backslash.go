@@ -21,7 +21,8 @@ var continuedBySetting = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`\\(\r\n|\r|\n)[ \t]*([#!]|[A-Za-z][\w.-]+[ \t]*(=|:[ \t\d]))`)
 })
 
-// AsWritten returns the settings of a file that [Parse] accepts. If a key occurs twice, the last one wins.
+// AsWritten returns the entries of a properties file without decoding the escapes in their values.
+// The file must be valid for [Parse]. If a key occurs twice, the last entry wins.
 func AsWritten(data []byte) map[string]Written {
 	text, _ := Decode(data)
 	settings := map[string]Written{}

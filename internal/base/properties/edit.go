@@ -40,7 +40,7 @@ func Edit(data []byte, replace func(key, value string) (lines string, ok bool)) 
 	}
 }
 
-// Line returns an entry as a line of a file, in ASCII.
+// Line formats a key and value as a line of a properties file, escaped to ASCII.
 func Line(key, value string) string {
 	value = escapeText(value, `\`)
 	if strings.HasPrefix(value, " ") {

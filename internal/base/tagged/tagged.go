@@ -3,7 +3,8 @@ package tagged
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// Value returns the content of a field, and whether the message has it.
+// Value returns the content of the tagged field with the wanted number, and whether that field is
+// present.
 func Value(tags *kmsg.Tags, wanted uint32) (value []byte, found bool) {
 	tags.Each(func(tag uint32, content []byte) {
 		if tag == wanted {
@@ -14,7 +15,7 @@ func Value(tags *kmsg.Tags, wanted uint32) (value []byte, found bool) {
 	return value, found
 }
 
-// Has reports whether a message has a field, which may be empty.
+// Has reports whether the tagged field with the wanted number is present, even if it is empty.
 func Has(tags *kmsg.Tags, wanted uint32) bool {
 	_, found := Value(tags, wanted)
 	return found

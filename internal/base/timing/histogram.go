@@ -13,7 +13,7 @@ const Buckets = 23
 
 const first = 16 * time.Microsecond
 
-// Bound returns the longest time in a bucket.
+// Bound returns the inclusive upper bound of a bucket.
 func Bound(bucket int) time.Duration { return first << bucket }
 
 // Histogram counts durations in exponential buckets. It is safe for concurrent use, and its zero
@@ -23,7 +23,7 @@ type Histogram struct {
 	sum    atomic.Int64
 }
 
-// Add counts a duration.
+// Add records one duration in the histogram.
 func (h *Histogram) Add(d time.Duration) {
 	h.counts[min(bits.Len64(uint64(max(d-1, 0)/first)), Buckets-1)].Add(1)
 	h.sum.Add(int64(d))
@@ -36,10 +36,10 @@ type Counts struct {
 	Sum  time.Duration
 }
 
-// Total is the number of durations.
+// Total returns the number of recorded durations.
 func (c Counts) Total() int64 { return c.UpTo[Buckets-1] }
 
-// Read adds up histograms.
+// Read returns a snapshot of the sum of the given histograms.
 func Read(all ...*Histogram) (c Counts) {
 	for _, h := range all {
 		n := int64(0)

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Mutex is like sync.Mutex, but the wait for it ends with a context. It suits a lock that is held
+// Mutex is like sync.Mutex, but Lock gives up when its context ends. It suits a lock that is held
 // during a request or other slow work. Waiting goroutines get the lock in the order of their
 // arrival. The zero value is an unlocked Mutex.
 type Mutex struct {

@@ -1,7 +1,7 @@
 package vfs
 
-// Disk syncs everything on the disk that holds a directory at once. For many small files this is much faster than an fsync for
-// each. A file system that supports it has the method
+// Disk syncs all files on one disk with a single call. For many small files this is much faster
+// than an fsync for each. A file system that supports this has the method
 //
 //	OpenDisk(name string) (Disk, error)
 type Disk interface {

@@ -12,13 +12,14 @@ type osDisk struct {
 	reliable bool
 }
 
-// OpenDisk opens the disk of a directory.
+// OpenDisk returns a Disk for the file system that contains the named directory.
 func (OS) OpenDisk(name string) (Disk, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
-	// Overlayfs does not pass on the errors of the file system below it, and a network file system does not pass on those of its server.
+	// Rely on syncfs only for local file systems. Overlayfs and network file systems do not report
+	// the write errors of the underlying storage.
 	return &osDisk{f, isLocal(int(f.Fd())) && syncfsReportsErrors()}, nil
 }
 

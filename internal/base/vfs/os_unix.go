@@ -63,7 +63,7 @@ func (OS) Remove(name string) error {
 	return os.Remove(name)
 }
 
-// smallFileBytes is the size from which a file is too large for ReadSmall.
+// smallFileBytes is the size limit of ReadSmall, which reads only smaller files.
 const smallFileBytes = 2048
 
 // ReadSmall implements SmallReader.

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/base/backoff"
 )
 
-// openFile lets others rename and delete the file while it is open, as the log does with segments that are still read.
+// openFile is like os.OpenFile, but allows the file to be renamed and deleted while it is open. A
+// log renames and deletes segments that readers still have open.
 func openFile(name string, flag int, _ os.FileMode) (*os.File, error) {
 	p, err := windows.UTF16PtrFromString(systemPath(name))
 	if err != nil {

@@ -5,8 +5,9 @@ import (
 	"io/fs"
 )
 
-// CheckUnlocked returns a *LockedError if a process holds a lock file. Unlike Lock it creates and writes nothing, so it also works
-// on a disk that is mounted read-only. Where a lock cannot be tested, it is taken for a moment.
+// CheckUnlocked returns a *LockedError if a process holds a lock file. Unlike Lock it creates and
+// writes nothing, so it also works on a disk that is mounted read-only. The exception is a system
+// that cannot test a lock, such as Windows, where CheckUnlocked takes the lock briefly.
 func CheckUnlocked(fsys FS, name string) error {
 	f, err := fsys.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {

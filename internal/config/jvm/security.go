@@ -92,7 +92,8 @@ func beside(including, path string) string {
 	return filepath.Join(filepath.Dir(including), path)
 }
 
-// expand replaces ${name} in a path by the system property, or by nothing.
+// expand replaces each ${name} in a path with the system property of that name, or with "" if the
+// property is unknown.
 func (r *reader) expand(path string) string {
 	return regexp.MustCompile(`\$\{[^}]*\}`).ReplaceAllStringFunc(path, func(reference string) string {
 		name := reference[len("${") : len(reference)-len("}")]

@@ -43,7 +43,7 @@ func (e *Encoder) NullString(v *string) {
 	e.String(*v)
 }
 
-// Array encodes items. nil means an empty array.
+// Array encodes a compact array. A nil slice is encoded as an empty array.
 func Array[T any](e *Encoder, items []T, item func(*Encoder, T)) {
 	e.Uvarint(len(items) + 1)
 	for _, v := range items {
@@ -51,7 +51,7 @@ func Array[T any](e *Encoder, items []T, item func(*Encoder, T)) {
 	}
 }
 
-// NullArray encodes items. nil means null.
+// NullArray is like Array, but encodes a nil slice as null.
 func NullArray[T any](e *Encoder, items []T, item func(*Encoder, T)) {
 	if items == nil {
 		e.Uvarint(0)
@@ -266,8 +266,9 @@ func (e *Encoder) ShortString(v string) { e.Int16(int16(len(v))); e.B = append(e
 // ShortString decodes a string with a length of 16 bits.
 func (d *Decoder) ShortString() string { return string(d.take(int(d.Uint16()))) }
 
-// NullStruct encodes a nullable structure: the byte 1 followed by the structure, or the byte null
-// if v is nil. Pass 0 for null in a tagged field, and -1 elsewhere.
+// NullStruct encodes a nullable structure as the byte 1 followed by the structure. If v is nil, it
+// writes only the marker byte in the argument null, which must be 0 in a tagged field, and -1
+// elsewhere.
 func NullStruct[T any](e *Encoder, v *T, null int8, item func(*Encoder, T)) {
 	if v == nil {
 		e.Int8(null)

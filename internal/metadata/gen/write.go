@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// generate returns the Go source of all kinds.
+// generate returns the Go source for the given records and structures.
 func generate(kinds []kind) []byte {
 	if kinds[0].fields[0].key {
 		return generateKeyed(kinds)
@@ -194,8 +194,8 @@ func (k *kind) tagged() []field {
 	return tags
 }
 
-// guarded prints a statement inside an if that tests cond, and that the version includes the field.
-// It omits tests that are not needed.
+// guarded prints a statement inside an if with two tests: cond, and that the version includes the
+// field. It omits tests that are not needed.
 func (f *field) guarded(p printer, cond, statement string) {
 	if f.since > 0 {
 		version := fmt.Sprintf("version >= %d", f.since)

@@ -32,7 +32,8 @@ const GroupProtocol = "sr"
 // gregor's own registry. So a broker with this setting offers no schema validation.
 const OtherRegistryKey = "confluent.schema.registry.url"
 
-// NamesOtherRegistry reports whether a broker has [OtherRegistryKey].
+// NamesOtherRegistry reports whether a broker is configured with an external schema registry; see
+// [OtherRegistryKey].
 func NamesOtherRegistry(broker *config.Values) bool {
 	url, _ := broker.Text(OtherRegistryKey)
 	return strings.TrimSpace(url) != ""
@@ -53,7 +54,8 @@ func Announce(req *kmsg.BrokerRegistrationRequest, broker *config.Values) {
 	}
 }
 
-// ServedTopic returns the topic of the registry that a registering broker serves, or "".
+// ServedTopic returns the topic in which the registering broker's schema registry stores its
+// schemas, or "" if the broker serves no registry.
 func ServedTopic(req *kmsg.BrokerRegistrationRequest) string {
 	for _, f := range req.Features {
 		if topic, ok := strings.CutPrefix(f.Name, servesPrefix); ok {

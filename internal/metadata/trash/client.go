@@ -59,8 +59,9 @@ type Request struct {
 	ID       metadata.UUID
 	Name     string            // Name is the name of the topic after the restore.
 	Settings map[string]string // Settings overrides settings that the topic had.
-	// AcceptLoss allows the restore even if partitions are listed in Topic.Incomplete or
-	// Topic.Undecided. Incomplete partitions get a leader only through an unclean election.
+	// AcceptLoss allows the restore even if some partitions lack records (Topic.Incomplete) or have
+	// transactions with unknown results (Topic.Undecided). Incomplete partitions get a leader only
+	// through an unclean election.
 	AcceptLoss bool
 	// EndWait makes a topic that is already restored stop waiting for transactions: its leaders
 	// abort the transactions that have no result. It requires AcceptLoss.

@@ -2,8 +2,8 @@ package logreport
 
 import "gregor/internal/protocol/ident"
 
-// UsesReserve reports whether a topic may write into the reserve: the free space that remains when
-// a disk counts as full.
+// UsesReserve reports whether a topic may still be written when a disk counts as full, by using the
+// free space that is held in reserve.
 func UsesReserve(topic string) bool {
 	return ident.IsInternal(topic) || FreesSpace(topic)
 }
@@ -15,8 +15,9 @@ func FreesSpace(topic string) bool {
 }
 
 // NeededBesideFull returns how many other in-sync replicas a partition needs before it can do
-// without a replica on a full disk. A replica that writes into the disk's reserved space still
-// keeps up, so its partition is not reduced to a single copy until that space is exhausted too.
+// without a replica on a full disk. Usually that is minISR. Internal topics need at least two until
+// the disk's reserved space is exhausted: their replica can still keep up by using that space, so
+// there is no reason to fall back to a single copy.
 func NeededBesideFull(topic string, minISR int, exhausted bool) int {
 	if UsesReserve(topic) && !exhausted {
 		return max(minISR, 2)

@@ -35,7 +35,8 @@ func (p Progress) AddTo(change *kmsg.AlterPartitionRequestTopicPartition) {
 	change.UnknownTags.Set(progressTag, b)
 }
 
-// ProgressOf returns what [Progress.AddTo] has added, or nil.
+// ProgressOf decodes the leader's log position from a partition of an AlterPartition request. It
+// returns nil if the tagged field is absent.
 func ProgressOf(change *kmsg.AlterPartitionRequestTopicPartition) *Progress {
 	value, _ := tagged.Value(&change.UnknownTags, progressTag)
 	if len(value) < progressBytes {

@@ -17,7 +17,8 @@ const Feature = "gregor.log.reports"
 // commits records without a replica only after the metadata has marked that replica as behind.
 const ProgressLevel = 2
 
-// intactTag is the tagged field of BrokerRegistration that has the value of [IntactSince].
+// intactTag is the tagged field of BrokerRegistration that contains the broker epoch since which
+// the broker's logs have lost no records.
 const intactTag = 26490
 
 // Announce adds Feature to a broker's registration. intactSince is the broker epoch since which the
@@ -39,7 +40,8 @@ func AnnounceController(req *kmsg.ControllerRegistrationRequest) {
 	req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: Feature, MaxSupportedVersion: ProgressLevel})
 }
 
-// IntactSince returns the broker epoch that was passed to [Announce], or -1.
+// IntactSince returns the broker epoch since which the registering broker's logs have lost no
+// records, or -1 if that is unknown; see [Announce].
 func IntactSince(req *kmsg.BrokerRegistrationRequest) int64 {
 	value, _ := tagged.Value(&req.UnknownTags, intactTag)
 	if len(value) < 8 {

@@ -64,7 +64,8 @@ func NoEpochs() (unused [MaxEpochs]EpochStart) {
 	return unused
 }
 
-// Request is a ReportLogs request. A request without logs only asks for Response.Tenure.
+// Request is a ReportLogs request. A broker sends a request without logs to find out, from
+// Response.Tenure, whether it must resend its reports.
 type Request struct {
 	Version     int16
 	BrokerID    int32
@@ -89,7 +90,7 @@ type Response struct {
 	TookTrash bool
 }
 
-// tookTrashByte follows the other fields of a response with TookTrash.
+// tookTrashByte is appended to an encoded Response if TookTrash is set.
 const tookTrashByte = 'T'
 
 var (
@@ -177,8 +178,8 @@ func (r *Request) ReadFrom(b []byte) error {
 	return r.readEpochs(b)
 }
 
-// readEpochs decodes the epochs and the trash news that follow the logs. Older brokers send
-// neither.
+// readEpochs decodes the parts that follow the logs in a request: Log.Epochs and Request.Trash.
+// Older brokers send neither.
 func (r *Request) readEpochs(b []byte) error {
 	if len(b) == 0 {
 		return nil

@@ -14,7 +14,7 @@ type TrashNews struct {
 type Fate int8
 
 const (
-	// Kept means that the log is synced and set aside.
+	// Kept means that the broker has synced the log, and keeps it for a possible restore.
 	Kept Fate = iota
 	// NotFound means that the log was missing when the broker started.
 	NotFound
@@ -70,7 +70,7 @@ const (
 	InDoubt
 )
 
-// IsEmpty reports whether there is no news.
+// IsEmpty reports whether the report contains neither logs nor transaction results.
 func (n TrashNews) IsEmpty() bool { return len(n.Logs)+len(n.TxnEnds) == 0 }
 
 func (n TrashNews) appendTo(b []byte) []byte {
@@ -83,7 +83,7 @@ func (n TrashNews) appendTo(b []byte) []byte {
 }
 
 func (n *TrashNews) readFrom(b []byte) (err error) {
-	if len(b) < 12 { // Without room for the three counts, the request has no trash news.
+	if len(b) < 12 { // too short for three list lengths, so the request has no report on the trash
 		return nil
 	}
 	n.Logs, b, err = binlist.Cut[TrashedLog](b)

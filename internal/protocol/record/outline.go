@@ -1,9 +1,11 @@
 package record
 
-// quickOutline is a fast version of nextOutline for a record that is completely at the start of p, as nearly all are.
-// It returns false for all others and for invalid records: nextOutline then finds the error.
+// quickOutline is the fast path of nextOutline for the usual case that p starts with a complete
+// record. It returns false for an incomplete or invalid record, which nextOutline then handles on
+// its slow path.
 //
-// It runs for each produced record. The functions that it calls are small enough to be inlined, which makes it twice as fast.
+// It runs for each produced record. The functions that it calls are small enough to be inlined,
+// which makes it twice as fast.
 func quickOutline(p []byte) (o outline, size int, ok bool) {
 	u, i := number(p, 0, maxVarint)
 	length := signed(u)

@@ -50,8 +50,9 @@ func (f *fields) bytes() []byte {
 	return b
 }
 
-// parseRecord decodes the body of a record, without its length. Offset and Timestamp are the deltas in the record.
-// headers is reused.
+// parseRecord decodes the body of a record, without its length prefix. In the result, Offset and
+// Timestamp are still relative to the batch. The record's headers overwrite the given slice, to
+// save an allocation.
 func parseRecord(body []byte, headers []Header) (Record, error) {
 	if len(body) == 0 {
 		return Record{}, invalidf("record of 0 bytes")

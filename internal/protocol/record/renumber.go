@@ -1,9 +1,9 @@
 package record
 
-// Renumber returns produced batches with corrected offsets, for uncompressed batches whose records do not count from
-// 0. Kafka keeps such offsets as the producer sent them; consumers then skip records or get some twice.
+// Renumber corrects produced, uncompressed batches whose offset deltas do not count up from 0.
+// Kafka stores such deltas unchanged, so that consumers skip records or get some twice.
 //
-// The errors are those of Records.
+// It returns the same errors as [Batch.Records].
 func Renumber(batches []byte) ([]byte, error) {
 	out := make([]byte, 0, len(batches))
 	for len(batches) > 0 {

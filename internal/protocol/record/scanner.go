@@ -53,7 +53,8 @@ func (s *Scanner) Close() {
 	scanners.Put(s)
 }
 
-// bytes returns n bytes at a position. It reads up to ahead bytes, but not beyond limit.
+// bytes returns n bytes at a position. If they are not buffered, it reads from the file with the
+// read-ahead size ahead, but not beyond limit.
 func (s *Scanner) bytes(pos int64, n int, ahead int64, limit int64) ([]byte, error) {
 	if pos >= s.at && pos+int64(n) <= s.at+int64(len(s.buf)) {
 		return s.buf[pos-s.at:][:n], nil
@@ -164,8 +165,8 @@ func (s *Scanner) Check(pos, limit int64) (b Batch, sizeBytes int64, err error) 
 	return b, size, nil
 }
 
-// Find searches byte by byte, starting at from, for the first batch with a valid checksum whose
-// header fits accepts.
+// Find searches byte by byte from the given position, and returns the position of the first batch
+// that has a valid checksum, and for whose header the predicate fits returns true.
 func (s *Scanner) Find(from, limit int64, fits func(header Batch) bool) (pos int64, found bool, err error) {
 	for pos = from; limit-pos >= HeaderSize; pos++ {
 		if _, err := s.bytes(pos, HeaderSize, s.piece, limit); err != nil {

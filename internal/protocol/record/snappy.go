@@ -28,8 +28,9 @@ type snappyReader struct {
 	block  []byte
 	unread []byte
 
-	// strict refuses the extensions of the S2 format, at which a Java consumer would stop for good.
-	// Only produced batches are read strictly, because logs of older releases may contain S2.
+	// strict refuses the extensions of S2, a superset of snappy, because a Java consumer cannot
+	// read past them. Only produced batches are read strictly, because logs of older releases may
+	// contain S2.
 	strict bool
 }
 

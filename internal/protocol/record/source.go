@@ -16,8 +16,8 @@ const MaxDecompressedBytes = 1 << 30
 // maxRecordBytes is the maximum size of a single record in a compressed payload.
 const maxRecordBytes = 256 << 20
 
-// source provides the bytes with the records of a batch: the payload itself, or a window of the decompressed stream.
-// Slices of it are valid until the next call that may read.
+// source reads the encoded records of a batch, either directly from the payload or through a
+// decompressor. The slices that it returns are valid until the next call that may read.
 type source struct {
 	buf     []byte // buf[pos:] is unread
 	pos     int
@@ -71,8 +71,8 @@ func (s *source) fill(n int) (int, error) {
 	return len(s.buf) - s.pos, nil
 }
 
-// read enlarges the buffer if necessary and reads once. The buffer doubles only as bytes arrive, so a wrong length
-// costs nothing.
+// read enlarges the buffer if necessary, and reads once from the decompressor. The buffer doubles
+// only as bytes arrive, so a forged record length cannot cause a large allocation.
 func (s *source) read() error {
 	if s.pos > 0 && !s.keep {
 		s.buf = s.buf[:copy(s.buf, s.buf[s.pos:])]

@@ -85,7 +85,8 @@ func ValidateProduced(b Batch, rules Rules) error {
 	return b.validate(&rules, &s)
 }
 
-// validate opens s and reads the records through it. The caller closes it.
+// validate implements ValidateProduced. It opens s to read the records, and the caller must close
+// s.
 func (b Batch) validate(rules *Rules, s *source) error {
 	if rules.MaxBytes > 0 && len(b) > rules.MaxBytes {
 		return fmt.Errorf("%w: the batch has %d bytes, the limit is %d", ErrTooLarge, len(b), rules.MaxBytes)

@@ -75,7 +75,7 @@ func (w *encoder) tag(key byte, content func()) {
 	w.b = slices.Insert(w.b, at, size[:n]...)
 }
 
-// frame sets the length of the frame that starts at start.
+// frame fills in the length prefix of the frame that begins at position start.
 func (w *encoder) frame(start int) {
 	binary.BigEndian.PutUint32(w.b[start:], uint32(len(w.b)-start-4))
 }

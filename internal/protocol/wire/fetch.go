@@ -78,9 +78,9 @@ type FetchNode struct {
 	Rack *string
 }
 
-// Append appends the frame of the response to dst, without the records, and returns the extended
-// buffer as all. To send the response, write head, and then the Range and After of each part. head
-// and each After are slices of all.
+// Append encodes the response frame, without the records, and appends it to dst. The first result
+// is the extended buffer. To send the response, write head, and then the Range and After of each
+// part. head and each After point into the extended buffer.
 func (f *FetchResponse) Append(dst []byte, correlationID int32) (all, head []byte, parts []Part) {
 	w := fetchWriter{encoder: encoder{b: dst, flexible: f.Version >= 12}, version: f.Version}
 	start := len(dst)
@@ -106,9 +106,10 @@ func (f *FetchResponse) Append(dst []byte, correlationID int32) (all, head []byt
 	return w.b, w.b[start:w.cuts[0]], w.parts
 }
 
-// Inline copies the ranges of a response into memory if they have at most limit bytes. For a few records this is
-// faster than write, sendfile, write: it needs one read and one write, which can include other responses. It returns
-// the complete frame in memory from get, or nil if the ranges are larger. It does not close the ranges.
+// Inline copies the file ranges of a response into memory if they total at most limit bytes. For a
+// few records this is faster than sendfile between two writes: it needs one read and one write,
+// which can include other responses. Inline returns the complete frame in a buffer that it
+// allocates with get, or nil if the ranges are too large. It does not close the ranges.
 func Inline(head []byte, parts []Part, limit int, get func(n int) []byte) ([]byte, error) {
 	ranges, size := 0, len(head)
 	for i := range parts {

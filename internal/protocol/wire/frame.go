@@ -42,7 +42,7 @@ type Budget interface {
 	// such frame even when it is exhausted. Otherwise partly read frames could wait for each other
 	// for ever.
 	Acquire(n int, more bool) (held int, err error)
-	// Charge takes n bytes without waiting.
+	// Charge reserves n bytes without waiting, even if that exceeds the budget.
 	Charge(n int)
 	Release(n int)
 }
@@ -57,7 +57,8 @@ type Frame struct {
 	borrowed bool // Bytes refers to the reader's memory
 }
 
-// Release returns the buffer and its share of the budget. The second call does nothing.
+// Release returns the frame's buffer to the pool, and its reserved bytes to the memory budget.
+// Further calls do nothing.
 func (f *Frame) Release() {
 	if f.Bytes != nil && !f.borrowed {
 		f.pool.Put(f.Bytes)
@@ -87,7 +88,7 @@ func (f *Frame) Own() {
 // Borrowed reports whether the bytes are in the reader's memory.
 func (f *Frame) Borrowed() bool { return f.borrowed }
 
-// Charge adds n bytes to the frame's share of the budget, for its decoded form.
+// Charge reserves n more bytes of the memory budget, to account for the decoded request.
 func (f *Frame) Charge(n int) {
 	if f.held > 0 && n > 0 {
 		f.budget.Charge(n)
@@ -267,8 +268,8 @@ func (fr *FrameReader) fill(f *Frame, size int) error {
 		if have == size {
 			return nil
 		}
-		// Reserve the budget for the whole frame now. So a frame waits for the budget at most
-		// twice, and the second time with priority.
+		// Reserve memory budget for the whole frame now. So a frame waits for the budget at most
+		// twice: for its first chunk, and here, where it has priority over new frames.
 		if err := f.acquire(size); err != nil {
 			return err
 		}
@@ -287,7 +288,7 @@ func truncated(err error, have, size int) error {
 	return err
 }
 
-// acquire increases the frame's share of the budget to n bytes.
+// acquire raises the frame's reservation in the memory budget to n bytes.
 func (f *Frame) acquire(n int) error {
 	if f.budget == nil || n <= f.held {
 		return nil
@@ -297,7 +298,7 @@ func (f *Frame) acquire(n int) error {
 	return err
 }
 
-// get returns a buffer of n bytes for a frame that is not small.
+// get returns a pooled buffer of n bytes for a frame that needs its own memory.
 func (fr *FrameReader) get(n int) []byte {
 	if fr.FewSizes && n > 1 && n <= maxClass {
 		return fr.pool.Get(1 << bits.Len(uint(n-1)))[:n]

@@ -13,12 +13,14 @@ import (
 // ignores unknown tags.
 const metadataOffsetTag = 26484
 
-// SetMetadataOffset puts an offset into the tagged fields of a message.
+// SetMetadataOffset adds a tagged field with the offset up to which a node has applied the metadata
+// log.
 func SetMetadataOffset(tags *kmsg.Tags, offset int64) {
 	tags.Set(metadataOffsetTag, binary.BigEndian.AppendUint64(nil, uint64(offset)))
 }
 
-// MetadataOffset returns the value of SetMetadataOffset, or -1.
+// MetadataOffset returns the offset that SetMetadataOffset has stored in tags, or -1 if the field
+// is absent.
 func MetadataOffset(tags *kmsg.Tags) int64 {
 	value, _ := tagged.Value(tags, metadataOffsetTag)
 	if len(value) != 8 {

@@ -45,7 +45,7 @@ func (p *Pool) Put(b []byte) {
 	if n < minClass || n > maxClass {
 		return
 	}
-	// Round down to a class, so that the buffer is large enough for every Get from that class.
+	// Round down to a size class, so that the buffer is large enough for every Get from that class.
 	c := class(n)
 	if classSize(c) > n {
 		c--
@@ -58,7 +58,8 @@ func (p *Pool) Put(b []byte) {
 	p.classes[c].Put(box)
 }
 
-// class returns the smallest class for n bytes, or -1.
+// class returns the index of the smallest size class that holds n bytes, or -1 if n is too large
+// for the pool.
 func class(n int) int {
 	if n <= minClass {
 		return 0

@@ -21,7 +21,7 @@ const (
 	allFarAhead = 16 << 20
 )
 
-// Buffers gives a [PooledReader] its buffer.
+// Buffers lends read buffers to a [PooledReader].
 type Buffers interface {
 	Take() []byte
 	Return([]byte)

@@ -26,7 +26,7 @@ type Shapes struct {
 	ready sync.Map // ready caches the parsed *shape for each key<<16|version.
 }
 
-// apiShapes is the part of the table for one API.
+// apiShapes contains the unparsed message layouts of one API, from requests.txt or responses.txt.
 type apiShapes struct {
 	min, max int16
 	lines    []versionLine // lines is sorted by version.
@@ -37,14 +37,14 @@ type versionLine struct {
 	text    string
 }
 
-// NewShapes returns the shapes of all requests.
+// NewShapes returns a validator for the layouts of all requests.
 func NewShapes() *Shapes { return readShapes(requestShapes) }
 
 //go:embed responses.txt
 var responseShapes string
 
-// ResponseShapes returns the shapes of all responses, for connections to other nodes. They are parsed once for each
-// process.
+// ResponseShapes returns a validator for the layouts of all responses, for connections to other
+// nodes. The whole process shares one instance.
 var ResponseShapes = sync.OnceValue(func() *Shapes { return readShapes(responseShapes) })
 
 func readShapes(text string) *Shapes {

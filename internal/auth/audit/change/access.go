@@ -21,7 +21,7 @@ func (res *resource) binding(f kmsg.DeleteACLsRequestFilter) {
 	res.value("permission", f.PermissionType.String())
 }
 
-// NewACLs is the Kind of CreateAcls.
+// NewACLs defines how to audit CreateAcls.
 var NewACLs = kind(func(r *Record, req *kmsg.CreateACLsRequest) {
 	for i, c := range req.Creations {
 		r.ask(position("acl", i), func(res *resource) {
@@ -37,14 +37,14 @@ var NewACLs = kind(func(r *Record, req *kmsg.CreateACLsRequest) {
 	}
 })
 
-// DeletedACLs is the Kind of DeleteAcls. The request has filters, and the response has the ACLs that they have removed.
+// DeletedACLs defines how to audit DeleteAcls. The request has filters, and the response has the ACLs that they have removed.
 var DeletedACLs = kind(func(r *Record, req *kmsg.DeleteACLsRequest) {
 	for i, f := range req.Filters {
 		r.ask(position("acl_filter", i), func(res *resource) { res.binding(f) })
 	}
 }, func(r *Record, resp *kmsg.DeleteACLsResponse) {
 	// Record the deleted ACLs before the filters. Filters that match nothing succeed too, and could
-	// use up the space.
+	// use up the Record's size limit.
 	for _, result := range resp.Results {
 		for _, m := range result.MatchingACLs {
 			r.report(named("acl", ""), m.ErrorCode, func(res *resource) {
@@ -62,7 +62,7 @@ var DeletedACLs = kind(func(r *Record, req *kmsg.DeleteACLsRequest) {
 
 var scramMechanisms = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 
-// ScramUsers is the Kind of AlterUserScramCredentials.
+// ScramUsers defines how to audit AlterUserScramCredentials.
 var ScramUsers = kind(func(r *Record, req *kmsg.AlterUserSCRAMCredentialsRequest) {
 	for _, d := range req.Deletions {
 		r.ask(named("user", d.Name), func(res *resource) { res.setting(nameOf(d.Mechanism, scramMechanisms), "delete", nil) })
@@ -83,7 +83,7 @@ var ScramUsers = kind(func(r *Record, req *kmsg.AlterUserSCRAMCredentialsRequest
 // never contain its HMAC, which is the password.
 var token = named("token", "")
 
-// NewToken is the Kind of CreateDelegationToken.
+// NewToken defines how to audit CreateDelegationToken.
 var NewToken = kind(func(r *Record, req *kmsg.CreateDelegationTokenRequest) {
 	r.ask(token, func(res *resource) {
 		if owner := orEmpty(req.OwnerPrincipalName); owner != "" {
@@ -103,14 +103,14 @@ var NewToken = kind(func(r *Record, req *kmsg.CreateDelegationTokenRequest) {
 	})
 })
 
-// RenewedToken is the Kind of RenewDelegationToken.
+// RenewedToken defines how to audit RenewDelegationToken.
 var RenewedToken = kind(func(r *Record, req *kmsg.RenewDelegationTokenRequest) {
 	r.askToken(req.HMAC)
 }, func(r *Record, resp *kmsg.RenewDelegationTokenResponse) {
 	r.answerToken(resp.ErrorCode, resp.ExpiryTimestamp, nil)
 })
 
-// ExpiredToken is the Kind of ExpireDelegationToken.
+// ExpiredToken defines how to audit ExpireDelegationToken.
 var ExpiredToken = kind(func(r *Record, req *kmsg.ExpireDelegationTokenRequest) {
 	r.askToken(req.HMAC)
 }, func(r *Record, resp *kmsg.ExpireDelegationTokenResponse) {

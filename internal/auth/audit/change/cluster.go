@@ -11,7 +11,7 @@ import (
 
 var cluster = named("cluster", acl.ClusterName)
 
-// Features is the Kind of UpdateFeatures. From version 2 its response has only one result.
+// Features defines how to audit UpdateFeatures. From version 2 its response has only one result.
 var Features = kind(func(r *Record, req *kmsg.UpdateFeaturesRequest) {
 	if req.ValidateOnly {
 		return
@@ -36,21 +36,21 @@ var Features = kind(func(r *Record, req *kmsg.UpdateFeaturesRequest) {
 	}
 })
 
-// UnregisteredBroker is the Kind of UnregisterBroker.
+// UnregisteredBroker defines how to audit UnregisterBroker.
 var UnregisteredBroker = kind(func(r *Record, req *kmsg.UnregisterBrokerRequest) {
 	r.ask(named("broker", id(req.BrokerID)), nil)
 }, func(r *Record, resp *kmsg.UnregisterBrokerResponse) {
 	r.answerRest(resp.ErrorCode)
 })
 
-// UnregisteredController is the Kind of UnregisterController.
+// UnregisteredController defines how to audit UnregisterController.
 var UnregisteredController = kind(func(r *Record, req *kmsg.UnregisterControllerRequest) {
 	r.ask(named("controller", id(req.ControllerID)), nil)
 }, func(r *Record, resp *kmsg.UnregisterControllerResponse) {
 	r.answerRest(resp.ErrorCode)
 })
 
-// AddedVoter is the Kind of AddRaftVoter.
+// AddedVoter defines how to audit AddRaftVoter.
 var AddedVoter = kind(func(r *Record, req *kmsg.AddRaftVoterRequest) {
 	r.ask(named("voter", id(req.VoterID)), func(res *resource) {
 		res.value("directory_id", metadata.UUID(req.VoterDirectoryID).String())
@@ -62,7 +62,7 @@ var AddedVoter = kind(func(r *Record, req *kmsg.AddRaftVoterRequest) {
 	r.answerRest(resp.ErrorCode)
 })
 
-// RemovedVoter is the Kind of RemoveRaftVoter.
+// RemovedVoter defines how to audit RemoveRaftVoter.
 var RemovedVoter = kind(func(r *Record, req *kmsg.RemoveRaftVoterRequest) {
 	r.ask(named("voter", id(req.VoterID)), func(res *resource) {
 		res.value("directory_id", metadata.UUID(req.VoterDirectoryID).String())

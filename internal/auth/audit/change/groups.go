@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DeletedGroups is the Kind of DeleteGroups.
+// DeletedGroups defines how to audit DeleteGroups.
 var DeletedGroups = kind(func(r *Record, req *kmsg.DeleteGroupsRequest) {
 	for _, g := range req.Groups {
 		r.ask(named("group", g), nil)
@@ -19,7 +19,7 @@ var DeletedGroups = kind(func(r *Record, req *kmsg.DeleteGroupsRequest) {
 	}
 })
 
-// RemovedMembers is the Kind of LeaveGroup. Only removals by an administrator are recorded, not
+// RemovedMembers defines how to audit LeaveGroup. Only removals by an administrator are recorded, not
 // members that leave on their own. An admin request is recognized by several members, by an empty
 // member id, or by the reason that Java's admin client sends.
 var RemovedMembers = frequent(kind(func(r *Record, req *kmsg.LeaveGroupRequest) {
@@ -40,7 +40,7 @@ var RemovedMembers = frequent(kind(func(r *Record, req *kmsg.LeaveGroupRequest) 
 	}
 }))
 
-// ResetOffsets is the Kind of OffsetCommit. The caller must not use it for the ordinary commits of
+// ResetOffsets defines how to audit OffsetCommit. The caller must not use it for the ordinary commits of
 // consumers.
 var ResetOffsets = frequent(kind(func(r *Record, req *kmsg.OffsetCommitRequest) {
 	r.group = req.Group
@@ -59,7 +59,7 @@ var ResetOffsets = frequent(kind(func(r *Record, req *kmsg.OffsetCommitRequest) 
 	}
 }))
 
-// DeletedOffsets is the Kind of OffsetDelete.
+// DeletedOffsets defines how to audit OffsetDelete.
 var DeletedOffsets = kind(func(r *Record, req *kmsg.OffsetDeleteRequest) {
 	r.group = req.Group
 	for _, t := range req.Topics {
@@ -76,7 +76,7 @@ var DeletedOffsets = kind(func(r *Record, req *kmsg.OffsetDeleteRequest) {
 	}
 })
 
-// ResetShareOffsets is the Kind of AlterShareGroupOffsets.
+// ResetShareOffsets defines how to audit AlterShareGroupOffsets.
 var ResetShareOffsets = kind(func(r *Record, req *kmsg.AlterShareGroupOffsetsRequest) {
 	r.group = req.GroupID
 	for _, t := range req.Topics {
@@ -93,7 +93,7 @@ var ResetShareOffsets = kind(func(r *Record, req *kmsg.AlterShareGroupOffsetsReq
 	}
 })
 
-// DeletedShareOffsets is the Kind of DeleteShareGroupOffsets.
+// DeletedShareOffsets defines how to audit DeleteShareGroupOffsets.
 var DeletedShareOffsets = kind(func(r *Record, req *kmsg.DeleteShareGroupOffsetsRequest) {
 	r.group = req.GroupID
 	for _, t := range req.Topics {

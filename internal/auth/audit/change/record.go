@@ -126,8 +126,8 @@ type resource struct {
 	settingBytes int
 }
 
-// ask adds a resource from the request, or counts it as skipped if the budget is used up. describe,
-// if not nil, fills in the resource's values.
+// ask adds a resource from the request, or counts it as skipped if the Record has reached maxBytes.
+// describe, if not nil, fills in the resource's values.
 func (r *Record) ask(k key, describe func(*resource)) {
 	if r.room <= 0 {
 		r.skipped++
@@ -178,8 +178,8 @@ func (r *Record) answer(k key, code int16, describe func(*resource)) {
 	}
 }
 
-// report adds a resource that is known only from the response. If the resource was not changed or
-// the budget is used up, it is only counted.
+// report adds a resource that is known only from the response. If the resource was not changed, or
+// the Record has reached its size limit, the resource is only counted.
 func (r *Record) report(k key, code int16, describe func(*resource)) {
 	if result := audit.ResultOf(code); !result.Changed() || r.room <= 0 {
 		r.omit(result, 1)
@@ -247,7 +247,7 @@ func (res *resource) optional(name string, text *string) {
 	}
 }
 
-// maxListed bounds the elements of a list in a value.
+// maxListed is the maximum number of elements that the function list prints.
 const maxListed = 100
 
 // list formats up to maxListed elements, and joins them with separator. If there are more, it

@@ -22,7 +22,8 @@ func shown(scope config.Scope, name string, value *string) *string {
 	return value
 }
 
-// setting adds a changed setting, or counts it if the resource is too large.
+// setting adds a changed setting to the resource, or counts the setting as omitted if the resource
+// would become too large.
 func (res *resource) setting(name, operation string, value *string) {
 	s := audit.Setting{Name: audit.Clip(name), Operation: operation}
 	if value != nil {
@@ -65,7 +66,7 @@ func shownOf(kind kmsg.ConfigResourceType, name string, value *string) *string {
 	return new(hidden)
 }
 
-// AllSettings is the Kind of AlterConfigs, which also removes the settings that it does not name.
+// AllSettings defines how to audit AlterConfigs, which also removes the settings that it does not name.
 var AllSettings = kind(func(r *Record, req *kmsg.AlterConfigsRequest) {
 	if req.ValidateOnly {
 		return
@@ -84,7 +85,7 @@ var AllSettings = kind(func(r *Record, req *kmsg.AlterConfigsRequest) {
 	}
 })
 
-// Settings is the Kind of IncrementalAlterConfigs.
+// Settings defines how to audit IncrementalAlterConfigs.
 var Settings = kind(func(r *Record, req *kmsg.IncrementalAlterConfigsRequest) {
 	if req.ValidateOnly {
 		return
@@ -105,7 +106,7 @@ var Settings = kind(func(r *Record, req *kmsg.IncrementalAlterConfigsRequest) {
 	}
 })
 
-// Quotas is the Kind of AlterClientQuotas.
+// Quotas defines how to audit AlterClientQuotas.
 var Quotas = kind(func(r *Record, req *kmsg.AlterClientQuotasRequest) {
 	if req.ValidateOnly {
 		return

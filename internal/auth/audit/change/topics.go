@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// NewTopics is the Kind of CreateTopics.
+// NewTopics defines how to audit CreateTopics.
 var NewTopics = kind(func(r *Record, req *kmsg.CreateTopicsRequest) {
 	if req.ValidateOnly {
 		return
@@ -58,7 +58,7 @@ func (res *resource) topicID(id [16]byte) {
 	}
 }
 
-// DeletedTopics is the Kind of DeleteTopics.
+// DeletedTopics defines how to audit DeleteTopics.
 var DeletedTopics = kind(func(r *Record, req *kmsg.DeleteTopicsRequest) {
 	for _, name := range req.TopicNames {
 		r.ask(named("topic", name), nil)
@@ -82,7 +82,7 @@ var DeletedTopics = kind(func(r *Record, req *kmsg.DeleteTopicsRequest) {
 	}
 })
 
-// NewPartitions is the Kind of CreatePartitions.
+// NewPartitions defines how to audit CreatePartitions.
 var NewPartitions = kind(func(r *Record, req *kmsg.CreatePartitionsRequest) {
 	if req.ValidateOnly {
 		return
@@ -101,7 +101,7 @@ var NewPartitions = kind(func(r *Record, req *kmsg.CreatePartitionsRequest) {
 	}
 })
 
-// Reassignments is the Kind of AlterPartitionReassignments.
+// Reassignments defines how to audit AlterPartitionReassignments.
 var Reassignments = kind(func(r *Record, req *kmsg.AlterPartitionAssignmentsRequest) {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -123,7 +123,7 @@ var Reassignments = kind(func(r *Record, req *kmsg.AlterPartitionAssignmentsRequ
 	}
 })
 
-// Elections is the Kind of ElectLeaders. A request for all partitions is recorded as the cluster
+// Elections defines how to audit ElectLeaders. A request for all partitions is recorded as the cluster
 // resource, plus the partitions that the response lists.
 var Elections = kind(func(r *Record, req *kmsg.ElectLeadersRequest) {
 	describe := func(res *resource) {
@@ -160,7 +160,7 @@ func nameOf[N ~int8](n N, names map[N]string) string {
 	return strconv.Itoa(int(n))
 }
 
-// LogDirs is the Kind of AlterReplicaLogDirs.
+// LogDirs defines how to audit AlterReplicaLogDirs.
 var LogDirs = kind(func(r *Record, req *kmsg.AlterReplicaLogDirsRequest) {
 	for _, d := range req.Dirs {
 		for _, t := range d.Topics {
@@ -177,7 +177,7 @@ var LogDirs = kind(func(r *Record, req *kmsg.AlterReplicaLogDirsRequest) {
 	}
 })
 
-// DeletedRecords is the Kind of DeleteRecords.
+// DeletedRecords defines how to audit DeleteRecords.
 var DeletedRecords = kind(func(r *Record, req *kmsg.DeleteRecordsRequest) {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -196,7 +196,7 @@ var DeletedRecords = kind(func(r *Record, req *kmsg.DeleteRecordsRequest) {
 	}
 })
 
-// Markers is the Kind of WriteTxnMarkers, with which an administrator aborts a transaction. The
+// Markers defines how to audit WriteTxnMarkers, with which an administrator aborts a transaction. The
 // caller must not use it for requests from transaction coordinators.
 var Markers = kind(func(r *Record, req *kmsg.WriteTxnMarkersRequest) {
 	for _, m := range req.Markers {

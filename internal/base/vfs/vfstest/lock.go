@@ -2,7 +2,8 @@ package vfstest
 
 import "gregor/internal/base/vfs"
 
-// memLock is a lock of a Mem. As with the operating system it belongs to the file, whatever becomes of the file's name.
+// memLock is a file lock in a Mem. Like a real lock, it stays with the file if the file is renamed
+// or removed.
 type memLock struct{ f *memFile }
 
 // Lock implements FS.

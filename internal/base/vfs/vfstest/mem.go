@@ -100,7 +100,8 @@ func newMemDir(now time.Time) *memNode {
 	return &memNode{dir: true, mod: now, entries: map[string]*memNode{}, syncedEntries: map[string]*memNode{}}
 }
 
-// SetLimit makes writes beyond so many bytes of content fail with ErrNoSpace; 0 lifts the limit.
+// SetLimit sets the capacity of the file system, or removes the limit if bytes is 0. Writes that
+// exceed the capacity fail with ErrNoSpace.
 func (m *Mem) SetLimit(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -154,7 +155,8 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 		for name := range n.syncedEntries {
 			names[name] = true
 		}
-		// renames records, for each group of linked names, whether its changes survive.
+		// Names that are connected by unsynced renames survive the crash together or not at all.
+		// renames records that decision for each such group.
 		renames := map[string]bool{}
 		for _, name := range slices.Sorted(maps.Keys(names)) {
 			child := n.syncedEntries[name]
@@ -226,7 +228,7 @@ func split(name string) []string {
 	return slices.DeleteFunc(parts, func(p string) bool { return p == "" || p == "." })
 }
 
-// find gives the node of a path.
+// find returns the file or directory at a path.
 func (m *Mem) find(op, name string) (*memNode, error) {
 	n := m.root
 	for _, p := range split(name) {
@@ -318,14 +320,14 @@ func (m *Mem) freeIfUnused(n *memNode) {
 	}
 }
 
-// count notes that the content of a file has grown or shrunk.
+// count updates the used space after a file has grown or shrunk by the given number of bytes.
 func (m *Mem) count(n *memNode, bytes int64) {
 	if !n.freed {
 		m.used += bytes
 	}
 }
 
-// write puts bytes into a file without regard to the limit.
+// write stores bytes in a file, without checking the capacity of the file system.
 func (m *Mem) write(n *memNode, p []byte, off int64) {
 	if len(p) == 0 {
 		return
@@ -404,7 +406,7 @@ func (m *Mem) RemoveAll(name string) error {
 	return nil
 }
 
-// forget notes that a file or a tree has lost its name.
+// forget marks a file or a directory tree as unlinked.
 func (m *Mem) forget(n *memNode) {
 	n.removed = true
 	m.freeIfUnused(n)
@@ -597,7 +599,8 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	}
 	var full error
 	if f.m.limit > 0 {
-		// Bytes that the file already has can be replaced also if the disk holds more than its limit.
+		// Overwriting existing bytes needs no space, so it succeeds even if the disk is over its
+		// capacity.
 		fits := int64(len(f.n.data)) + max(f.m.limit-f.m.used, 0) - off
 		if fits < int64(len(p)) {
 			p, full = p[:max(fits, 0)], pathError("write", f.name, vfs.ErrNoSpace)
