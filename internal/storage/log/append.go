@@ -88,10 +88,10 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at 
 	return l.finishLeader(info, cfg)
 }
 
-// RefuseUnlessDuplicate returns refusal for a client's batch that must not be appended. If the
-// batch is a retry of a batch in the log, it returns the original offsets instead, because the
-// producer must not be told that a stored batch has failed. A validation error takes precedence
-// over refusal.
+// RefuseUnlessDuplicate answers a client's batch that must not be appended. It normally returns the
+// error refusal. But if the batch is a retry of a batch in the log, it returns the original
+// offsets, because the producer must not be told that a stored batch has failed. For an invalid
+// batch, it returns the validation error.
 func (l *Log) RefuseUnlessDuplicate(batch []byte, refusal error) (AppendInfo, error) {
 	cfg := l.config.Load()
 	if _, err := l.prepare(batch, cfg, Client, l.now().UnixMilli()); err != nil {
@@ -197,7 +197,8 @@ func (l *Log) appendInParts(records []byte, leaderEpoch int32) (AppendInfo, erro
 	return all, nil
 }
 
-// findDuplicate returns the earlier batch if a client's only batch repeats one of the last batches of its producer. mu is held.
+// findDuplicate detects a producer's retry. If records is a single batch from a client, and repeats
+// one of that producer's latest batches, it returns the original batch. mu is held.
 func (l *Log) findDuplicate(records []byte, origin Origin) (producer.Batch, bool) {
 	if origin != Client {
 		return producer.Batch{}, false
@@ -220,8 +221,8 @@ func (l *Log) answerDuplicate(info AppendInfo, dup producer.Batch, cfg *Config) 
 	return l.finishLeader(info, cfg)
 }
 
-// finishLeader is like finish, but with flush.messages=1 it only schedules the flush if OnFlushed
-// has been called.
+// finishLeader is like finish, but with flush.messages=1 and an OnFlushed callback it starts the
+// flush in the background instead of waiting for it.
 func (l *Log) finishLeader(info AppendInfo, cfg *Config) (AppendInfo, error) {
 	if cfg.FlushMessages != 1 || info.LastOffset < l.RecoveryPoint() || l.flush.onFlushed.Load() == nil {
 		return l.finish(info, cfg)
@@ -231,7 +232,8 @@ func (l *Log) finishLeader(info AppendInfo, cfg *Config) (AppendInfo, error) {
 	return info, l.flushSoon(info.LastOffset + 1)
 }
 
-// finish flushes if flush.messages requires it. The caller does not hold mu.
+// finish completes an append by flushing the log, if flush.messages requires that. The caller does
+// not hold mu.
 func (l *Log) finish(info AppendInfo, cfg *Config) (AppendInfo, error) {
 	if cfg.FlushMessages != math.MaxInt64 && info.LastOffset+1-l.RecoveryPoint() >= cfg.FlushMessages {
 		if err := l.flushAcknowledged(info.LastOffset + 1); err != nil {
@@ -310,7 +312,8 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 	}
 	err = l.producers.Commit(func(txn logfile.AbortedTxn) error { return l.indexAborted(s, txn) })
 	if err != nil {
-		// The batches are written, but readers of committed records could not tell which records were aborted.
+		// The batches are written, but the transaction index lacks an abort, so read_committed
+		// consumers would get aborted records. Take the log offline.
 		l.Fail(err)
 		return l.Err()
 	}
@@ -333,7 +336,8 @@ func (l *Log) publishWritten() {
 	for i := len(list) - 1; i >= 0 && list[i].size.Load() < list[i].written; i-- {
 		list[i].size.Store(list[i].written)
 	}
-	// The end offset comes last: a reader that sees it must find the bytes within the sizes.
+	// Store the end offset after the segments' sizes, so that a reader who sees the new end offset
+	// can also read all records below it.
 	l.end.Store(l.next)
 }
 

@@ -29,8 +29,10 @@ type Dirtiness struct {
 	cleanable int64 // cleanable is the size in bytes of the dirty part.
 	overdue   bool  // overdue is true if a dirty record is older than max.compaction.lag.ms.
 
-	truncations int // truncations is Log.truncations at the time of the measurement.
-	// Conditions were read before the measurement. They are also set if the measurement failed.
+	// truncations is the log's count of truncations when the dirty part was measured.
+	truncations int
+	// Conditions is the state of the log just before its dirty part was measured. It is set even if
+	// Maintenance.Dirtiness returns an error.
 	Conditions CleanConditions
 }
 
@@ -262,7 +264,7 @@ func (c *cleaning) keys(from, to int64) (*cleaner.OffsetMap, error) {
 		if full || err != nil {
 			return keys, err
 		}
-		keys.Cover(list[i+1].base - 1) // Cover any gap up to the next segment too.
+		keys.Cover(list[i+1].base - 1) // The map also covers any unused offsets before the next segment.
 	}
 	return keys, nil
 }

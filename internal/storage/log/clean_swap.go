@@ -52,7 +52,8 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	}
 
 	suffixes := [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.LogSuffix}
-	// Read the transaction list now: a sweep may unload it once the segment is in the log.
+	// Check for aborted transactions now. Once the segment is in the log, Sweep may drop its
+	// transaction index from memory.
 	hasTxnIndex := len(s.txn.list) > 0
 	rename := func(from, to int32, suffixes ...string) error {
 		for _, suffix := range suffixes {
@@ -77,9 +78,9 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		return true, l.swapFailed(err)
 	}
 
-	// The commit is durable now. Had an old segment been deleted earlier, a power failure could
-	// keep that deletion and undo a rename to .swap. Recovery would discard the copy too, and the
-	// records would be lost.
+	// The renames to .swap are durable now, so the old segments can go. Had one been deleted
+	// earlier, a power failure could keep that deletion and undo a rename to .swap. Recovery would
+	// discard the compacted copy too, and the records would be lost.
 	l.mu.Lock()
 	list := *l.segments.Load()
 	at = indexOfAll(list, old) // A roll may have replaced the list since the first lookup.

@@ -30,12 +30,12 @@ type Damage struct {
 	Cause         error
 
 	segment int64 // segment is the base offset of the damaged segment.
-	// top is above all offsets of the segment. It is MaxInt64 for the last segment of a log that
-	// could not be opened.
+	// top is an exclusive upper bound of the segment's offsets. It is MaxInt64 for the last segment
+	// of a log that could not be opened.
 	top int64
 }
 
-// Tail reports whether nothing intact follows the range in the whole log.
+// Tail reports whether the damage extends to the end of the log, with no intact batch after it.
 func (d *Damage) Tail() bool { return d.EndOffset == math.MaxInt64 }
 
 func (d *Damage) Error() string {
@@ -56,13 +56,14 @@ var errReadAgain = errors.New("look again")
 // inspection verifies consecutive batches of a segment. The checksum of a batch does not cover its
 // base offset or leader epoch, so these are compared with the neighbouring batches.
 type inspection struct {
-	w      *record.Scanner
-	s      *segment // s, unless nil, is marked when a transactional batch is found.
-	base   int64    // base is the base offset of the segment.
-	size   int64    // size is the position at which the batches end.
-	top    int64    // top is above all valid offsets of the segment.
-	epochs *epochs  // epochs is nil if the log's leader epochs cannot be trusted.
-	next   int64    // the lowest offset that the next batch may have; -1: unknown
+	w *record.Scanner
+	// s is the inspected segment, or nil. Finding a transactional batch sets s.trust.transactional.
+	s      *segment
+	base   int64   // base is the base offset of the segment.
+	size   int64   // size is the position at which the batches end.
+	top    int64   // top is an exclusive upper bound of the segment's valid offsets.
+	epochs *epochs // epochs is nil if the log's leader epochs cannot be trusted.
+	next   int64   // the lowest offset that the next batch may have; -1: unknown
 
 	trustedTo int64           // the checksums of the batches before this position are known to be right
 	headers   *record.Scanner // headers reads the batch headers below trustedTo, in smaller chunks than w.
@@ -171,7 +172,7 @@ func (n *inspection) follows(b record.Batch) error {
 	return nil
 }
 
-// topOf returns an offset above all offsets of a segment.
+// topOf returns an exclusive upper bound of the offsets in s.
 func (l *Log) topOf(s *segment) (int64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -307,7 +308,7 @@ func (l *Log) rebuildIndexes(s *segment) error {
 	return errReadAgain
 }
 
-// Damages returns the known damage, by offset. It takes no lock.
+// Damages returns the known damaged ranges of the log, sorted by offset. It takes no lock.
 func (l *Log) Damages() (all []Damage) {
 	if !l.damage.found.Load() {
 		return nil

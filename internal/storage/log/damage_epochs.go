@@ -35,8 +35,9 @@ type lastWritten struct {
 // recoverEpochs rebuilds the leader epochs from the records if they are lost or do not match the last batch.
 func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error {
 	fits := last.epoch < 0 || l.epochs.forOffset(last.offset) == last.epoch
-	// The rebuild cannot be put off with tiered storage, because remote segments are validated
-	// against the log's epochs.
+	// If the last batch's leader epoch is unknown, rebuilding the lost epochs can be postponed.
+	// That does not apply with tiered storage, because remote segments are validated against the
+	// log's epochs.
 	mayWait := last.epoch < 0 && list[len(list)-1].size.Load() > 0 && !l.remote.possible.Load()
 	if fits && (!lost || l.next == list[0].base || mayWait) {
 		return nil
@@ -109,7 +110,9 @@ func (l *Log) compareEpochs() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.usable(); err != nil || l.revision() != seen { // after a truncation the next call compares again
+	// If the log was truncated or repaired meanwhile, the result is stale. The next call compares
+	// the epochs again.
+	if err := l.usable(); err != nil || l.revision() != seen {
 		return err
 	}
 	found, err := l.epochsOf(*l.segments.Load(), l.next)

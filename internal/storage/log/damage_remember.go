@@ -72,7 +72,8 @@ func (l *Log) suspectSegments() (list []*segment) {
 
 // RememberDamage brings the file of damaged segments up to date.
 func (l Maintenance) RememberDamage() {
-	// Only package logdirs, which sets this callback, rechecks the segments after a restart.
+	// Without the Damaged callback, the log is not managed by package logdirs, and nobody would
+	// recheck the listed segments after a restart.
 	if l.o.Damaged == nil {
 		return
 	}
@@ -112,7 +113,8 @@ func writeDamagedFile(fsys vfs.FS, path string, bases []int64) error {
 	return vfs.ReplaceFile(fsys, path, text, vfs.Unsynced)
 }
 
-// clearSuspects forgets the suspect segments. The caller must have verified all of them.
+// clearSuspects forgets which segments an earlier process found damaged. The caller must have
+// verified all of them again.
 func (l *Log) clearSuspects() {
 	if l.damage.suspects.Swap(nil) != nil {
 		l.Maintenance().RememberDamage()

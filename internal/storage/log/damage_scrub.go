@@ -57,7 +57,8 @@ func (l *Log) scrubSegment(s *segment, throttle func(int) error) error {
 	lo, first, cuts := int64(0), s.base, f.cuts.Load()
 	for {
 		seen := l.revision()
-		if now := f.cuts.Load(); now != cuts { // after a truncation lo may be inside a batch
+		// The file was truncated, so the position lo may now be inside a batch. Start over.
+		if now := f.cuts.Load(); now != cuts {
 			lo, first, cuts = 0, s.base, now
 		}
 		size := s.size.Load()

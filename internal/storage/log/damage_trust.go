@@ -35,7 +35,7 @@ func (t *verifiedRanges) publish() {
 	t.published.Store(new(slices.Clone(t.damaged)))
 }
 
-// span is a range of positions.
+// span is the byte range [from, to) of a segment file.
 type span struct{ from, to int64 }
 
 // trustedTo returns the end of the trusted bytes that begin at position from. It returns from if

@@ -23,7 +23,7 @@ type epochs struct {
 	path string
 	list atomic.Pointer[[]logfile.EpochStart] // The slice is replaced, and never modified.
 
-	compared atomic.Bool // the entries match the records, see compareEpochs
+	compared atomic.Bool // compared is true once compareEpochs has checked the list against the batches.
 	followed atomic.Bool // followed is true if FollowStart has changed the list since it was saved.
 	overdue  atomic.Bool // overdue is true if the last trySaveEpochs failed. writing guards changes.
 
@@ -65,14 +65,15 @@ func (c *epochs) store(list []logfile.EpochStart) error {
 	return nil
 }
 
-// save updates the file.
+// save writes the leader epochs to leader-epoch-checkpoint, unless the file is up to date.
 func (c *epochs) save() error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	return c.write(c.entries())
 }
 
-// write replaces the file if the list differs. writing is held.
+// write stores list in leader-epoch-checkpoint, unless the file already has these entries. The
+// caller holds c.writing.
 func (c *epochs) write(list []logfile.EpochStart) error {
 	if slices.Equal(list, c.saved) {
 		return nil

@@ -29,7 +29,8 @@ type flusher struct {
 	lastMs       atomic.Int64 // when the last flush ended
 	dirty        atomic.Bool  // files were created or removed since the last sync of the directory
 	neverFlushed atomic.Bool  // neverFlushed is true while the log's own directory may not be durable.
-	// syncID is the result of Options.NoteID, or nil once it has succeeded. Log.mu guards it.
+	// syncID makes the topic id of a new log durable. It comes from Options.NoteID, and is set to
+	// nil once it has succeeded. Log.mu guards it.
 	syncID  func() error
 	mu      sync.Mutex
 	cond    sync.Cond
@@ -39,8 +40,10 @@ type flusher struct {
 	removal atomic.Pointer[chan struct{}] // removal is set while retention deletes unsynced segments.
 
 	onFlushed atomic.Pointer[func()] // onFlushed is the callback of OnFlushed, or nil.
-	pending   int64                  // pending is the end offset of the last Pending append. mu guards it.
-	flushing  bool                   // flushing is true while flushPending runs.
+	// pending is the end offset of the last append that returned before its flush; see
+	// AppendInfo.Pending. mu guards it.
+	pending  int64
+	flushing bool // flushing is true while flushPending runs.
 	gathering
 }
 
@@ -81,8 +84,8 @@ func (f *flusher) lower(end int64) {
 	f.synced.Store(min(f.synced.Load(), end))
 }
 
-// truncated lowers pending after a truncation, so that nobody waits for the flush of removed
-// records.
+// truncated lowers f.pending to the new log end offset after a truncation, so that nobody waits for
+// the flush of removed records.
 func (f *flusher) truncated(end int64) {
 	f.mu.Lock()
 	f.pending = min(f.pending, end)

@@ -15,10 +15,12 @@ import (
 // flush served, but at most as long as that flush took. Neither a steady stream of appends nor a
 // single client is delayed.
 type gathering struct {
-	arrived int           // appends since the last flush began; guarded by the flusher's mu
-	served  int           // appends that the last flush served; guarded by the flusher's mu
-	wanted  int           // wanted is the value of arrived that signals enough; guarded by flusher.mu.
-	enough  chan struct{} // enough wakes gather. Its capacity is 1.
+	arrived int // appends since the last flush began; guarded by the flusher's mu
+	served  int // appends that the last flush served; guarded by the flusher's mu
+	// wanted is the number of appends that the next flush waits for. flusher.mu guards it.
+	wanted int
+	// enough is signalled when the wanted number of appends has arrived. Its capacity is 1.
+	enough chan struct{}
 
 	ended time.Time     // end of the last flush; used by the flushing goroutine only
 	took  time.Duration // took is the last flush's duration, capped at gatherLimit; flushing goroutine only.
@@ -35,7 +37,7 @@ func (g *gathering) arrive() {
 	}
 }
 
-// gather returns when the next flush should begin.
+// gather delays the next flush briefly if more appends are expected to share it; see gathering.
 func (f *flusher) gather() {
 	runtime.Gosched() // lets running appends finish
 	g := &f.gathering

@@ -24,8 +24,9 @@ func (l *Log) syncInPieces(ctx context.Context, upTo int64) error {
 	return nil
 }
 
-// syncInPieces writes back all pieces of the file except the last. It stops early if wanted returns
-// false or the segment is deleted.
+// syncInPieces writes the file from the page cache to the disk in pieces of vfs.PieceBytes, and
+// leaves the last piece to the next flush. It stops early if wanted returns false or the segment is
+// deleted.
 func (s *segment) syncInPieces(wanted func() bool) error {
 	for position := int64(0); position+vfs.PieceBytes < s.size.Load() && wanted(); position += vfs.PieceBytes {
 		if more, err := s.syncPiece(position); !more {
@@ -35,8 +36,9 @@ func (s *segment) syncInPieces(wanted func() bool) error {
 	return nil
 }
 
-// syncPiece writes back one piece. It keeps the segment's own descriptor open meanwhile, so that
-// the kernel reports a write error to a concurrent flush too.
+// syncPiece writes the vfs.PieceBytes bytes at position from the page cache to the disk. It keeps
+// the segment's own descriptor open meanwhile, so that the kernel reports a write error to a
+// concurrent flush too.
 func (s *segment) syncPiece(position int64) (more bool, err error) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()
@@ -57,11 +59,12 @@ func (s *segment) removeInPieces(paths []string) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()
 	for _, path := range paths {
-		_ = vfs.InPieces(s.fs).RemoveInPieces(path) // the next start removes what is left
+		_ = vfs.InPieces(s.fs).RemoveInPieces(path) // After an error, the file is removed when the log is next opened.
 	}
 }
 
-// FlushRolled does the work that the log has requested through Options.Flusher.
+// FlushRolled flushes the sealed segments below offset, which the log has requested through
+// Options.Flusher. If offset is onlyNames, it syncs only the directory of a new log.
 func (l Maintenance) FlushRolled(ctx context.Context, offset int64) error {
 	if offset == onlyNames {
 		return l.syncFirstNameEarly()

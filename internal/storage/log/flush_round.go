@@ -6,14 +6,15 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// flushRound is the work of one flush.
+// flushRound is the plan of one flush: the files to sync, and the offset that is durable
+// afterwards.
 type flushRound struct {
 	list        []*segment
 	spans       []flushSpan
 	snapshots   []int64 // snapshots holds the ascending offsets of the producer snapshots to sync.
-	next        int64   // next is the offset below which the round makes all records durable.
-	whole       bool    // whole is true if the round includes the active segment.
-	truncations int     // truncations is Log.truncations when the round began.
+	next        int64   // next is the offset below which the flush makes all records durable.
+	whole       bool    // whole is true if the flush includes the active segment.
+	truncations int     // truncations is the log's count of truncations when the flush began.
 }
 
 // flushSpan is the part of a segment that is synced.
@@ -53,9 +54,9 @@ func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	return r
 }
 
-// sync does the I/O of the round. saved is false if the leader epochs could not be written, as on a
-// full disk. The records are durable even then, and recovery can read the epochs from them. After a
-// temporary error, the next round repeats all the work.
+// sync syncs the files that r lists. saved is false if the leader epochs could not be written, as
+// on a full disk. The records are durable even then, and recovery can read the epochs from them.
+// After a temporary error, the next flush repeats all the work.
 func (r *flushRound) sync(l *Log) (saved bool, err error) {
 	if err := syncEach(r.spans, flushSpan.sync); err != nil {
 		return false, err
@@ -79,7 +80,8 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 	return saved, nil
 }
 
-// publish makes the synced records visible, and raises the recovery point. Error: errFlushAgain.
+// publish makes the synced records visible, and raises the recovery point. It returns errFlushAgain
+// if a truncation or a roll has invalidated the flush.
 func (r *flushRound) publish(l *Log, saved bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,7 +100,8 @@ func (r *flushRound) publish(l *Log, saved bool) error {
 		if sp.sealed {
 			sp.s.flushed = true
 		}
-		// Publish the size from the plan. Bytes appended during the sync may not be durable.
+		// Publish the size that the segment had before the sync. Bytes appended since then may not
+		// be durable.
 		if sp.size > sp.s.size.Load() {
 			sp.s.size.Store(sp.size)
 		}

@@ -24,22 +24,25 @@ import (
 
 // refill tracks the progress of fetching removed segments from the leader. Log.structure guards it.
 type refill struct {
-	ranges   []Hole // ranges lists the missing offsets in order. Each range ends at a segment's base.
-	patch    *Log   // patch fills ranges[0]. It is nil until the leader has sent records.
-	unsynced int    // unsynced counts the bytes appended to the patch since its last flush.
+	ranges []Hole // ranges lists the missing offsets in order. Each range ends at a segment's base.
+	// patch is the temporary log that collects the records of ranges[0]. It is nil until the leader
+	// has sent records.
+	patch    *Log
+	unsynced int // unsynced counts the bytes appended to the patch since its last flush.
 
-	// After a patch has filled the disk, the next attempt waits until wantFree bytes are free, or
-	// until retryAt.
+	// If the fetched records have filled the disk, the next attempt waits until wantFree bytes are
+	// free, or until retryAt.
 	wantFree int64
 	retryAt  time.Time
 }
 
-// patchRetryDelay is the longest wait after a patch has filled the disk. A timeout is needed
-// because a changed quota or reserve does not show in the free bytes.
+// patchRetryDelay is the longest wait before missing segments are fetched again, after an attempt
+// has filled the disk. A timeout is needed because a changed quota or reserve does not show in the
+// free bytes.
 const patchRetryDelay = 5 * time.Minute
 
-// patchSyncBytes is the number of bytes after which a patch is flushed. It keeps each flush short,
-// because the fetcher's other partitions wait for it.
+// patchSyncBytes is the number of bytes between two flushes while missing segments are fetched. It
+// keeps each flush short, because the fetcher's other partitions wait for it.
 const patchSyncBytes = 16 << 20
 
 // NextMissing returns the offset that FillHole needs next, and the leader epoch of the record before it, or -1. found is false if the
@@ -107,7 +110,8 @@ func (l *Log) postponePatch() {
 	l.discardPatch()
 }
 
-// checkRoomForPatch returns ErrNoSpace while a new patch would only fill the disk again.
+// checkRoomForPatch returns ErrNoSpace if the last attempt to fetch the missing segments has filled
+// the disk, and it is too early to retry.
 func (l *Log) checkRoomForPatch() error {
 	if !l.now().Before(l.refill.retryAt) {
 		return nil
@@ -169,7 +173,8 @@ func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes
 	return bytes, complete, nil
 }
 
-// beginPatch creates the patch for the records from an offset on. first is the base offset of the leader's first batch.
+// beginPatch creates the patch, a temporary log that collects the missing records starting at the
+// offset from. first is the base offset of the leader's first batch.
 func (l *Log) beginPatch(from, first int64) error {
 	if from <= l.StartOffset() { // the log start may be inside a batch
 		from = min(from, first)
@@ -241,7 +246,8 @@ func (l *Log) appendToPatch(records []byte) error {
 	return patch.Flush(patch.EndOffset())
 }
 
-// discardPatch removes the patch, if there is one. Log.structure is held.
+// discardPatch deletes the temporary log of refetched records, if there is one. Log.structure is
+// held.
 func (l *Log) discardPatch() {
 	if patch := l.refill.patch; patch != nil {
 		l.refill.patch = nil

@@ -134,7 +134,8 @@ func (l *Log) publishPatch(patch *Log, from int64) {
 	}
 }
 
-// patchFailed takes the log offline after an error, because its state in memory and on disk may differ.
+// patchFailed takes the log offline if installing refetched segments has failed with err, because
+// the state in memory and on disk may then differ.
 func (l *Log) patchFailed(err error) error {
 	if err == nil {
 		return nil

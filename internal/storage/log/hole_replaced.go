@@ -15,7 +15,8 @@ import (
 // has compacted records or lost them. So the segments are set aside. A segment is deleted only when
 // the patch is durably installed, and contains all of the segment's offsets.
 
-// replacedSegments are the segments that were set aside for a patch.
+// replacedSegments describes the compacted segments that were moved out of the log, to be replaced
+// by records refetched from the leader (the patch).
 type replacedSegments struct {
 	aside  asideDir
 	count  int

@@ -47,13 +47,14 @@ type Log struct {
 	unconfirmed atomic.Int64
 	// unstable is the first offset of the oldest open or unreplicated transaction, or MaxInt64.
 	unstable atomic.Int64
-	// unreplicated replaces unstable while the marker of an ended transaction may be above the high
-	// watermark. Otherwise it is nil.
+	// unreplicated is set while the marker of an ended transaction may be above the high watermark,
+	// and is otherwise nil. While it is set, LastStableOffset uses it instead of the field
+	// unstable.
 	unreplicated atomic.Pointer[producer.UnstableTxns]
 	failed       atomic.Pointer[error]
 	onStartMoved atomic.Pointer[func()] // onStartMoved is the callback of OnStartMoved, or nil.
 
-	// Log.structure is held while segments are removed or replaced, including the slow file operations.
+	// structure is held while segments are removed or replaced, including the slow file operations.
 	// Appends and reads do not need it.
 	structure sync.Mutex
 
@@ -66,12 +67,14 @@ type Log struct {
 	producers producer.Table
 	snapshots []int64 // offsets of the snapshot files, ascending
 	closed    bool
-	cut       bool        // cut is true if Open removed or missed records; see Status.LostRecords.
+	// cut is true if Open removed records or found some missing; see Status.LostRecords.
+	cut       bool
 	recovered atomic.Bool // recovered is true while SyncRecovered has work to do.
 
 	unsyncedSnapshots []int64 // unsyncedSnapshots holds the offsets of the snapshots still named .tmp.
-	truncations       int     // truncations lets work that runs without mu detect a truncation.
-	txnChecksums      int     // txnChecksums counts the entries in gregor-txn-checksums; -1 forces a rewrite.
+	// truncations counts the truncations, so that work that runs without mu can detect one.
+	truncations  int
+	txnChecksums int // txnChecksums counts the entries in gregor-txn-checksums; -1 forces a rewrite.
 
 	oldestSnapshots []int64 // oldestSnapshots are the first two snapshots at Open; see mayBePlaceholder.
 
@@ -417,7 +420,7 @@ func (l *Log) afterDeleteDelay(remove func()) {
 }
 
 // SaveIndexes writes new index entries to their files, so that Kafka's tools see them while the log
-// is in use. It also updates the successors file.
+// is in use. It also records the sequence of the segments; see saveSuccessors.
 func (l Maintenance) SaveIndexes() error {
 	l.saveSuccessors()
 	l.mu.Lock()

@@ -17,9 +17,9 @@ type Maintenance struct{ *Log }
 // Maintenance returns the methods for the owner of the log.
 func (l *Log) Maintenance() Maintenance { return Maintenance{l} }
 
-// Status is the state of a log that its directory needs for its decisions.
+// Status is the part of a log's state that package logdirs needs to manage the log.
 type Status struct {
-	// Offsets are the offsets with which the log could be opened again.
+	// Offsets holds the current values of the checkpointed offsets, for reopening the log.
 	Offsets logfile.Offsets
 	// CommittedEnd is the end offset that the log must reach when it is opened again.
 	CommittedEnd int64
@@ -27,9 +27,11 @@ type Status struct {
 	NeverFlushed bool
 	// LostRecords is true if Open removed a torn write or records after a gap, or found a hole.
 	LostRecords bool
-	// NeedsSync is true until SyncRecovered has been called, if Open left it any work.
+	// NeedsSync is true if the log was recovered, and SyncRecovered must still make the result
+	// durable.
 	NeedsSync bool
-	// HasSuspects is true while RecheckSuspects has segments to read.
+	// HasSuspects is true while segments that an earlier process found damaged await
+	// RecheckSuspects.
 	HasSuspects bool
 	// Damage lists the damaged ranges that reach above the log start offset.
 	Damage []Damage
@@ -114,8 +116,8 @@ func (l Maintenance) TakeOver(closed *Log) {
 // Kafka would read a missing entry as 0.
 func (l *Log) checkpointedStart() int64 {
 	start := l.StartOffset()
-	// An empty log has no leader epochs, so without a checkpoint entry the next Open would suspect
-	// a remote part.
+	// An empty log has no leader epochs that show its start offset. Without a checkpoint entry, the
+	// next Open would assume that tiered storage may hold earlier records.
 	emptied := l.o.Tiered && start > 0 && start == l.EndOffset()
 	if start > (*l.segments.Load())[0].base || l.remote.possible.Load() || emptied {
 		return start

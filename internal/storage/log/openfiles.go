@@ -15,11 +15,14 @@ import (
 type OpenFiles struct {
 	n     atomic.Int64
 	Limit int64
-	// OnOverLimit requests a sweep. It is called with locks of a log held, so it must not block.
+	// OnOverLimit asks the owner of the logs to close idle files. It is called with locks of a log
+	// held, so it must not block.
 	OnOverLimit func()
 
-	mu    sync.Mutex
-	freed chan struct{} // closed after a sweep; nil if nobody waits
+	mu sync.Mutex
+	// freed is closed by Swept to wake the goroutines that wait for a descriptor. It is nil if none
+	// is waiting.
+	freed chan struct{}
 }
 
 // await waits until the number of open files is below the limit. It returns ErrTooManyFiles after a
@@ -47,7 +50,8 @@ func (o *OpenFiles) await() error {
 // Full reports whether the limit has been reached.
 func (o *OpenFiles) Full() bool { return o != nil && o.n.Load() >= o.Limit }
 
-// Swept wakes the goroutines that are waiting for a descriptor. Call it after each sweep.
+// Swept wakes the goroutines that are waiting for a descriptor. Call it after each pass that closes
+// idle files.
 func (o *OpenFiles) Swept() {
 	o.mu.Lock()
 	defer o.mu.Unlock()

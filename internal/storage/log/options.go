@@ -51,7 +51,7 @@ type Options struct {
 	PagesLost bool
 
 	// Tiered is true if the broker has tiered storage. The log may then start below its first
-	// segment even without a remote note, which Apache Kafka does not write.
+	// segment even without a logfile.RemoteNote, a file that Apache Kafka does not write.
 	Tiered bool
 
 	ProducerExpirationMs int64 // producer.id.expiration.ms; the default is one day
@@ -88,7 +88,7 @@ type Options struct {
 	Unconfirmed bool
 	// MustExist makes Open return ErrNoLog instead of creating a missing directory.
 	MustExist bool
-	// MovedIn is the value for Log.MovedIn.
+	// MovedIn is true if the log was put into its log directory while the broker was down.
 	MovedIn bool
 	// HadRecords makes Open return ErrNoLog if the directory contains no segment.
 	HadRecords bool

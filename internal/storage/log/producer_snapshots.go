@@ -42,7 +42,8 @@ func (l *Log) takeSnapshot(offset int64) error {
 }
 
 // takeSnapshotAgain is like takeSnapshot, but keeps an existing file that has the same content.
-// Recovery uses it to preserve the proof that lostBefore needs.
+// Recovery uses it because that file proves that the records below offset were synced; see
+// lostBefore.
 func (l *Log) takeSnapshotAgain(offset int64) error {
 	old, err := logio.ReadFile(l.fs, logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix))
 	if err == nil && bytes.Equal(old, logfile.EncodeSnapshot(l.producers.Snapshot())) {
@@ -58,7 +59,8 @@ func (l *Log) keepSnapshots(offsets []int64) error {
 	if len(offsets) == 0 {
 		return nil
 	}
-	// A snapshot vouches for all segments below it, so their names must be durable first.
+	// Recovery takes a snapshot as proof that all segments below it are complete, so their
+	// directory entries must be durable first.
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}

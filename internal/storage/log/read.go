@@ -256,7 +256,7 @@ func (r *rangeSearch) findLast(start, bytes, base, next int64) (Slice, error) {
 	return slice, err
 }
 
-// bound returns an offset above all records before a position.
+// bound returns an exclusive upper bound of the offsets that are stored before the file position.
 func (r *rangeSearch) bound(position int64) int64 {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
@@ -319,7 +319,7 @@ func (r *rangeSearch) header(pos int64) (record.Batch, int64, error) {
 
 const (
 	readAheadBytes   = 128 << 10 // Linux's default read-ahead window
-	maxApproachBytes = 8 << 20   // A longer jump is too rare to be worth bridging.
+	maxApproachBytes = 8 << 20   // readAheadTo does not read ahead across a longer jump, which is rare.
 )
 
 // readAheadTo keeps the file's access pattern sequential when the search jumps ahead to pos. In an

@@ -183,7 +183,8 @@ func (m *markerSearch) run(l *Log, list []*segment) error {
 	return nil
 }
 
-// endAt returns the result of a search that damage has stopped.
+// endAt returns the result of a search for markers that could not continue past the damaged range
+// d.
 func (m *markerSearch) endAt(d *Damage) ([]logfile.AbortedTxn, error) {
 	undecided := min(d.Offset, m.producers.FirstOpen())
 	if undecided < m.to {

@@ -22,7 +22,7 @@ type readCheck struct {
 	from    int64           // from is the position at which the search began.
 	next    int64           // next is the lowest valid offset of the first batch, or -1 if unknown.
 
-	inspection *inspection // nil until there is something to check
+	inspection *inspection // inspection is nil until the read reaches an unverified batch.
 	reached    int64       // reached is the position up to which batches are verified.
 }
 
@@ -54,8 +54,9 @@ func (c *readCheck) upTo(to int64) error {
 	return nil
 }
 
-// begin starts the inspection. It starts where the search did, and not at the first unchecked batch: no checksum covers the
-// offset and the epoch of that batch, so they must be compared with those of the batches before it.
+// begin prepares the verification. It starts at c.from instead of the first unverified batch: no
+// checksum covers that batch's offset and leader epoch, so they must be compared with the preceding
+// batches.
 func (c *readCheck) begin(trustedTo int64) error {
 	top, err := c.l.topOf(c.s)
 	if err != nil {

@@ -15,11 +15,11 @@ import (
 // empty.
 type Slice struct {
 	file     *segmentFile
-	cuts     int32 // cuts is file.cuts at the time of the read.
+	cuts     int32 // cuts is the file's count of truncations at the time of the read.
 	position int64
 	n        int
 	start    int64
-	bound    int64 // bound is above all offsets in the slice.
+	bound    int64 // bound is an exclusive upper bound of the offsets in the slice.
 	full     bool  // full is true if the slice is empty because the first batch exceeds maxBytes.
 	old      bool  // old is true if the whole segment lies below the read's limit.
 }
@@ -108,7 +108,8 @@ func (s Slice) WriteTo(w io.Writer) (int64, error) {
 	return s.copyTo(w)
 }
 
-// copyTo copies the range: to a TLS connection, or on a system without sendfile. A bufio.Writer reads it straight into its buffer.
+// copyTo writes the slice to w without sendfile, as for a TLS connection. If w is a bufio.Writer,
+// the bytes are read directly into its buffer.
 func (s Slice) copyTo(w io.Writer) (int64, error) {
 	n, err := io.Copy(w, io.NewSectionReader(s, 0, int64(s.n)))
 	if err == nil && n < int64(s.n) {

@@ -34,7 +34,8 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if len(list) == 0 {
 		return l.startEmpty(l.o.LogStartOffset)
 	}
-	// If the log may have a remote part, loadRemotePart has already set the start offset.
+	// If the log's oldest records may be in tiered storage, loadRemotePart has already set the
+	// start offset.
 	if !l.remote.possible.Load() {
 		l.start.Store(l.startAfter(l.o.LogStartOffset, list[0].base))
 	}
@@ -173,7 +174,8 @@ func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
 	return next, last, nil
 }
 
-// loadClean loads the producers from the snapshot of the shutdown, or from an earlier one and the records after it.
+// loadClean restores the producer state after a clean shutdown. It uses the snapshot that Close
+// wrote, or else an earlier snapshot and the batches after it.
 func (l *Log) loadClean(list []*segment) error {
 	if !l.needsLastSnapshot() {
 		l.producers.Reset()

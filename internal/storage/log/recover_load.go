@@ -76,9 +76,10 @@ func (l *Log) load() error {
 	return l.recover(list, lost || l.remote.epochsIncomplete)
 }
 
-// takeNote removes the set-aside note from the log's directory. A note is present if the log has
-// been restored, or if a crash interrupted setting it aside. In the second case the checkpoints may
-// already have dropped the log, so the log start offset is taken from the note.
+// takeNote removes logfile.SetAsideFile, the note that describes a log moved to a -stray directory.
+// The note is present if the log has been restored from there, or if a crash interrupted the move.
+// In the second case the checkpoints may already have dropped the log, so the log start offset is
+// taken from the note.
 func (l *Log) takeNote(names []fs.DirEntry) error {
 	if !hasFile(names, logfile.SetAsideFile) {
 		return nil

@@ -63,7 +63,8 @@ func (l *Log) setMissing(ranges []Hole) {
 // saveMissing stores the missing ranges for the next start. Log.structure is held.
 func (l *Log) saveMissing(ranges []Hole) error {
 	if len(ranges) == 0 {
-		// Stale leader epochs on disk would reveal the hole again after a crash.
+		// Save the leader epochs first. After a crash, stale epochs would make Open report the
+		// segments as missing again.
 		if err := l.trySaveEpochs(); err != nil {
 			return err
 		}
@@ -86,8 +87,9 @@ func (l *Log) removeHoleFile() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// missingIn returns the offset ranges that had contains and list lacks. Segments missing at the end
-// do not form a hole; they only make the log shorter.
+// missingIn compares the current segments, list, with the earlier segments, had, and returns the
+// offset ranges that have disappeared. Segments missing at the end are not reported; they only make
+// the log shorter.
 func missingIn(had logfile.SegmentList, list []*segment) (ranges []Hole) {
 	if had.Start < list[0].base {
 		ranges = append(ranges, Hole{had.Start, list[0].base})
@@ -107,7 +109,8 @@ func missingIn(had logfile.SegmentList, list []*segment) (ranges []Hole) {
 // findHole detects removed segments, and records them in memory and in the hole file. names lists
 // the log's directory.
 func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) error {
-	// Only a log that package logdirs loads has a replica that can fill a hole.
+	// MustExist is set for the logs that package logdirs loads. Other logs have no replica that
+	// could fetch missing segments.
 	if len(list) == 0 || !l.o.MustExist {
 		return nil
 	}
@@ -155,7 +158,8 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 		return base >= h.To || i >= 0 && list[i].base == base
 	})
 	err := logfile.WriteHoleFile(l.fs, l.dir, l.Name().String(), had)
-	// Without a hole file, keep the emptied segments as evidence for the next start.
+	// If the disk is too full to record the loss, keep the emptied segment files, so that the next
+	// Open detects it again.
 	if logio.IsNoSpace(err) {
 		return nil
 	}

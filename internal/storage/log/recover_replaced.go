@@ -64,7 +64,8 @@ func (l *Log) mayReplace(s, next *segment) bool {
 	return s.createdMs >= next.createdMs
 }
 
-// countReplaced returns how many leading segments of later have provably been merged into s.
+// countReplaced returns how many of the segments that follow s have provably been merged into s by
+// a compaction.
 func (l *Log) countReplaced(s *segment, later []*segment) int {
 	last, err := s.lastHeader(s.written)
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 // truncation cuts the predecessor. So a stale line is never misleading, even if Apache Kafka or an
 // older release has run since, and the file needs no sync.
 
-// successorsFileState is the amount that this process has written to the successors file.
-// Log.structure guards it.
+// successorsFileState counts the bytes and lines that this process has written to
+// logfile.SuccessorsFile. Log.structure guards it.
 type successorsFileState struct {
 	bytes int64
 	lines int
@@ -32,14 +32,15 @@ type successorsFileState struct {
 // is rewritten.
 const spareSuccessorLines = 32
 
-// saveSuccessors appends the missing lines to the successors file. If structure is locked or the
-// write fails, it leaves the work to the next call.
+// saveSuccessors records in logfile.SuccessorsFile which segment follows each durable sealed
+// segment. If Log.structure is locked or the write fails, it leaves the work to the next call.
 func (l *Log) saveSuccessors() {
 	if !l.structure.TryLock() {
 		return
 	}
 	defer l.structure.Unlock()
-	// Keep the old lines while the log has a hole. On a full disk they may be its only record.
+	// Leave the file unchanged while segments are missing. On a full disk it may be the only record
+	// of the loss.
 	if l.checkUsable() != nil || l.hole.Load() != nil {
 		return
 	}

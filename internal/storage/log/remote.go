@@ -16,8 +16,8 @@ type Tiering struct {
 
 	LocalRetentionMs    int64 // local.retention.ms, with -2 resolved to retention.ms; -1 is no limit
 	LocalRetentionBytes int64 // local.retention.bytes, with -2 resolved to retention.bytes; -1 is no limit
-	CopyLagMs           int64 // remote.copy.lag.ms, with special values not resolved
-	CopyLagBytes        int64 // remote.copy.lag.bytes, with special values not resolved
+	CopyLagMs           int64 // remote.copy.lag.ms, exactly as configured
+	CopyLagBytes        int64 // remote.copy.lag.bytes, exactly as configured
 }
 
 // SealedSegment describes a segment that is no longer appended to.
@@ -64,9 +64,8 @@ type RemoteState struct {
 	Producers []byte               // the producer snapshot at End
 	Committed []int64              // the producers whose transactions are open at End, and are known to have been committed later
 
-	// LacksBelow tells a replica that drops its local records which of them the remote tier cannot
-	// replace: the tier lacks the record just below this offset, and has all later ones. It is 0 if
-	// the tier has all of the replica's records.
+	// LacksBelow is the offset after the replica's last local record that the remote tier lacks, or
+	// 0 if the tier has all of them. Dropping the local records below it may lose data.
 	LacksBelow int64
 }
 

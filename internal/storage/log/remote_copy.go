@@ -154,8 +154,8 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	c.Epochs = slices.Clone(epochsFrom(epochs, base))
 	c.Indexes.Epochs = logfile.EncodeEpochCheckpoint(epochs)
 	c.Indexes.Producers, err = l.snapshotAfter(list[:i+1], sealed.End, snapshots)
-	// Upload even if the producer state of the remote part is lost, because no retry can restore
-	// it.
+	// Continue if the producer state of the already offloaded records is lost. No retry can restore
+	// that state, so it must not block the upload.
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
 	}
@@ -173,8 +173,9 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	return c, nil
 }
 
-// noteBeforeCopy writes the remote note before a segment is uploaded. On a full disk an operator
-// may remove uploaded segments, and the note then keeps the log start offset from rising.
+// noteBeforeCopy saves the log start offset in a logfile.RemoteNote before a segment is uploaded.
+// On a full disk an operator may remove uploaded segments, and the note then keeps the log start
+// offset from rising.
 func (l *Log) noteBeforeCopy() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -214,7 +215,7 @@ type checkedRecords struct {
 	s      *segment
 	sealed SealedSegment
 	epochs []logfile.EpochStart
-	seen   revision // seen is the log's revision when the segment was opened.
+	seen   revision // seen counts the log's truncations and repairs when the segment was opened.
 
 	file     Slice // file covers the whole segment.
 	position int64 // position is the number of bytes that Read has returned.

@@ -35,8 +35,9 @@ func (l *Log) OverruledStart() int64 {
 	return start
 }
 
-// doubtLoadedStart puts the start offset of a newly opened log in doubt, unless the remote note
-// confirms it. SetConfig ends the doubt if the topic has no tiered storage.
+// doubtLoadedStart marks the start offset of a newly opened log as possibly too high (see
+// StartInDoubt), unless the log's logfile.RemoteNote confirms it. SetConfig clears the mark if the
+// topic has no tiered storage.
 func (l *Log) doubtLoadedStart() {
 	hasNote := l.remote.noted != nil
 	l.remote.doubted.Store(l.o.Tiered && !l.remote.confirmed.Load() && (hasNote || l.StartOffset() > 0))

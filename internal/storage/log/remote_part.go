@@ -11,7 +11,9 @@ import (
 
 // remotePart is a log's state for tiered storage.
 type remotePart struct {
-	copied atomic.Int64 // copied is the result of Log.Copied. Log.mu guards changes.
+	// copied is the offset below which all local records are known to be uploaded, or -1. Log.mu
+	// guards changes.
+	copied atomic.Int64
 	due    atomic.Int64 // due is the offset below which local retention wants to delete.
 
 	// possible is true if the log may start below its first segment, now or later. confirmed is
@@ -77,9 +79,9 @@ func (l *Log) SetCopied(end int64, lastEpoch int32) {
 		return
 	}
 	if l.remote.copied.Swap(end) < end && end > l.start.Load() && l.usable() == nil {
-		// A follower uploads nothing, so it writes its remote note here; see noteBeforeCopy. The
-		// file is rewritten only if its content changes. writeFailed takes the log offline after a
-		// disk error.
+		// The leader writes its logfile.RemoteNote before an upload. A follower uploads nothing, so
+		// it writes the note here. The file is rewritten only if its content changes. writeFailed
+		// takes the log offline after a disk error.
 		_ = l.writeFailed(l.trySaveRemoteNote())
 	}
 }

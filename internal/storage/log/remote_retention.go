@@ -34,8 +34,9 @@ func (l *Log) FirstSegmentEnd() int64 {
 	return list[next].base
 }
 
-// DeleteSeen deletes up to deletionStep local segments that are due and that seen covers. It
-// returns their number.
+// DeleteSeen deletes up to deletionStep local segments that have exceeded local retention, and
+// whose remote copies the caller has just checked, as described by seen. It returns the number of
+// deleted segments.
 func (l *Log) DeleteSeen(seen SeenCopies) (int, error) { return l.deleteOld(seen) }
 
 // deleteTiered implements deleteOld for a log that has tiered storage, or may have a remote part.
@@ -176,7 +177,7 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 
 // takeTiered removes the first n segments from the list, and returns the offsets of their
 // snapshots. It does nothing if the configuration has changed since the segments were counted, or
-// if Copied and seen no longer cover them.
+// if they are no longer known to be uploaded.
 func (l *Log) takeTiered(cfg *Config, n int, seen SeenCopies) (snapshots []int64, taken bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -26,7 +26,7 @@ func (l *Log) mayHaveRunWithoutTiering(note logfile.RemoteNote, base int64) bool
 	if epochs[0].Start < base || epochs[0].Start <= note.Start {
 		return false
 	}
-	return !l.o.Foreign || l.fs.BootID() == "" // on a system without boot ids every directory counts as foreign
+	return !l.o.Foreign || l.fs.BootID() == "" // Without boot ids, Foreign is always true, and proves nothing.
 }
 
 // undoRaisedStart restores, from the note, the log start offset and the leader epochs that a

@@ -80,7 +80,8 @@ func (l *Log) startInKafkaFiles() int64 {
 // part. base is the base offset of the first segment.
 func (l *Log) suspectRemotePart(base int64) {
 	start := l.startInKafkaFiles()
-	// A stop that has listed the segments would also have written a note for any remote part.
+	// If the last clean stop listed the segments, it would also have written a logfile.RemoteNote
+	// had any records been only in the remote tier.
 	if start >= base || len(l.o.AtStop.Bases) > 0 {
 		return
 	}
@@ -128,7 +129,8 @@ func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	}
 	l.start.Store(start)
 
-	// The note is written before segments are deleted, so after a crash its base may be higher.
+	// The note is written before segments are deleted, so after a crash note.Base may be above the
+	// first segment's base offset.
 	covered := len(epochs) > 0 && epochs[0].Start <= start
 	if len(note.Epochs) == 0 || note.Base < base || note.Base > base && covered {
 		return
@@ -142,8 +144,9 @@ func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	l.epochs.publish(merged)
 }
 
-// saveRemoteNote updates the remote note, if the log may have a remote part. The caller holds mu or
-// structure, so that the directory cannot be renamed.
+// saveRemoteNote writes the log start offset and the leader epochs to the log's logfile.RemoteNote,
+// if records may be only in the remote tier. The caller holds mu or Log.structure, so that the
+// directory cannot be renamed.
 func (l *Log) saveRemoteNote() error {
 	l.remote.noting.Lock()
 	defer l.remote.noting.Unlock()
@@ -164,10 +167,11 @@ func (l *Log) trySaveRemoteNote() error {
 	return err
 }
 
-// refreshRemoteNote rewrites the note if its start offset is below the log's, which happens after a
-// full disk or a run of Apache Kafka. Otherwise the next Open would blame a release without tiered
-// storage, and undo the deletion. It also saves a new OverruledStart. mu or Log.structure is held, or
-// the log is being opened.
+// refreshRemoteNote rewrites the log's logfile.RemoteNote if its start offset is below the log's,
+// which happens after a full disk or a run of Apache Kafka. Otherwise the next Open would assume
+// that a release without tiered storage had raised the start offset by mistake, and would lower it
+// again. It also saves a new OverruledStart. mu or Log.structure is held, or the log is being
+// opened.
 func (l *Log) refreshRemoteNote() error {
 	l.remote.noting.Lock()
 	noted := l.remote.noted
@@ -181,7 +185,8 @@ func (l *Log) refreshRemoteNote() error {
 	return nil
 }
 
-// lowerRemoteNote updates an existing note after a truncation, which may have lowered the log start. mu is held.
+// lowerRemoteNote updates the log's logfile.RemoteNote, if there is one, after a truncation, which
+// may have lowered the log start offset. mu is held.
 func (l *Log) lowerRemoteNote() error {
 	l.remote.noting.Lock()
 	defer l.remote.noting.Unlock()
@@ -256,9 +261,10 @@ func (l *Log) followTiering(cfg *Config) error {
 func (l *Log) confirmRemotePart() error {
 	suspected := l.remote.possible.Swap(true)
 	if l.remote.confirmed.Swap(true) || !suspected {
-		return nil // a new log needs no note until it has a sealed segment
+		return nil // A new log needs no logfile.RemoteNote until it has a sealed segment.
 	}
-	// Open has mistaken the remote part for segments that an operator removed.
+	// Segments missing before the local start offset were offloaded to the remote tier. Open had
+	// assumed that an operator removed them.
 	if h, found := l.Hole(); found && h.To <= l.LocalStartOffset() {
 		l.hole.Store(nil)
 		if err := l.removeHoleFile(); err != nil {

@@ -195,7 +195,8 @@ func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 	return n, err
 }
 
-// deleteUntiered is one pass of deleteOld for a log without a remote part. Log.structure is held.
+// deleteUntiered deletes up to limit expired segments of a log without tiered storage. If
+// onlySynced is true, it stops at the first segment that is not flushed. Log.structure is held.
 func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
 	old, snapshots, err := l.takeDeletable(onlySynced, limit)
 	if len(old) == 0 || err != nil {
@@ -287,7 +288,8 @@ func (l *Log) retentionOf(cfg *Config) retentionLimits {
 func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	list := *l.segments.Load()
 	hw, start, nowMs := l.highWatermark.Load(), l.start.Load(), l.now().UnixMilli()
-	// Stop before a hole, because refilling it needs the neighbouring segments.
+	// Stop before a range of missing segments, because fetching them again needs the neighbouring
+	// segments.
 	if h, found := l.Hole(); found {
 		hw = min(hw, h.From)
 	}

@@ -35,11 +35,15 @@ type segment struct {
 	written int64        // written is the size of all batches, published or not. Log.mu guards it.
 	trust   verifiedRanges
 
-	verifying     sync.Mutex               // verifying serializes verifyTxns. It is taken before Log.mu and mu.
-	searchedBytes atomic.Int64             // searchedBytes counts the bytes scanned because txn is unverified.
+	verifying sync.Mutex // verifying serializes verifyTxns. It is taken before Log.mu and mu.
+	// searchedBytes counts the bytes that readers have scanned for markers because the transaction
+	// index is unverified.
+	searchedBytes atomic.Int64
 	verifyQueued  atomic.Bool              // verifyQueued is true while a background verifyTxns is scheduled.
-	openTxns      atomic.Pointer[openTxns] // openTxns is the cache of openAtBase.
-	savedTxns     txnChecksum              // savedTxns is the entry in gregor-txn-checksums, or zero. Log.mu guards it.
+	openTxns      atomic.Pointer[openTxns] // openTxns caches the transactions that are open at base.
+	// savedTxns is the transaction index's checksum as saved in gregor-txn-checksums, or zero.
+	// Log.mu guards it.
+	savedTxns txnChecksum
 
 	inPieces sync.Mutex // inPieces serializes syncPiece and removeInPieces. It is taken before mu.
 
@@ -54,7 +58,7 @@ type segment struct {
 	idx        logfile.OffsetIndex
 	tidx       logfile.TimeIndex
 	txn        txnIndex
-	lastBatch  headerSum // lastBatch is the cache of lastBatchSum.
+	lastBatch  headerSum // lastBatch caches the checksum of the last batch's header.
 	recent     *recent
 	logfile.IndexProgress
 
@@ -69,7 +73,9 @@ type segment struct {
 	tooLong      bool  // the file may be longer than its records: it was preallocated, or truncated without a sync
 	zeroedTo     int64 // end of the zeros after the records, if there are any; see zeroAhead
 
-	savedSuccessor int64 // savedSuccessor is NEXT in the successors file. Log.structure guards it.
+	// savedSuccessor is the next segment's base offset as saved in logfile.SuccessorsFile.
+	// Log.structure guards it.
+	savedSuccessor int64
 }
 
 // segmentFile is an open segment file. The segment and each slice of it hold a reference.
@@ -126,8 +132,8 @@ func (s *segment) acquireLocked() (*segmentFile, error) {
 	return s.acquireUnused()
 }
 
-// acquireUnused is like acquireLocked, but does not mark the segment as used, so background work
-// does not keep it from being swept.
+// acquireUnused is like acquireLocked, but does not mark the segment as used, so that background
+// work does not keep an idle segment's file open.
 func (s *segment) acquireUnused() (*segmentFile, error) {
 	if s.gone {
 		return nil, errGone

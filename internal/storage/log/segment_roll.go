@@ -93,7 +93,8 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	return s, nil
 }
 
-// syncFirstName syncs the name of a new log's first segment: a power failure must not leave the second segment without it.
+// syncFirstName makes the directory entry of a new log's first segment durable. A power failure
+// must not keep the second segment and lose the first.
 func (l *Log) syncFirstName() error {
 	first := (*l.segments.Load())[0]
 	if !l.flush.neverFlushed.Load() || first.named.Load() {

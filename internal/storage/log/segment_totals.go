@@ -17,7 +17,8 @@ type sealedTotals struct {
 	largestMs []int64    // largestMs[i] is the largest timestamp in the segments 0 to i; filled lazily.
 }
 
-// totalsOf returns the totals of a list that was published.
+// totalsOf returns the cached sizes and timestamps for list, which must be a value loaded from
+// Log.segments.
 func (l *Log) totalsOf(list *[]*segment) *sealedTotals {
 	t := l.totals.Load()
 	if t == nil || t.of != list {

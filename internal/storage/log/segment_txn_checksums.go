@@ -102,8 +102,8 @@ func (s *segment) lastBatchSum(end int64) (uint32, bool) {
 	return s.lastBatch.sum, true
 }
 
-// saveTxnChecksums appends the new or changed entries of the given segments to the file. It
-// rewrites the file when most of its entries are stale. mu is held.
+// saveTxnChecksums appends the new or changed checksums of the segments' transaction indexes to
+// gregor-txn-checksums. It rewrites the file when most of its entries are stale. mu is held.
 func (l *Log) saveTxnChecksums(segments ...*segment) {
 	var b []byte
 	for _, s := range segments {

@@ -22,7 +22,9 @@ type txnIndex struct {
 	// means that the file can be trusted if its checksum equals sum.
 	verified bool
 	sum      uint32
-	saved    txnChecksum // saved is the entry that Open has loaded, until useSavedChecksum consumes it.
+	// saved is this index's entry in gregor-txn-checksums, from Open until useSavedChecksum
+	// consumes it.
+	saved txnChecksum
 }
 
 // checksum returns the CRC-32C of the encoded index.
@@ -167,8 +169,9 @@ func (s *segment) loadTxns() error {
 	return s.txn.load(s.fs, s.path(logfile.TxnIndexSuffix), s.base)
 }
 
-// aborted loads the segment's transaction index, and returns the result of its method overlapping.
-// It returns errGone if the segment has been deleted.
+// aborted appends to dst the transactions in the segment's index that overlap the offsets [from,
+// to). done is true if no later segment can contain another. It returns errGone if the segment has
+// been deleted.
 func (s *segment) aborted(dst []logfile.AbortedTxn, from, to int64) (_ []logfile.AbortedTxn, done bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 const (
 	maxZeroBytes    = 256 << 10 // maxZeroBytes limits the zeros that are written ahead at once.
 	zeroBlock       = 4 << 10
-	maxZeroedAppend = 32 << 10 // A larger append gains too little from the zeros.
+	maxZeroedAppend = 32 << 10 // Zeros are not written ahead of larger appends, which gain too little.
 )
 
 var zeros [maxZeroBytes + zeroBlock]byte

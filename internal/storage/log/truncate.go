@@ -146,8 +146,8 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 // checkpoints. Values that are too low are harmless, so the truncation may still fail afterwards.
 // mu is held.
 func (l *Log) lowerPoint(end int64) error {
-	// This keeps a running flush from raising the recovery point again, and stops a running
-	// compaction.
+	// Counting the truncation keeps a running flush from raising the recovery point again, and
+	// stops a running compaction.
 	l.truncations++
 	l.flush.lower(end)
 	if l.compactedTo.Load() > end {
@@ -214,8 +214,9 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 // held.
 func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	list := *l.segments.Load()
-	// Segments below offset that reappear after a power failure would be served, so they must not
-	// have a hole. Only the slower order of replaceAll guarantees that.
+	// If a power failure brings back deleted segments below offset, they are served again, so none
+	// may be missing between them. Only replaceAll, which is slower, deletes in an order that
+	// guarantees this.
 	mayLeaveHole := offset > list[0].base && len(list) > 1
 	if l.remote.possible.Load() || mayLeaveHole {
 		return l.replaceAll(RemoteState{Start: offset, End: offset}, nil, nil, drop)

@@ -36,7 +36,7 @@ func (l *Log) markTruncation() error {
 
 // unmarkTruncation removes truncatingFile once the truncation is durable.
 func (l *Log) unmarkTruncation() {
-	// A leftover marker only costs the next Open two syncs.
+	// If the file stays, the next Open merely does two needless syncs.
 	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, truncatingFile))
 }
 
@@ -74,7 +74,7 @@ func (l *Log) markSettingAside() error {
 }
 
 func (l *Log) unmarkSettingAside() {
-	// A leftover marker only makes recovery keep more records.
+	// If the file stays, recovery merely sets aside segments that it would otherwise delete.
 	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, settingAsideFile))
 }
 

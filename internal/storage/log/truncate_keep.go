@@ -112,9 +112,9 @@ func (l *Log) newAsideDir() asideDir {
 	return asideDir{l: l, path: logfile.NewRetiredPath(filepath.Dir(l.dir), l.Name(), logfile.StrayDirSuffix)}
 }
 
-// create creates the directory, and syncs the segments that take will move into it. It writes the
-// note before the topic id, because a directory with an id and no note would count as a complete
-// stray log, and could be restored.
+// create creates the directory, and syncs the segments in whole, which will be moved into it. It
+// writes the note before the topic id, because a directory with an id and no note would count as a
+// complete stray log, and could be restored.
 func (a asideDir) create(note logfile.AsideNote, whole []*segment) error {
 	l := a.l
 	for _, s := range whole {

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// lockName is a file in the root. Swap locks it, and its presence shows that the root is still the same directory.
+	// lockName is the name of the lock file in the store's root. Swap locks it. If it disappears,
+	// the root is no longer the same directory, as after an unmount.
 	lockName = ".gregor-lock"
 	// uploadInfix is in the name of a file that is still being written: <name of the object><uploadInfix><random text>.
 	uploadInfix = ".gregor-upload-"

@@ -113,7 +113,8 @@ func (d *directory) write(ctx context.Context, path string, content io.Reader) e
 	}
 }
 
-// create creates a file and its directories. A deletion, also by Aiven's plugin, may remove them again while they are empty.
+// create creates a file and its parent directories. It retries, because a concurrent deletion, by
+// gregor or by Aiven's tiered storage plugin, may remove the directories while they are empty.
 func (d *directory) create(path string) (vfs.File, error) {
 	for try := 1; ; try++ {
 		var file vfs.File
@@ -238,8 +239,8 @@ func (d *directory) lock(ctx context.Context) (vfs.Lock, error) {
 	}
 }
 
-// AbortUploads removes the temporary files that were last written before the given time. Their
-// uploads began even earlier.
+// AbortUploads implements Store by removing the temporary upload files that were last modified
+// before the given time.
 func (d *directory) AbortUploads(ctx context.Context, prefix string, before time.Time) (int, error) {
 	var paths []string
 	err := d.walk(ctx, prefix, func(file Object) bool {

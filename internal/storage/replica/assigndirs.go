@@ -44,8 +44,8 @@ func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 		return
 	}
 	if target := p.switchingTo.Load(); target != nil && target.id == mp.Dir(m.o.NodeID) {
-		// reportStuckSwitch has reported the target directory on purpose, so do not correct the
-		// metadata.
+		// The last step of a move between directories is stuck on a hung disk. reportStuckSwitch
+		// has reported the target directory on purpose, so do not correct the metadata.
 		m.placements.confirm(p.key(), target.id)
 		return
 	}
@@ -67,7 +67,8 @@ func (ps *placements) report(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.send()
 }
 
-// queue queues a placement for the next request, but does not trigger that request.
+// queue adds a replica's log directory to the next AssignReplicasToDirs request, but does not
+// trigger that request.
 func (ps *placements) queue(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -77,7 +78,8 @@ func (ps *placements) queue(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.want[key] = dir
 }
 
-// confirm drops a queued placement if it names dir, which the metadata already shows.
+// confirm cancels the queued report that a replica is in dir, because the metadata already shows
+// that.
 func (ps *placements) confirm(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -86,7 +88,7 @@ func (ps *placements) confirm(key ident.TopicIDPartition, dir metadata.UUID) {
 	}
 }
 
-// forget drops the queued placement of a replica that was removed from this broker.
+// forget cancels the queued directory report of a replica that was removed from this broker.
 func (ps *placements) forget(key ident.TopicIDPartition) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -104,8 +106,8 @@ func (ps *placements) due() time.Time {
 	return ps.retryAt
 }
 
-// send sends the queued placements, unless a request is in flight, requests are held, or a backoff
-// is running.
+// send sends the queued directory assignments to the controller, unless a request is in flight,
+// hold has delayed requests, or a backoff is running.
 func (ps *placements) send() {
 	ps.mu.Lock()
 	if len(ps.want) == 0 || !ps.begin() {

@@ -84,8 +84,9 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 		ld.leadership = previous.leadership
 		ld.leadership.newest.Store(ld)
 	}
-	// Publish the role last. Clients can append from this moment, so the start of the epoch, the
-	// missed markers and the doubts about open transactions must already be in place.
+	// Publish the role last, because clients can append from this moment. By now the start of the
+	// epoch must be stored, missed transaction markers written, and transactions of unknown outcome
+	// recorded (see Doubt).
 	p.swapRole(&role{leader: ld, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
 	ld.advance()
 	if !sameLeadership && m.o.OnLeader != nil {

@@ -99,8 +99,8 @@ func (ld *leader) awaitStart(offset int64, timeout time.Duration, done func(int6
 	ld.mu.Unlock()
 }
 
-// settleDeletions moves the DeleteRecords requests that all live replicas have applied to todo.
-// ld.mu is held.
+// settleDeletions finds the DeleteRecords requests that all live replicas have applied, and adds
+// them to todo.deleted to be answered. ld.mu is held.
 func (ld *leader) settleDeletions(todo *effects) {
 	if ld.deletions.len() > 0 {
 		todo.deleted = ld.deletions.upTo(ld.lowWatermark())

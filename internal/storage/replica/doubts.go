@@ -43,7 +43,8 @@ type Doubt struct {
 	mayCommit atomic.Bool
 }
 
-// errInDoubt is the retriable error that a producer gets while its open transaction is in doubt.
+// errInDoubt is the retriable error that a producer gets while the leader checks whether its open
+// transaction has missed a marker; see Doubt.
 var errInDoubt = errors.Join(ErrNotVerified, kerr.ConcurrentTransactions)
 
 // Settle ends the doubt, so that the producer can write again. Call it when the transaction is
@@ -54,7 +55,7 @@ func (d *Doubt) Settle() { d.settled.Store(true) }
 // are still refused, so the first marker to arrive ends only the transaction in doubt.
 func (d *Doubt) AllowCommit() { d.mayCommit.Store(true) }
 
-// Age returns how long this leader has had the doubt.
+// Age returns how long this leader has been waiting to learn the outcome of the transaction.
 func (d *Doubt) Age() time.Duration { return d.Partition.manager.now().Sub(d.raised) }
 
 // Review settles the doubt if the transaction has received a marker. It reports whether the doubt
@@ -107,7 +108,8 @@ func (p *Partition) CheckMarker(m log.Marker) error {
 	return p.errorf(ErrNotEnoughReplicas)
 }
 
-// leadFor is like leaderIn, but returns errInDoubt while the producer has a transaction in doubt.
+// leadFor is like leaderIn, but returns errInDoubt while the producer has an open transaction that
+// may have missed its marker.
 func (p *Partition) leadFor(producerID int64) (*leader, error) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err == nil && ld.doubtAbout(producerID) != nil {
@@ -123,8 +125,9 @@ func (ld *leader) doubtAbout(producerID int64) *Doubt {
 	return nil
 }
 
-// raiseDoubts records the doubts of a new leader, and queues them for the coordinators. It must be called
-// before the leader serves requests, because ld.doubts is read without a lock.
+// raiseDoubts records a new leader's open transactions that may have missed their markers, and
+// queues them to be checked with their coordinators. It must be called before the leader serves
+// requests, because ld.doubts is read without a lock.
 func (ld *leader) raiseDoubts(doubts []*Doubt) {
 	if len(doubts) == 0 {
 		return
@@ -161,8 +164,8 @@ func (p *Partition) reportDoubts(report health.Report) {
 	report(health.Problem{Kind: health.TransactionUnfinished, Subject: p.subject(), Detail: detail, Since: first.raised})
 }
 
-// doubtQueue holds the doubts of all leaders that wait for the next round of requests to the
-// coordinators.
+// doubtQueue holds the transactions that may have missed their markers, from all partitions that
+// this broker leads, until settleDoubts checks them with their coordinators.
 type doubtQueue struct {
 	mu      sync.Mutex // No other lock is taken while mu is held.
 	waiting []*Doubt
@@ -183,9 +186,9 @@ func (q *doubtQueue) take() []*Doubt {
 	return taken
 }
 
-// settleDoubts asks the coordinators about the queued doubts, unless the previous round is still
-// running. If rounds overlapped, one round could settle a doubt, and a late marker from the other
-// round could then end the producer's next transaction.
+// settleDoubts asks the coordinators for the outcomes of the queued transactions, unless the
+// previous inquiry is still running. If two inquiries overlapped, one could let a producer write
+// again, and a late marker from the other could then end that producer's next transaction.
 func (m *Manager) settleDoubts() {
 	q := &m.doubts
 	if m.o.SettleDoubts == nil || q.asking.Load() {

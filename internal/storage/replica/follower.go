@@ -31,12 +31,12 @@ type follower struct {
 	dir metadata.UUID
 
 	joinSync joinSync
-	// tierOffset is the offset from which this follower wanted the leader's records when it
-	// replaced its log with the state of a remote segment. It is 0 if the log was not replaced.
+	// tierOffset is the first offset that this follower meant to fetch after it had emptied its log
+	// to skip the records in the remote tier. It is 0 if that has not happened.
 	tierOffset int64
 
-	// skipsNothing is set after ErrCopyLost. The follower then fetches all records that the leader
-	// has on disk.
+	// skipsNothing is set once the object store has turned out to lack records (ErrCopyLost). The
+	// follower then fetches all records that the leader has on disk.
 	skipsNothing atomic.Bool
 }
 
@@ -238,7 +238,8 @@ func (f *follower) TruncateDiverged(leaderEpoch int32, leaderEnd int64) error {
 	return f.truncate(l, to)
 }
 
-// truncate removes the records from offset to onwards, which the leader lacks.
+// truncate truncates the log at the given offset, because the leader lacks the records from there
+// on.
 func (f *follower) truncate(l *log.Log, to int64) error {
 	if f.tierOffset > 0 && f.tierOffset <= to && isRemote(l, to) {
 		return shortenRemotePart(l, to)

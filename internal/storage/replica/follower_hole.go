@@ -24,7 +24,8 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	if err == nil {
 		err = l.SkipMissing(leaderStart)
 	}
-	// A fetch at the high watermark would take the replica into the ISR with its hole.
+	// A fetch at the high watermark would bring the replica into the ISR although it still lacks
+	// the removed segments.
 	if next, _, found := l.NextMissing(); err == nil && found && next >= highWatermark {
 		err = fmt.Errorf("%w: the leader has committed only the records below offset %d", log.ErrNoFit, highWatermark)
 	}
@@ -35,9 +36,9 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	return f.truncateAtHole(l)
 }
 
-// leaveHoleToTier handles a hole whose next missing record the leader has only in the remote tier.
-// It tries to keep the records after the hole, and returns false if the whole log must be replaced
-// instead.
+// leaveHoleToTier handles a log with missing segments whose next missing record the leader has only
+// in the remote tier. It tries to keep the local records after the missing range, and returns false
+// if the whole log must be replaced instead.
 func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) (done bool, err error) {
 	l, release, err := f.lockLog()
 	if err != nil {
@@ -50,7 +51,8 @@ func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) 
 	return l.LeaveMissingToTier(at.Offset)
 }
 
-// truncateAtHole sets the records after a hole aside, if the log has one.
+// truncateAtHole truncates a log that has missing segments at its first missing offset. The later
+// records are kept in a -stray directory.
 func (f *follower) truncateAtHole(l *log.Log) error {
 	h, found := l.Hole()
 	if !found {

@@ -151,9 +151,9 @@ func verifyRemoteCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.T
 	return err
 }
 
-// errTierGivenUp means that the leader has remote records, while this broker's older or newer topic
-// settings disable tiering and delete such records. The log would drop its remote part at once, and
-// would then start above the leader's log start.
+// errTierGivenUp means that the leader has remote records, but this broker's version of the topic's
+// settings disables tiering and deletes such records. If the follower continued, it would drop the
+// remote records at once, and its log would start above the leader's.
 var errTierGivenUp = errors.New("the leader has remote records, but the topic's settings on this broker give them up")
 
 // replaceLog drops the local records, and continues the log after a remote segment. The leader has
@@ -205,8 +205,9 @@ func shortenRemotePart(l *log.Log, offset int64) error {
 	return l.ContinueAfter(state)
 }
 
-// SkipsCopiedRecords reports whether the follower begins at the first record that is not in the remote tier, even if the leader has
-// earlier ones on its disk (KIP-1023). Only an empty log does.
+// SkipsCopiedRecords reports whether the follower begins at the first record that is not in the
+// remote tier, even if the leader has earlier records on its disk (KIP-1023). This applies only to
+// an empty log.
 func (f *follower) SkipsCopiedRecords(at fetcher.Position) bool {
 	m := f.p.manager
 	c := f.p.config.Load().Log

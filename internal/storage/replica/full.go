@@ -30,8 +30,9 @@ func (m *Manager) mustStayOut(p *Partition) bool {
 	return mp != nil && !mp.InISR(m.o.NodeID) && len(mp.ISR) >= logreport.NeededBesideFull(p.topic, minISR, exhausted)
 }
 
-// reviewFullDisks restarts each follower for which the result of mustStayOut has changed, so that
-// its next fetch informs the leader. It does not wait for the restarts.
+// reviewFullDisks restarts each follower whose eligibility for the ISR has changed because of a
+// full disk (see mustStayOut), so that its next fetch informs the leader. It does not wait for the
+// restarts.
 func (m *Manager) reviewFullDisks() {
 	if !m.anyStaysOut.Swap(false) && len(m.o.Dirs.Full()) == 0 {
 		return

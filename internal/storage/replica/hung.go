@@ -33,7 +33,8 @@ type diskWork struct {
 	leftBehind atomic.Int32
 	// begun is set once the replica has had a role. Requests do not find the replica before that.
 	begun atomic.Bool
-	// stepQueued is set while a job that calls takeStep is queued.
+	// stepQueued is set while a job is queued that applies the newest metadata to the replica; see
+	// takeStep.
 	stepQueued atomic.Bool
 	// removed is set once the metadata has removed the replica from this broker.
 	removed atomic.Bool

@@ -146,7 +146,7 @@ func (ld *leader) refused(pr *proposal) {
 	ld.runEffects(&todo)
 }
 
-// isStillWanted reports whether the leader still wants a proposal.
+// isStillWanted reports whether pr is still the outstanding ISR change of an active leader.
 func (pr *proposal) isStillWanted() bool {
 	pr.ld.mu.Lock()
 	defer pr.ld.mu.Unlock()
@@ -159,8 +159,9 @@ func (pr *proposal) isStillWanted() bool {
 func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	var todo effects
 	ld.mu.Lock()
-	// Compute missing before settle. In the other order, settle could hold the high watermark back
-	// for a broker that is fenced a moment later, and no further review would release it.
+	// Compute missing before ld.settle updates the high watermark. In the other order, the high
+	// watermark could be held back for a broker that is fenced a moment later. missing would then
+	// be false, and no later call would advance it.
 	missing = !ld.resigned && (slices.ContainsFunc(ld.replicas, ld.mayReturn) || ld.owesProgress())
 	ld.settle(now, &todo)
 	if shrink {

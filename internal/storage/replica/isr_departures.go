@@ -20,22 +20,25 @@ import (
 // departures tracks what a leader still has to report to the controller about the replicas that
 // have left the ISR. leader.mu guards it.
 type departures struct {
-	// recorded lists the departures in the metadata.
+	// recorded lists the replicas that have left the ISR, as recorded in the metadata.
 	recorded []metadata.Departure
 
-	// unmarked is set if some departure is not yet marked as Behind.
+	// unmarked is set if the controller has not yet marked one of these replicas as Behind, that
+	// is, as possibly lacking committed records.
 	unmarked bool
-	// lacksEnd is set if some departure has no end offset yet.
+	// lacksEnd is set if the controller does not know yet up to which offset one of these replicas
+	// had the committed records.
 	lacksEnd bool
 	// answered is set if the controller has accepted that the leader commits again, but has written
-	// no record, because it does not track departures.
+	// no metadata record, because it does not track the replicas that left the ISR.
 	answered bool
 	// askAt is the earliest time for the next proposal of an unchanged ISR.
 	askAt time.Time
 }
 
-// unrecordedPause is the interval at which a leader repeats its proposal to a controller that does
-// not track departures. The next active controller may track them.
+// unrecordedPause is the interval at which a leader repeats its AlterPartition request if the
+// controller does not record which replicas have left the ISR (metadata.Departure). The next active
+// controller may record that.
 const unrecordedPause = 2 * time.Second
 
 func departuresOf(mp *metadata.Partition) departures {
@@ -47,7 +50,8 @@ func departuresOf(mp *metadata.Partition) departures {
 	return ds
 }
 
-// holdCommits reports whether the high watermark must not move.
+// holdCommits reports whether the high watermark must not move, because the controller still
+// assumes that a replica which has left the ISR has all committed records.
 func (ds *departures) holdCommits() bool { return ds.unmarked && !ds.answered }
 
 // inheritedEnd returns the offset up to which a leader whose ISR is below min.insync.replicas may
@@ -65,10 +69,11 @@ func (ld *leader) inheritedEnd() int64 {
 	if end <= ld.log.Load().HighWatermark() {
 		return end
 	}
-	// An election assumes that no commit beyond the end offset of a departure has relied on the
-	// departed replica. So each recorded end offset limits this commit. An end offset that is not
-	// recorded yet will not be below ld.start. A replica that is marked as Behind is a limit only
-	// if the commit needs it to reach min.insync.replicas.
+	// The controller records an end offset for each replica that leaves the ISR, and elections
+	// assume that no commit beyond it has relied on that replica. So each recorded end offset
+	// limits the new high watermark. An end offset that is not recorded yet will not be below
+	// ld.start. A replica that is marked as Behind is a limit only if it is needed to reach
+	// min.insync.replicas.
 	var behind []int64
 	for _, d := range ld.departures.recorded {
 		switch {
@@ -103,7 +108,9 @@ func (ld *leader) endInLog(d metadata.Departure) int64 {
 	return d.EndOffset
 }
 
-// owesProgress reports whether the controller needs a proposal, even if the ISR does not change. ld.mu is held.
+// owesProgress reports whether the leader must send AlterPartition even with an unchanged ISR: to
+// declare that it has recovered, or to update the controller's records of the replicas that left
+// the ISR. ld.mu is held.
 func (ld *leader) owesProgress() bool {
 	return ld.recovering || ld.departures.lacksEnd || ld.departures.unmarked && len(ld.isr) >= ld.minISR()
 }

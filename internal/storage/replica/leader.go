@@ -27,8 +27,8 @@ type leader struct {
 	wait atomic.Pointer[log.TierWait]
 	// continued records how the log was continued after the comparison with the remote tier.
 	continued atomic.Pointer[log.Continuation]
-	// doubts maps producer ids to their transactions in doubt. The map does not change once the
-	// leader serves requests.
+	// doubts holds, by producer id, the open transactions that may have missed their markers. The
+	// map does not change once the leader serves requests.
 	doubts map[int64]*Doubt
 
 	mu             sync.Mutex
@@ -86,7 +86,7 @@ func (ld *leader) runEffects(c *effects) {
 func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 	ld := &leader{p: p, epoch: m.LeaderEpoch, start: l.EndOffset(), seenEnd: l.EndOffset(), partitionEpoch: -1, remote: make(map[int32]*remoteReplica)}
 	ld.log.Store(l)
-	ld.recovering = p.hasTier() // update clears the flag unless the metadata has it too.
+	ld.recovering = p.hasTier() // ld.update clears this unless the metadata marks the leader as recovering.
 	ld.wait.Store(p.waitFor(l, m))
 	ld.leadership = &leadership{}
 	ld.leadership.newest.Store(ld)

@@ -25,7 +25,7 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 		}
 	}
 	if errors.Is(err, ErrLogLost) {
-		return // The next metadata change of the partition retries.
+		return // Opening is retried when the partition's metadata next changes.
 	}
 	p.noteOffline(err)
 	// A full disk is logged once for the directory, and not for each replica.

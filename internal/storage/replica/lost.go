@@ -51,8 +51,8 @@ func (m *Manager) noteStart(steps []*step) {
 		s.p.sinceStart = true
 		absent = absent || m.inAbsentDir(s.to)
 	}
-	// The id of an offline directory may be unreadable, so that directory could be the seemingly
-	// absent directory.
+	// The id of an offline directory may be unreadable, so the directory that seems to be gone may
+	// only be offline.
 	if absent && len(m.o.Dirs.Offline()) == 0 {
 		m.o.Dirs.RememberMissingDir()
 	}

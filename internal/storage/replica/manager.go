@@ -82,8 +82,8 @@ type Options struct {
 	// batches are not verified.
 	Verify func(v Verification, done func(errs []error))
 	// SettleDoubts asks the coordinators about transactions that may have missed their markers, and
-	// writes the missing markers. It must not block. Doubts that are still unsettled when it calls
-	// done are passed again later. If SettleDoubts is nil, doubts are never settled.
+	// writes the missing markers. It must not block. Transactions that are still unresolved when it
+	// calls done are passed again later. If SettleDoubts is nil, they are never resolved.
 	SettleDoubts func(doubts []*Doubt, done func())
 	// Verified returns transaction.partition.verification.enable, which is true if the field is
 	// nil. Producers that use transaction version 2 are always verified.
@@ -152,7 +152,8 @@ type Manager struct {
 	// failures collects failed fetches, moves and controller requests for the health report.
 	failures health.Recent
 
-	// anyStaysOut is set if some follower may be keeping itself out of the ISR because its disk is full.
+	// anyStaysOut is set if some follower may be keeping itself out of the ISR because its disk is
+	// full.
 	anyStaysOut atomic.Bool
 }
 
@@ -238,7 +239,8 @@ func (m *Manager) All(f func(*Partition)) {
 	}
 }
 
-// find returns a replica that has had its first role, or nil.
+// find returns this broker's replica of the partition, or nil if there is none or it has not been
+// given a role yet.
 func (t *topic) find(partition int32) *Partition {
 	if p := t.at(partition); p != nil && p.begun.Load() {
 		return p

@@ -107,7 +107,7 @@ func (p *preferredDirs) take(name ident.TopicPartition) metadata.UUID {
 // exits when no move is left.
 type moves struct {
 	manager *Manager
-	// promote is Dirs.Promote. A test wraps it to act between the last comparison and the switch.
+	// promote is Dirs.Promote. A test wraps it to act just before the copy replaces the log.
 	promote func(topic string, partition int32) (*log.Log, error)
 
 	mu         sync.Mutex
@@ -121,7 +121,7 @@ type move struct {
 	p      *Partition
 	until  time.Time // until is the end of the pause after an error.
 	failed string
-	begun  bool // begun is set after the first step in this process.
+	begun  bool // begun is set once this process has started to copy.
 }
 
 func (ms *moves) remove(p *Partition) {
@@ -207,7 +207,7 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 		switch {
 		case done || errors.Is(err, context.Canceled):
 			ms.end(mv)
-			wait = 0 // the next move of this replica may have been waiting for the switch
+			wait = 0 // Another move of this replica may have been waiting for this one to end.
 		case err != nil:
 			mv.until = now.Add(time.Second)
 			ms.manager.failures.Note(health.LogMoveFailed, mv.p.subject(), err.Error())
@@ -295,8 +295,8 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 		m.throttles.moves.record(n, m.now())
 		return false, n > 0, err
 	}
-	// Sync the copy while appends still run, so that the switch, which blocks them, has little left
-	// to sync.
+	// Sync the copy while appends still run. Replacing the log with the copy blocks appends, and
+	// should have little left to sync.
 	if err := f.Flush(f.EndOffset()); err != nil {
 		return false, false, err
 	}

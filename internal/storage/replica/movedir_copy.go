@@ -66,7 +66,7 @@ func resetFuture(l, f *log.Log) error {
 	return f.ContinueAfter(state)
 }
 
-// copyOnce appends the next batches, and returns their size.
+// copyOnce copies the next batches from l to the future log f, and returns their size.
 func copyOnce(l, f *log.Log) (int, error) {
 	from := f.EndOffset()
 	s, err := l.Read(from, l.EndOffset(), moveBytes, true)

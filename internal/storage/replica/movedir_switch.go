@@ -13,7 +13,8 @@ import (
 // repeated. Retention does not wait either: records that it deletes during the switch are deleted
 // from the copy later.
 
-// errLogLostInSwitch says that the switch has failed half way, so that the replica has neither log until the broker restarts.
+// errLogLostInSwitch means that replacing a log with its copy in another directory has failed
+// halfway. The replica has neither log until the broker restarts.
 var errLogLostInSwitch = errors.New("the old log is closed, and its copy is not open")
 
 // errMoveEnded says that the move was cancelled, or that the replica no longer has the log that was copied.
@@ -36,8 +37,8 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	case moved == nil:
 		return false, err
 	}
-	// The directory of a log that replaces a lost log must not be reported before a leader has
-	// answered. noteAnswer reports it then.
+	// If this log replaces a lost log, the metadata must keep showing the loss until a leader has
+	// answered a fetch. In that case noteAnswer reports the directory later.
 	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
 		m.placements.report(p.key(), m.o.Dirs.DirOf(moved))
 	}
@@ -45,9 +46,10 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	return true, nil
 }
 
-// reportStuckSwitch reports the target directory to the controller early if the target disk hangs
-// during the switch, so that the controller moves the leadership. After a crash the broker still
-// uses the old log, unless the switch had already retired it.
+// reportStuckSwitch handles a move whose target disk hangs while the copy replaces the log. It
+// reports the target directory to the controller early, so that the controller moves the
+// leadership. After a crash the broker still uses the old log, unless that was already renamed for
+// deletion.
 func (m *Manager) reportStuckSwitch(p *Partition) {
 	target, mp := p.switchingTo.Load(), m.metadataOf(p)
 	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
@@ -77,8 +79,8 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 		return nil, nil // The move is being changed, and the holder of futureMu may wait for a third disk.
 	}
 	defer p.futureMu.Unlock()
-	// becomeLeader chooses its log and then works without roleMu. epochMu keeps the switch from
-	// closing that log meanwhile.
+	// becomeLeader chooses its log and then works without roleMu. Hold epochMu, so that this
+	// function does not close that log meanwhile.
 	p.epochMu.RLock()
 	defer p.epochMu.RUnlock()
 	p.lockRole() // blocks appends and changes of the role
@@ -135,8 +137,9 @@ func (ld *leader) switchTo(moved *log.Log) {
 	ld.log.Store(moved)
 }
 
-// awaitSwitch reports whether a request has failed because the log was closed, and should be repeated once. If a move has closed it,
-// the replica has the new log when this returns. Otherwise the request fails again.
+// awaitSwitch reports whether a request that failed with err should be repeated once, because the
+// log was closed. If a move between directories has closed it, awaitSwitch waits until the replica
+// has its new log. Otherwise the repeated request fails again.
 func (p *Partition) awaitSwitch(err error) (repeat bool) {
 	if !errors.Is(err, log.ErrClosed) {
 		return false

@@ -43,7 +43,7 @@ func (m *Manager) logFailed(p *Partition, l *log.Log) {
 	}
 }
 
-// offline takes a replica offline.
+// offline ends the replica's role, and marks it as having no usable log.
 func (m *Manager) offline(p *Partition) {
 	r := p.role.Load()
 	p.resign(m, &role{leaderID: r.leaderID, leaderEpoch: r.leaderEpoch, offline: true})

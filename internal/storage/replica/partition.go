@@ -20,7 +20,8 @@ type Partition struct {
 	manager *Manager
 	traffic *Traffic
 
-	sinceStart bool // sinceStart is set if the replica was in this process's first image.
+	// sinceStart is set if the replica was in the first metadata image that this process applied.
+	sinceStart bool
 	diskWork
 
 	// configMu is held to change config or log, so that the log always has the newest
@@ -29,7 +30,8 @@ type Partition struct {
 	config        atomic.Pointer[TopicConfig]
 	configsQueued atomic.Int32 // configsQueued counts the configuration changes that wait for the disk.
 
-	// futureMu is held while the future log is created or deleted, and from its last comparison with the log to the end of the switch.
+	// futureMu is held while the future log of a move between directories is created or deleted,
+	// and while it replaces the current log.
 	futureMu sync.Mutex
 
 	// epochMu is held for writing while a leader epoch begins, and for reading while a coordinator
@@ -54,7 +56,7 @@ type Partition struct {
 	// oldReplicaStays is set if the ISR contains a replica that the reassignment neither adds nor
 	// removes.
 	oldReplicaStays atomic.Bool
-	// lost is the result of LogLost.
+	// lost is set while the replica has no log because its files have disappeared; see LogLost.
 	lost atomic.Bool
 	// offlineCause is the error that last took the replica offline.
 	offlineCause atomic.Pointer[error]

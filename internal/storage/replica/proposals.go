@@ -158,7 +158,8 @@ func (ps *proposals) conclude(pr *proposal, answer *kmsg.AlterPartitionResponseT
 	return false
 }
 
-// due returns when the pause ends that delays proposals; zero if there is none.
+// due returns when queued ISR changes may be retried after a failure, or the zero time if no retry
+// is pending.
 func (ps *proposals) due() time.Time {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

@@ -166,7 +166,7 @@ func (m *Manager) remove(p *Partition) {
 	p.advanced()
 }
 
-// addSteps adds the jobs that give replicas their logs and roles.
+// addSteps adds to r the disk jobs that open the replicas' logs and make them leaders or followers.
 func (m *Manager) addSteps(r *round, steps []*step, first bool) {
 	var due, mayBeLost []*step
 	for _, s := range steps {

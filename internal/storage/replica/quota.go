@@ -74,7 +74,8 @@ func (q *quota) wait(now time.Time) time.Duration {
 	}
 	window := q.width * time.Duration(len(q.samples))
 	low, high := time.Duration(0), window
-	for high-low > time.Millisecond { // Binary search works because the rate falls as time passes.
+	// Binary search works because the rate falls as time passes.
+	for high-low > time.Millisecond {
 		if mid := (low + high) / 2; q.exceeded(now.Add(mid)) {
 			low = mid
 		} else {

@@ -106,8 +106,8 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 			return ReadResult{}, err
 		}
 	}
-	// Load the flag before the start offset. The log corrects the offset first and clears the flag
-	// afterwards, so a cleared flag guarantees a correct offset.
+	// Read StartInDoubt before the start offset. The log corrects the offset first and clears that
+	// flag afterwards, so a cleared flag guarantees a correct offset.
 	startInDoubt := ld.log.Load().StartInDoubt()
 	res := ReadResult{LogStartOffset: ld.log.Load().StartOffset(), LastStableOffset: ld.log.Load().LastStableOffset(), HighWatermark: ld.log.Load().HighWatermark()}
 	res.LastStableOffset = min(res.LastStableOffset, res.HighWatermark)

@@ -26,8 +26,10 @@ type remoteReplica struct {
 	startOffset int64         // startOffset is the follower's log start offset, or -1 if unknown.
 	brokerEpoch int64         // brokerEpoch comes from the last fetch, or is noBrokerEpoch.
 	dir         metadata.UUID // log directory of the follower's log; zero if unknown
-	connection  uint64        // connection is the newest connection that has carried a position.
-	lost        bool          // lost is set if the metadata marks the follower's log as lost.
+	// connection is the number of the newest connection on which the follower has sent a fetch
+	// offset.
+	connection uint64
+	lost       bool // lost is set if the metadata marks the follower's log as lost.
 
 	lastFetch    time.Time // lastFetch is the time of the last fetch.
 	lastEnd      int64     // lastEnd is the leader's log end offset at lastFetch.
@@ -106,7 +108,7 @@ func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 	return r, nil
 }
 
-// mayFetch is like admit, but locks ld.mu itself.
+// mayFetch returns an error if the follower may not fetch; see admit. It locks ld.mu.
 func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()

@@ -327,7 +327,8 @@ func (m *Manager) leave(p *Partition, r *repairState) {
 	m.placements.report(p.key(), m.current.Load().LostDir())
 }
 
-// copyAgain creates the replica again when it does not lead, is not in sync, and cannot be elected.
+// copyAgain replaces a damaged log with an empty one, to be fetched from the leader again. It does
+// so only once the replica does not lead, is not in sync, and cannot be elected.
 func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	defer m.lockReplica(p)()
 	ids, mp := m.sources(p)

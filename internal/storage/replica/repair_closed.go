@@ -19,7 +19,7 @@ import (
 // another recovery of the log.
 const maxRepairedRanges = 32
 
-// repairClosed does the next step for a replica whose log could not be opened.
+// repairClosed takes the next step in repairing a replica whose log is too damaged to be opened.
 func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 	r, now := m.repairOf(p)
 	if !now {
@@ -101,7 +101,8 @@ func (m *Manager) useRepaired(p *Partition) {
 	m.backInService(p, mp)
 }
 
-// replaceBroken copies the whole replica again.
+// replaceBroken replaces a log that cannot be repaired with an empty one, to be fetched from the
+// leader again.
 func (m *Manager) replaceBroken(p *Partition, d log.Damage, cause error) {
 	defer m.lockReplica(p)()
 	ids, mp := m.sources(p)

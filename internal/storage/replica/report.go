@@ -79,7 +79,8 @@ func (r *reports) sendAgain() {
 // hasUnsent reports whether anything remains to be sent to the controller. mu is held.
 func (r *reports) hasUnsent() bool { return len(r.unsent) > 0 || r.nextProducerID > 0 }
 
-// sendReports sends the next request, if one is due.
+// sendReports sends the controller the next batch of reports on this broker's logs, if a request is
+// due.
 func (m *Manager) sendReports() {
 	if m.o.ReportLogs == nil {
 		return
@@ -94,7 +95,8 @@ func (m *Manager) sendReports() {
 	})
 }
 
-// request returns the next request and the replicas in it, or nil.
+// request returns the next request with log reports and the replicas that it covers, or nil if none
+// is due.
 func (r *reports) request(broker int32, brokerEpoch int64, now time.Time) (*logreport.Request, []*Partition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -129,7 +131,8 @@ func (r *reports) request(broker int32, brokerEpoch int64, now time.Time) (*logr
 	return req, sent
 }
 
-// answered handles the result of a request.
+// answered handles the controller's response to a request with log reports, or the request's
+// failure.
 func (r *reports) answered(req *logreport.Request, sent []*Partition, resp *logreport.Response, err error, now time.Time) {
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)

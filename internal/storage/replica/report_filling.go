@@ -14,7 +14,7 @@ import (
 // also keeps the old directory, so that the loss is still known after a restart. Afterwards the log
 // is reported as unfinished until it has reached the leader's high watermark.
 
-// The values of Partition.refill.
+// The values of Partition.refill: the stages of filling a log that replaces a lost log.
 const (
 	refillNone int32 = iota
 	refillUnanswered

@@ -8,8 +8,9 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// noteForReport decides whether the controller needs a report about a replica. The replica has its role already, so if the
-// partition has no leader, the last append is over, and the log stays as it is in this leader epoch.
+// noteForReport queues a report of the replica's log for the controller, if one is needed. It must
+// be called after the role change. If the partition has no leader, all appends have then ended, and
+// the log cannot change in this leader epoch.
 func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 	if m.o.ReportLogs == nil {
 		return
@@ -45,7 +46,7 @@ func isAhead(l *log.Log, mp *metadata.Partition) bool {
 	return l != nil && l.LatestEpoch() > mp.LeaderEpoch
 }
 
-// report describes the log of a replica, which may be nil.
+// report describes the replica's log l for the controller's elections. l may be nil.
 func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
 	r := logreport.Log{TopicID: p.id, Partition: p.index, LeaderEpoch: leaderEpoch, LastEpoch: -1, HighestEpoch: -1}
 	switch {
@@ -59,7 +60,8 @@ func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
 		}
 		r.EndOffset = l.EndOffset()
 		r.HighestEpoch = l.LatestEpoch()
-		// A leader stores its epoch before it appends, so the latest epoch may have no record, and proves nothing.
+		// Use the epoch of the last record. A leader stores its epoch before it appends, so the
+		// latest epoch may have no records, and does not show how complete the log is.
 		r.LastEpoch = l.EpochForOffset(r.EndOffset - 1)
 		r.Epochs = latestEpochs(l, r.EndOffset)
 		if h, found := l.Hole(); found {

@@ -40,7 +40,7 @@ type copyLag struct {
 	now, least int64
 }
 
-// sampleCopies measures the replicas that reassignments wait for.
+// sampleCopies measures the lag of each replica that a reassignment waits for.
 func (m *Manager) sampleCopies(now time.Time) {
 	image := m.current.Load()
 	if image == nil || now.Sub(m.stalls.sampled).Abs() < sampleInterval {

@@ -149,7 +149,8 @@ func (ld *leader) countSent(bytes int) {
 // takes effect.
 const maxThrottlePause = time.Second
 
-// throttled returns how long a lagging follower must not fetch.
+// throttled returns how long the replication throttle delays the follower's next fetch. Only a
+// lagging follower is delayed.
 func (f *follower) throttled(lagging bool) time.Duration {
 	c := f.p.config.Load()
 	if !lagging || c == nil || !c.FollowerThrottled.has(f.p.index) {

@@ -116,7 +116,7 @@ func searchTime(l *log.Log, timestamp int64, remote remoteSearch) (OffsetInfo, e
 	return local, localErr
 }
 
-// latestTiered returns the last offset of the log that is known to be copied (KIP-1005).
+// latestTiered returns the last offset that is known to be copied to the remote tier (KIP-1005).
 func latestTiered(l *log.Log) OffsetInfo {
 	copied := l.Copied()
 	if !l.Config().Tiering.Enabled || copied <= l.StartOffset() {
@@ -125,8 +125,9 @@ func latestTiered(l *log.Log) OffsetInfo {
 	return OffsetInfo{copied - 1, -1, l.EpochForOffset(copied - 1)}
 }
 
-// earliestPendingUpload returns the first offset that is not copied (KIP-1023). It finds none while the log has a remote part, and
-// this broker has not learned yet how far the copies reach.
+// earliestPendingUpload returns the first offset that is not copied to the remote tier yet
+// (KIP-1023). It returns no offset if the log has remote records, but this broker has not learned
+// yet where they end.
 func (ld *leader) earliestPendingUpload(l *log.Log) OffsetInfo {
 	copied := l.Copied()
 	if !l.Config().Tiering.Enabled || copied < 0 && l.HasRemotePart() {

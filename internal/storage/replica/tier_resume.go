@@ -25,8 +25,8 @@ func (p *Partition) hasTier() bool {
 	return p.manager.o.Tier != nil && c != nil && c.Tiering.Enabled
 }
 
-// waitFor returns a TierWait if a new leader must first be compared with the remote tier, and otherwise
-// nil.
+// waitFor returns a TierWait if a new leader must compare its log with the remote tier before it
+// serves requests, and otherwise nil.
 func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *log.TierWait {
 	restoring := p.config.Load().Restoring
 	if !p.hasTier() && !restoring {
@@ -35,7 +35,7 @@ func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *log.TierWait {
 	w := &log.TierWait{Epoch: mp.LeaderEpoch, Since: p.manager.now(), Sole: len(mp.Replicas) == 1}
 	isEmpty := l.EndOffset() == 0
 	// If the log has a record from after the last unclean election, the leader that wrote the
-	// record has already made the comparison.
+	// record has already compared its log with the remote tier.
 	isProven := max(l.EpochForOffset(l.EndOffset()-1), 0) >= mp.CleanSince()
 	mayLack := mp.RecoveryState == metadata.LeaderRecovering && !isProven || isEmpty && l.StartInDoubt()
 	if mayLack && !restoring {

@@ -88,10 +88,10 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	})
 }
 
-// holdBehind is like holdOpening, but protects the earlier queues of the same request, whose
-// verification has not been sent yet. If this partition's disk hangs, it fails the earlier queues
-// and clears the list. Otherwise the producer's retries for partitions on healthy disks would join
-// those queues, and hang too.
+// holdBehind is like holdOpening, but guards against a hung disk. earlier lists the batches of the
+// same request that are already queued for a verification that has not been sent yet. If this
+// partition's disk hangs, holdBehind fails these batches and clears the list. Otherwise the
+// producer's retries for partitions on healthy disks would queue behind them, and hang too.
 func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err error) {
 	returned := make(chan struct{})
 	ended := o.Partition.awaitDisk(func() {
@@ -129,8 +129,9 @@ type heldQueue struct {
 	waiting []func(producer.Guard, error)
 }
 
-// holdOpening appends a batch that needs no verification, or else adds it to its queue. It returns the queue if the caller must
-// ask the coordinator.
+// holdOpening appends a transactional batch at once if it needs no verification, and otherwise
+// queues it. It returns the queue if the caller must send a verification request to the
+// coordinator.
 func (p *Partition) holdOpening(o *Opening, add bool) (*heldQueue, error) {
 	q, err := p.hold(o, add)
 	if p.awaitSwitch(err) {
@@ -173,7 +174,8 @@ func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
 	return q, nil
 }
 
-// answered appends the waiting batches in order. The first one uses the guard and opens the transaction for the others.
+// answered handles the coordinator's verdict by passing it to the waiting batches in order. The
+// first batch uses the guard, and opens the transaction for the others.
 func (q *heldQueue) answered(err error) {
 	guard := q.guard
 	if err != nil {

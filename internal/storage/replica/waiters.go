@@ -72,7 +72,8 @@ func (w *Watch) Stop() {
 	p.waiters.count--
 }
 
-// Waiters is the number of waiters.
+// Waiters returns the number of long polls and fetch sessions that are registered with the
+// partition.
 func (p *Partition) Waiters() int {
 	p.waiters.mu.Lock()
 	defer p.waiters.mu.Unlock()

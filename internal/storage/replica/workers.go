@@ -39,14 +39,17 @@ type lane struct {
 	overdue int // overdue counts the unfinished jobs that workers.run no longer waits for.
 }
 
-// workersPerLane is how many jobs run at the same time. They mostly wait for the disk, which syncs many files almost as fast as one.
+// workersPerLane is how many jobs of one queue run concurrently. They mostly wait for the disk,
+// which syncs many files almost as fast as one.
 const workersPerLane = 16
 
 type job struct {
 	names []ident.TopicPartition
 	lane  laneKey
 	do    func()
-	round *round // round is nil for the placeholder job of lockReplica.
+	// round is the batch of jobs that this job belongs to. It is nil for the placeholder job of
+	// lockReplica.
+	round *round
 
 	before   int    // before counts the unfinished jobs that must run first.
 	after    []*job // after lists the jobs that wait for this job.
@@ -60,7 +63,7 @@ type round struct {
 	then func() // runs after the last job; may be nil
 
 	unfinished int
-	awaited    int           // awaited counts the unfinished jobs that are not overdue.
+	awaited    int           // awaited counts the unfinished jobs that workers.run still waits for.
 	done       chan struct{} // closed when no job is awaited any more
 }
 
@@ -72,9 +75,9 @@ func (r *round) add(lane laneKey, do func(), names ...ident.TopicPartition) {
 	r.jobs = append(r.jobs, j)
 }
 
-// run starts the jobs of a round, waits for them, and reports whether all have ended. A timeout of
-// 0 means no limit. With a timeout, run does not wait for a disk that hangs or still has overdue
-// jobs, so a slow disk delays only one round.
+// run starts the jobs in r, waits for them, and reports whether all have ended. A timeout of 0
+// means no limit. With a timeout, run does not wait for a disk that hangs or still has jobs that
+// timed out earlier, so a slow disk delays only one call.
 func (w *workers) run(r *round, timeout time.Duration) (ended bool) {
 	if w.manager.o.Inline || len(r.jobs) == 0 {
 		for _, j := range r.jobs {
@@ -103,7 +106,8 @@ func (w *workers) run(r *round, timeout time.Duration) (ended bool) {
 	return r.unfinished == 0
 }
 
-// start queues the jobs of a round, and reports whether any is worth waiting for.
+// start queues the jobs in r, and reports whether the caller should wait for any of them. With
+// skipLate, jobs that cannot be expected to end soon are not waited for.
 func (w *workers) start(r *round, skipLate bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -125,7 +129,7 @@ func (w *workers) isLate(j *job) bool {
 	return followsOverdue || w.laneOf(j).overdue > 0 || w.manager.o.Dirs.Watchdog(j.lane.dir).Hung()
 }
 
-// markOverdue ends the wait for a job. mu is held.
+// markOverdue makes workers.run stop waiting for an unfinished job. The job still runs. mu is held.
 func (w *workers) markOverdue(j *job) {
 	if !j.finished && !j.overdue {
 		j.overdue = true
@@ -205,8 +209,8 @@ func (w *workers) next(l *lane) *job {
 	return j
 }
 
-// finish releases the jobs that waited for j. It reports whether j was the last job of its round,
-// and whether it was the last job that run waits for.
+// finish releases the jobs that waited for j. It reports whether j was the last unfinished job in
+// j.round, and whether it was the last job that run waits for.
 func (w *workers) finish(j *job) (last, lastAwaited bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -13,7 +13,7 @@ type OffsetMap struct {
 	slots []slot
 	size  int
 	limit int   // largest number of keys
-	last  int64 // last is the result of LastOffset.
+	last  int64 // last is the offset up to which all records have been added, or -1.
 
 	// replaced is a bitmap over the offsets from first on. A bit is set if Put has seen a later
 	// record with the same key. For offsets within the bitmap, Superseded avoids a lookup in slots,

@@ -28,13 +28,15 @@ type background struct {
 	flushMs  atomic.Bool  // flushMs is true once any log has had a flush.ms, and enables flushDue.
 	sweeping atomic.Int32 // sweeping counts the directories that are closing idle files right now.
 
-	periodic []*periodic // periodic holds the tasks for Step. It is used only with Options.Stepped.
+	// periodic holds the tasks that a simulation runs through Dirs.Step. It is used only with
+	// Options.Stepped.
+	periodic []*periodic
 }
 
 // dirWork is the background work of one directory.
 type dirWork struct {
 	wg   sync.WaitGroup
-	turn chan struct{} // turn is the semaphore that serializes the work of inTurn.
+	turn chan struct{} // turn lets only one read-heavy task run at a time; see inTurn.
 
 	removes []removal          // removes holds the scheduled removals, unsorted. background.mu guards it.
 	flushes map[*log.Log]int64 // the logs to flush soon, and up to which offset; guarded by background.mu
@@ -285,7 +287,8 @@ func (b *background) retention(dir *logDir) (next time.Duration) {
 // log.retention.check.interval.ms must not shorten this time.
 const minIdle = 10 * time.Second
 
-// releaseIdle releases the segments that were not used since its last call.
+// releaseIdle closes the files and unloads the indexes of the segments that were not used since its
+// last call.
 func (b *background) releaseIdle(dir *logDir) {
 	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().Sweep().Close(false)) })
 }
@@ -432,8 +435,9 @@ func (b *background) reportFlush(dir *logDir, l *log.Log, err error) {
 	}
 }
 
-// Step runs the background work that is due: flushes, checkpoints, retention, removals. It is for directories that are Stepped.
-// It handles the logs in the order of their names, so that simulations are repeatable.
+// Step runs the background work that is due: flushes, checkpoints, retention and removals.
+// Simulations call it in place of the goroutines that Options.Stepped disables. It handles the logs
+// in the order of their names, so that runs are repeatable.
 func (d *Dirs) Step() {
 	b := &d.background
 	for _, dir := range d.dirs {

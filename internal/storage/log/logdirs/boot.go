@@ -106,8 +106,8 @@ func (d *Dirs) writeBoot(dir *logDir) error {
 		return err
 	}
 	dir.bootRecorded.Store(true)
-	// If the directory has failed concurrently, the write above may have overwritten the mark of
-	// notePagesLost.
+	// If the directory has failed concurrently, NoteBoot may have overwritten the record of that
+	// failure in the lock file. Write it again.
 	if dir.offline() != nil {
 		d.notePagesLost(dir)
 	}

@@ -22,11 +22,14 @@ import (
 type Severity int8
 
 const (
-	// Lost: records cannot be read. The broker does not serve them; another replica may have them.
+	// Lost means that records cannot be read. The broker does not serve them; another replica may
+	// have them.
 	Lost Severity = iota
-	// Cut: a torn write at the end of the log. It was never acknowledged as flushed, and the next start removes it.
+	// Cut means that the log ends in a torn write. The write was never acknowledged as flushed, and
+	// the next start removes it.
 	Cut
-	// Remade: a file that can be rebuilt from the records. The next start, or the next use, rebuilds it.
+	// Remade means that the file can be rebuilt from the records, which happens at the next start
+	// or on its next use.
 	Remade
 )
 

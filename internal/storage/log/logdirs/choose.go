@@ -9,9 +9,9 @@ import (
 )
 
 // Plan returns the id of the directory that holds, or will hold, the log of a partition. For a new
-// log it chooses the directory wanted if that is online, and otherwise the best directory; Create
-// follows that choice until Unplan. Plan does no I/O. It returns zero if all directories are
-// offline.
+// log, it chooses the directory whose id is wanted if that is online, and otherwise ranks the
+// directories with isBetter. Create follows this choice unless Unplan is called. Plan does no I/O.
+// It returns zero if all directories are offline.
 func (d *Dirs) Plan(key ident.TopicPartition, wanted [16]byte) [16]byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -30,14 +30,15 @@ func (d *Dirs) Plan(key ident.TopicPartition, wanted [16]byte) [16]byte {
 	return dir.id
 }
 
-// Unplan forgets the choice of Plan.
+// Unplan forgets the directory that Plan has chosen for a partition.
 func (d *Dirs) Unplan(name ident.TopicPartition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.takePlan(name)
 }
 
-// takePlan forgets the choice of Plan, and returns it if the directory is still online. mu is held.
+// takePlan forgets the directory that Plan has chosen for a partition, and returns its id if it is
+// still online. mu is held.
 func (d *Dirs) takePlan(key ident.TopicPartition) (id [16]byte) {
 	dir := d.planned[key]
 	if dir == nil {

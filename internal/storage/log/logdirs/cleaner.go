@@ -191,8 +191,8 @@ func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig
 type cleanFailure struct {
 	err       error
 	retryAtMs int64 // retryAtMs is the time of the next attempt, or 0 if err is not retriable.
-	// under and config are the conditions of the failed attempt. If err is not retriable, the next
-	// attempt waits until one of them changes.
+	// These are the log's state and the cleaner's settings at the failed attempt. If err is not
+	// retriable, the next attempt waits until one of them changes.
 	under  log.CleanConditions
 	config CleanerConfig
 }
@@ -214,8 +214,8 @@ func (p placed) compactionFailure() *cleanFailure {
 	return f
 }
 
-// failed records and logs a failed compaction. The caller must have read under before the attempt,
-// so that a change during the attempt leads to a retry.
+// failed records and logs a failed compaction. The argument under must be the log's state from
+// before the attempt, so that a change during the attempt leads to a retry.
 func (p *cleanerPool) failed(target placed, under log.CleanConditions, config CleanerConfig, err error) {
 	l := target.l
 	if errors.Is(err, log.ErrCleanStopped) || errors.Is(err, context.Canceled) || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrDirOffline) {

@@ -101,8 +101,9 @@ func (d *Dirs) closeDir(dir *logDir) error {
 		return err
 	}
 	if d.hasBroken(dir) {
-		// The marker covers the whole directory. A log that was never opened may still end in a torn
-		// write from an earlier crash, and the marker would make the next start skip its recovery.
+		// Write no clean shutdown marker, because it would cover the whole directory. A log that
+		// was never opened may still end in a torn write from an earlier crash, and the next start
+		// would skip its recovery.
 		d.slog.Warn("a log could not be opened: the next start recovers all logs of the directory", "dir", dir.path)
 		return nil
 	}

@@ -59,7 +59,7 @@ func (d *Dirs) Select(p Placement) error {
 // assumed to belong to the topic of the same name.
 func isOfTopic(id, topic [16]byte) bool { return id == topic || id == [16]byte{} }
 
-// candidate is one of the copies of a partition.
+// candidate is one of several logs of the same partition that were found in different directories.
 type candidate struct {
 	brokenLog
 	logfile.Summary

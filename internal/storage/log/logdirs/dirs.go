@@ -156,7 +156,7 @@ type notOpen struct {
 	// strays holds the set-aside logs that can be restored.
 	strays map[ident.TopicIDPartition][]strayLog
 
-	dirMissing atomic.Bool           // dirMissing is the result of DirMayBeMissing.
+	dirMissing atomic.Bool           // dirMissing is true if a whole log directory may have been lost.
 	trash      atomic.Pointer[Trash] // trash is nil until SetTrash is called.
 }
 
@@ -181,12 +181,14 @@ func (d *logDir) place(l *log.Log) placed { return placed{l, d, &logState{checkp
 
 // brokenLog describes a log that is not open, with everything needed to open it later.
 type brokenLog struct {
-	path                 string
-	dir                  *logDir
-	err                  error
-	offsets              logfile.Offsets     // offsets are the log's checkpoint entries, which must be preserved.
-	clean                bool                // clean is true if the log was closed by a clean shutdown.
-	writtenByThisProcess bool                // writtenByThisProcess rules out a power failure since the last write.
+	path    string
+	dir     *logDir
+	err     error
+	offsets logfile.Offsets // offsets are the log's checkpoint entries, which must be preserved.
+	clean   bool            // clean is true if the log was closed by a clean shutdown.
+	// writtenByThisProcess is true if this process last wrote the log, so that no power failure can
+	// have happened since.
+	writtenByThisProcess bool
 	atStop               logfile.SegmentList // atStop lists the segments at the last clean stop, if known.
 	minEnd               int64               // minEnd is the committed offset that the reopened log must reach.
 
@@ -227,8 +229,9 @@ type logDir struct {
 	fs   vfs.FS          // fs is the file system that the logs in this directory use.
 	late *logio.LateSync // nil if the file system cannot sync a whole disk
 
-	checkpoints sync.Mutex                   // checkpoints guards written, and logState.checkpointed of each log here.
-	written     [logfile.CheckpointKinds]int // written counts each checkpoint's entries; -1 if unknown.
+	checkpoints sync.Mutex // checkpoints guards written, and logState.checkpointed of each log here.
+	// written is the number of entries last written to each checkpoint file, or -1 if unknown.
+	written [logfile.CheckpointKinds]int
 }
 
 // pathOf returns the path of a partition's directory.

@@ -18,27 +18,34 @@ import (
 
 // lastRun summarizes how the previous process ended, over all directories.
 type lastRun struct {
-	stopEpoch   int64        // stopEpoch is the result of PreviousBrokerEpoch.
-	intactSince int64        // intactSince is the result of IntactSince.
-	notedSince  atomic.Int64 // notedSince is the IntactSince that the run files store for the next start.
+	stopEpoch   int64 // stopEpoch is the broker epoch of the last stop if that was clean, or -1.
+	intactSince int64 // intactSince is the broker epoch since which no record was lost, or -1.
+	// notedSince is the broker epoch stored in each .gregor_run, for the next start to report as
+	// IntactSince.
+	notedSince atomic.Int64
 }
 
 // dirHistory holds the evidence about the previous process in one directory, and the files that
 // leave such evidence for the next process.
 type dirHistory struct {
-	noBoot      bool        // noBoot is true if the lock file contained no boot id.
-	isNew       bool        // isNew is true if there was no recovery point checkpoint.
-	clean       bool        // clean is true if there was a clean shutdown marker.
-	stopEpoch   int64       // stopEpoch is the broker epoch in the clean shutdown marker.
-	lastRun     *runRecord  // lastRun is the previous run file, or nil if it is missing or predates a reboot.
-	changed     atomic.Bool // changed is true if a log is missing, shortened, or replaced by a copy.
-	unconfirmed bool        // unconfirmed is true if logfile.UnconfirmedFile existed.
+	noBoot    bool  // noBoot is true if the lock file contained no boot id.
+	isNew     bool  // isNew is true if there was no recovery point checkpoint.
+	clean     bool  // clean is true if there was a clean shutdown marker.
+	stopEpoch int64 // stopEpoch is the broker epoch in the clean shutdown marker.
+	// lastRun is the content of the previous process's .gregor_run, or nil if that file is missing
+	// or predates a reboot.
+	lastRun *runRecord
+	changed atomic.Bool // changed is true if a log is missing, shortened, or replaced by a copy.
+	// unconfirmed is true if the last stop recorded that checkpointed high watermarks may be too
+	// low.
+	unconfirmed bool
 	// atStop lists the segments at the last clean stop, by directory name. It is nil after startup.
 	atStop map[string]logfile.SegmentList
-	// identities holds each log's logIdentity from before it was loaded. It is nil after startup.
+	// identities holds the file identity of each log's partition.metadata from before the log was
+	// loaded; see logIdentity. It is nil after startup.
 	identities map[ident.TopicPartition]string
-	// lastRunFile is the previous process's run file, in which startup records losses; see
-	// noteChanged.
+	// lastRunFile appends to the previous process's .gregor_run, in which startup records that it
+	// found records missing; see noteChanged.
 	lastRunFile runFile
 	run         runFile
 	// lastNewIDs holds the topic ids of the logs that were never flushed. It is read only if the
@@ -100,8 +107,8 @@ func (d *Dirs) compareWithCheckpoints(dir *logDir, l *log.Log, offsets logfile.O
 	}
 }
 
-// evaluateLastRun computes PreviousBrokerEpoch and IntactSince once all logs are loaded, and starts
-// the run files of this process.
+// evaluateLastRun computes PreviousBrokerEpoch and IntactSince once all logs are loaded, and writes
+// a new .gregor_run in each directory.
 func (d *Dirs) evaluateLastRun(unclean bool) {
 	dirs := d.dirsIdentity()
 	stopEpoch, since := d.dirs[0].stopEpoch, int64(-1)
@@ -148,8 +155,9 @@ func (d *Dirs) dirsIdentity() string {
 	return strings.Join(words, ",")
 }
 
-// readIdentities caches the logIdentity of each log in a directory. The identities are compared
-// with the old run file, and written to the new one.
+// readIdentities caches the logIdentity of each log in a directory. Comparing these with the
+// identities that the previous process stored in .gregor_run reveals logs that were replaced by
+// copies.
 func (d *Dirs) readIdentities(dir *logDir, keys []ident.TopicPartition, threads int) {
 	words := make([]string, len(keys))
 	logio.Parallel(len(keys), threads, func(i int) { words[i] = logIdentity(d.fs, dir.pathOf(keys[i])) })
@@ -159,7 +167,8 @@ func (d *Dirs) readIdentities(dir *logDir, keys []ident.TopicPartition, threads 
 	}
 }
 
-// identityAtStart returns the identity that a log had before it was loaded.
+// identityAtStart returns the file identity that a log's partition.metadata had before the log was
+// loaded.
 func (d *Dirs) identityAtStart(dir *logDir, key ident.TopicPartition) string {
 	if identity, ok := dir.identities[key]; ok {
 		return identity
@@ -167,7 +176,8 @@ func (d *Dirs) identityAtStart(dir *logDir, key ident.TopicPartition) string {
 	return logIdentity(d.fs, dir.pathOf(key))
 }
 
-// logIdentities returns the identity of each log in a directory, by name, for the new run file.
+// logIdentities returns the logIdentity of each log in a directory, by name, to be stored in
+// .gregor_run.
 func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 	logs := make(map[string]string, len(dir.identities))
 	for _, p := range d.current() {
@@ -181,7 +191,7 @@ func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 		}
 	}
 	for _, b := range d.closedLogs(dir) {
-		logs[filepath.Base(b.path)] = missingIdentity // reopen adds the real identity.
+		logs[filepath.Base(b.path)] = missingIdentity // Dirs.reopen records the real identity if the log is opened later.
 	}
 	return logs
 }

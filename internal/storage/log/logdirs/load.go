@@ -18,8 +18,8 @@ import (
 // loadDirs loads the logs of all directories. It fails only if the process lacks descriptors or
 // memory, or if all directories are offline.
 func (d *Dirs) loadDirs() error {
-	// This must precede the loading, which schedules the removal of the -delete directories that
-	// prove a move complete.
+	// Finish interrupted moves between directories before loading. Loading schedules the removal of
+	// the -delete directories, which are the evidence that a move had copied all records.
 	places, err := d.finishMoves()
 	if err != nil {
 		return err
@@ -50,8 +50,8 @@ func (d *Dirs) loadDir(dir *logDir, places map[ident.TopicPartition]int) error {
 	}
 	if err == nil {
 		// After a reboot, recovery has flushed every log with records, including its topic id.
-		// After a mere kill, an id may still be only in the page cache, so the file of new ids must
-		// stay.
+		// After a mere kill, an id may still be only in the page cache, so its durable copy in
+		// .gregor_new_ids must stay.
 		if !dir.sameBoot {
 			d.forgetNewIDs(dir)
 		}

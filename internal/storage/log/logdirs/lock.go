@@ -19,11 +19,13 @@ type Locked struct {
 	d *Dirs // nil after Open or Close
 }
 
-// Lock locks the directories that exist, and checks that they belong to this node. It writes only their lock files, and
-// on a full disk it removes the ballast. A directory that cannot be read is offline, as long as another one works.
+// Lock locks the directories that exist, and checks that they belong to this node. It writes only
+// their lock files. On a full disk it also deletes the file that reserves space; see
+// Options.Ballast. A directory that cannot be read goes offline, provided that another directory
+// works.
 //
-// Errors: ErrLocked with the process that uses a directory; ErrInconsistent if a directory belongs to another cluster or node;
-// the last directory's error if all fail.
+// Errors: ErrLocked with the process that uses a directory; ErrInconsistent if a directory belongs
+// to another cluster or node; the last directory's error if all fail.
 func Lock(o Options) (*Locked, error) {
 	o.setDefaults()
 	d := newDirs(o)

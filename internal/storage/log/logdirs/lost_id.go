@@ -52,7 +52,9 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return err
 	}
 	if s, err := logfile.Summarize(d.fs, b.path); err != nil || s.End <= s.Start {
-		return err // An empty log has not written its line yet, so this line may be stale.
+		// An id is recorded only before a log's first append. This log is empty, so the recorded id
+		// may belong to an earlier log of the same name.
+		return err
 	}
 	file := filepath.Join(b.path, logfile.PartitionMetadataFile)
 	written, err := timeOfIDFile(d.fs, file)
@@ -81,8 +83,9 @@ func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
 	return info.ModTime(), nil
 }
 
-// noteLostID copies the recovery advice into the note of a log that is set aside while its topic id
-// is in doubt. The file of new ids will soon drop the recorded id.
+// noteLostID handles a log that is set aside after it has lost its topic id. It adds instructions
+// for restoring the id to the log's AsideNote, because .gregor_new_ids will soon drop the recorded
+// id.
 func (d *Dirs) noteLostID(l *removedLog) error {
 	err := d.restoreLostID(brokenLog{path: l.path, dir: l.dir, offsets: l.offsets})
 	if !errors.Is(err, errIDInDoubt) {
@@ -97,7 +100,7 @@ func (d *Dirs) warnOfLostID(path string, note logfile.AsideNote) {
 	d.slog.Warn("log set aside without its topic id", "topic", note.Topic, "partition", note.Partition, "dir", path, "reason", note.LostID)
 }
 
-// pruneNewIDs removes the lines of deleted logs from the file of new ids.
+// pruneNewIDs removes the topic ids of deleted logs from .gregor_new_ids.
 func (d *Dirs) pruneNewIDs(dir *logDir) {
 	if dir.offline() != nil {
 		return
@@ -107,8 +110,9 @@ func (d *Dirs) pruneNewIDs(dir *logDir) {
 	}
 }
 
-// forgetNewIDs removes the file of new ids, unless a log is broken or could not be synced. The
-// caller must have flushed all open logs that have records.
+// forgetNewIDs removes .gregor_new_ids, which backs up the topic ids of unflushed logs, unless a
+// log is broken or could not be synced. The caller must have flushed all open logs that have
+// records.
 func (d *Dirs) forgetNewIDs(dir *logDir) {
 	if !dir.notSynced.Load() && !d.hasBroken(dir) {
 		// A leftover file is harmless, because later lines override earlier ones.

@@ -16,7 +16,7 @@ import (
 // missing log keeps its checkpoint entries. So every later start also knows that it is missing, and
 // the log regains its start offset if the operator puts it back.
 
-// missingIdentity is the identity of a missing log in the run file.
+// missingIdentity takes the place of a missing log's file identity in .gregor_run.
 const missingIdentity = "missing"
 
 // Missing reports whether a partition's log had records and has disappeared, although this node did
@@ -33,8 +33,8 @@ func (d *Dirs) Missing(name ident.TopicPartition, topicID [16]byte) bool {
 	return err != nil || !found || s.End < max(m.offsets[logfile.RecoveryPointCheckpoint], m.offsets[logfile.HighWatermarkCheckpoint])
 }
 
-// findMissing detects logs that were removed or replaced while the broker was down. The set here
-// contains the partitions with a current or future log in dir. places counts the logs of each
+// findMissing detects logs that were removed or replaced while the broker was down. The argument
+// here is the set of partitions with a current or future log in dir. places counts the logs of each
 // partition in all directories.
 func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[ident.TopicPartition]bool, places map[ident.TopicPartition]int) {
 	// listed holds the logs that should exist, and is true for those that may have had records. A
@@ -185,13 +185,16 @@ func (d *Dirs) ForgetMissingDir() {
 	}
 }
 
-// findMissingDir sets DirMayBeMissing if dir is new, already has the marker file, or if known is
-// true. It creates the marker file without a sync. That is safe for a new directory, which keeps
-// looking new until its first checkpoint, and that checkpoint syncs the directory.
+// findMissingDir makes DirMayBeMissing true if dir is new, if it contains logfile.DirMissingFile,
+// or if the caller knows that a directory is gone. It creates that file without a sync. This is
+// safe for a new directory, which keeps looking new until its first checkpoint, and that checkpoint
+// syncs the directory.
 func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 	path := filepath.Join(dir.path, logfile.DirMissingFile)
 	if dir.isNew {
-		dir.noteChanged() // The clean shutdown marker proves nothing here: "rm *" skips dot files.
+		// The directory may have been emptied with "rm *", which leaves dot files such as the clean
+		// shutdown marker. So do not trust the marker.
+		dir.noteChanged()
 	}
 	if vfs.Exists(d.fs, path) {
 		d.notOpen.dirMissing.Store(true)

@@ -56,13 +56,15 @@ type newIDs struct {
 	size    int64      // size is the size of the file, or 0 until this process has written it.
 	kept    int64      // kept is the size of the file after the last prune.
 
-	mu      sync.Mutex // mu guards pending and synced. No other lock is taken while it is held.
-	pending []idLine   // pending holds the unwritten lines. write looks up their times, to keep startup fast.
-	synced  int64      // synced counts the lines that have been made durable.
+	mu sync.Mutex // mu guards pending and synced. No other lock is taken while it is held.
+	// pending holds the lines that are not written yet. Their writtenNs is filled in only when they
+	// are written, to keep startup fast.
+	pending []idLine
+	synced  int64 // synced counts the lines that have been made durable.
 }
 
-// note queues the line of a log, without any I/O. The caller must pass the result to sync before
-// the log's first append.
+// note queues a log's topic id for .gregor_new_ids, without any I/O. The caller must pass the
+// result to sync before the log's first append.
 func (n *newIDs) note(path string, id [16]byte) (end int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -70,7 +72,8 @@ func (n *newIDs) note(path string, id [16]byte) (end int64) {
 	return n.synced + int64(len(n.pending))
 }
 
-// sync makes the first end lines durable. If it has to write, it writes all queued lines.
+// sync makes the queued topic ids durable up to end, which is a result of note. If it has to write,
+// it writes all queued ids.
 func (n *newIDs) sync(fsys vfs.FS, dir string, end int64) error {
 	if n.linesFor(end) == nil {
 		return nil

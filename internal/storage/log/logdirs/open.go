@@ -142,8 +142,8 @@ func (d *Dirs) prepareDirs(o OpenOptions) error {
 func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	d.dropBallast(dir)
 	dir.lastRun = dir.lastRunFile.resume(d.fs, dir.path)
-	// Invalidate the old run file first. If this process is killed during startup, the next process
-	// may no longer see these reasons to distrust the logs; see noteChanged.
+	// These conditions mean that records may have been lost. Record that in the old .gregor_run
+	// first: if this process is killed during startup, the next process may no longer see them.
 	if o.Unclean || o.DirMissing || !dir.sameBoot || dir.pagesLost {
 		dir.lastRunFile.setSince(-1)
 	}

@@ -23,7 +23,7 @@ import (
 //	log NAME WORD    a partition's directory, and the identity of its partition.metadata
 //	gone NAME        a partition's directory that the process has removed
 
-// runRecord is the content of a run file.
+// runRecord is the parsed content of .gregor_run.
 type runRecord struct {
 	dirs  string
 	since int64
@@ -93,8 +93,9 @@ func (f *runFile) release() {
 	f.fs = nil
 }
 
-// runFile writes a run file. The zero value ignores all writes. After an error the file is removed,
-// because a missing file is safe, and an incomplete file would mislead the next start.
+// runFile writes .gregor_run, the list of the logs that a process has in one directory. The zero
+// value ignores all writes. After an error the file is removed, because a missing file is safe, and
+// an incomplete file would mislead the next start.
 type runFile struct {
 	mu   sync.Mutex
 	fs   vfs.FS // fs is nil while writes are ignored.
@@ -102,7 +103,7 @@ type runFile struct {
 	size int64
 }
 
-// begin replaces the file of the last process.
+// begin replaces the previous process's .gregor_run with the content r.
 func (f *runFile) begin(fsys vfs.FS, dir string, r runRecord) {
 	b := fmt.Appendf(nil, "boot %s\ndirs %s\nsince %d\n", fsys.BootID(), r.dirs, r.since)
 	for name, identity := range r.logs {

@@ -21,13 +21,18 @@ import (
 
 // overdueEpochs tracks the logs of a directory that could not store their leader epochs.
 type overdueEpochs struct {
-	mu        sync.Mutex
-	logs      int  // logs counts these logs. A deleted log keeps counting until the next start.
-	withdrawn bool // withdrawn is true if the empty segment list was removed, and must be restored.
+	mu sync.Mutex
+	// logs is the number of logs with unsaved epochs. A deleted log keeps counting until the next
+	// start.
+	logs int
+	// withdrawn is true if logfile.SegmentListFile was removed because of these logs, and must be
+	// created again.
+	withdrawn bool
 }
 
-// countOverdueEpochs adds change to the number of logs that could not store their leader epochs. It
-// removes the empty segment list while that number is positive, and restores it afterwards.
+// countOverdueEpochs adds change to the number of logs that could not store their leader epochs. An
+// empty logfile.SegmentListFile tells the next start that the stored epochs are current, so that
+// file is removed while the number is positive, and restored afterwards.
 func (d *Dirs) countOverdueEpochs(dir *logDir, change int) {
 	o := &dir.overdueEpochs
 	o.mu.Lock()
@@ -54,7 +59,8 @@ func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) 
 			lists[filepath.Base(p.l.Dir())] = list
 		}
 	}
-	// The broker epoch ties the file to this stop, which the epoch -1 cannot do.
+	// The next start uses the broker epoch to check that the file belongs to this stop, so the file
+	// is useless without an epoch.
 	if len(lists) == 0 || brokerEpoch < 0 {
 		return
 	}
@@ -91,8 +97,8 @@ func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	return logio.RemoveFile(d.fs, path)
 }
 
-// keepListOfHole writes a hole file into a partition's directory if segments of had are missing
-// there. It ignores errors, because log.Open repeats the comparison.
+// keepListOfHole writes logfile.HoleFile into a partition's directory if any segment listed at the
+// last stop (had) is missing there. It ignores errors, because log.Open repeats the comparison.
 func (d *Dirs) keepListOfHole(path string, had logfile.SegmentList) {
 	entries, _ := d.fs.ReadDir(path)
 	present := map[int64]bool{}

@@ -39,12 +39,14 @@ type AsideRules func(topicID [16]byte, partition int32) AsideRule
 // asideReview is the state of the periodic cleanup of set-aside data in one log directory.
 type asideReview struct {
 	rules atomic.Pointer[AsideRules]
-	// requests counts the pending requests for a review. The caller that raises it from 0 starts
-	// the goroutine.
+	// requests counts the pending requests for a cleanup pass. The caller that raises it from 0
+	// starts the goroutine.
 	requests atomic.Int64
-	// known caches the results of earlier reviews by path. Only the running review uses it.
+	// known caches, by path, what earlier cleanup passes have read from each set-aside directory.
+	// Only the running pass uses it.
 	known map[string]*asideRecords
-	// awaited collects the work for checkCopies. Only the running review uses it.
+	// awaited collects the directories whose remote copies must be checked before their removal.
+	// Only the running cleanup pass uses it.
 	awaited []awaitedCopies
 	// checking is true while the goroutine of checkCopies runs.
 	checking atomic.Bool

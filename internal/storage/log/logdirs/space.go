@@ -40,16 +40,21 @@ type dirSpace struct {
 	measured     atomic.Pointer[diskSpace] // measured is the result of the last check.
 	fullLoggedMs atomic.Int64              // fullLoggedMs is when a full disk was last logged; 0 once it has space.
 
-	noSpace         atomic.Pointer[error] // noSpace is the error for clients' appends, or nil if there is space.
-	lastPart        atomic.Bool           // lastPart is true if at most the last part of the reserve is free.
-	lastHalf        atomic.Bool           // lastHalf is true if less than half of the reserve's last part is free.
-	writtenSince    atomic.Int64          // bytes written since the last check of the free space
-	checkAfterBytes atomic.Int64          // checkAfterBytes is the value of writtenSince that triggers a check.
+	noSpace atomic.Pointer[error] // noSpace is the error for clients' appends, or nil if there is space.
+	// lastPart is true if the only free space is the part of the reserve that is kept for writes
+	// that help to free space; see lastPartBytes.
+	lastPart atomic.Bool
+	// lastHalf is like lastPart, but is true only when less than half of that space is free.
+	lastHalf        atomic.Bool
+	writtenSince    atomic.Int64 // bytes written since the last check of the free space
+	checkAfterBytes atomic.Int64 // checkAfterBytes is the value of writtenSince that triggers a check.
 	spaceMu         sync.Mutex
 
 	fullSince time.Time   // when noSpace was set; guarded by spaceMu
 	staysFull atomic.Bool // staysFull is true once noSpace has been set for Options.HangTimeout.
-	exhausted atomic.Bool // exhausted is true if staysFull is, and the reserve has run out too.
+	// exhausted is true if the disk has stayed full (see staysFull), and its reserved space is used
+	// up too.
+	exhausted atomic.Bool
 }
 
 type diskSpace struct{ free, total int64 }
@@ -93,7 +98,8 @@ func (d *Dirs) logDiskFull(dir *logDir, cause error) {
 // ballastFile is the name of the file that holds space for emergencies. Apache Kafka ignores it.
 const ballastFile = ".gregor_ballast"
 
-// dropBallast deletes the ballast if a directory has hardly any other space, and reports whether it has done so.
+// dropBallast frees emergency space by deleting ballastFile if the disk is almost full. It reports
+// whether it deleted the file.
 func (d *Dirs) dropBallast(dir *logDir) bool {
 	path := filepath.Join(dir.path, ballastFile)
 	if d.o.Ballast <= 0 {
@@ -109,7 +115,8 @@ func (d *Dirs) dropBallast(dir *logDir) bool {
 	return err == nil
 }
 
-// keepBallast creates the ballast if it is missing and there is space for it.
+// keepBallast reserves emergency space by creating ballastFile, if the file is missing and the disk
+// has room for it.
 func (d *Dirs) keepBallast(dir *logDir, free int64) {
 	path := filepath.Join(dir.path, ballastFile)
 	if d.o.Ballast <= 0 || free < 2*d.o.Ballast || vfs.Exists(d.fs, path) {
@@ -178,7 +185,8 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	dir.exhausted.Store(dir.staysFull.Load() && (dir.exhausted.Load() || free < lastPart))
 }
 
-// lastPartBytes caps the part of the reserve that is kept for the writes that lead to free space.
+// lastPartBytes caps the part of the reserved disk space that is kept for writes that help to free
+// space, such as metadata records and transaction markers.
 const lastPartBytes = 1 << 20
 
 // Full returns the ids of the directories that have been refusing records for lack of space for at

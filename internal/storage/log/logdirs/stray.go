@@ -57,9 +57,9 @@ func (d *Dirs) MarkStrays(names ...ident.TopicPartition) error {
 	return d.setAside(logfile.ReasonStray, names...)
 }
 
-// Abandon is like MarkStrays, but renames a log's directory even if its note cannot be written. Use
-// it when the names must become free. If the topic id cannot be read either, the log can be
-// restored only after a restart.
+// Abandon is like MarkStrays, but renames a log's directory even if its logfile.AsideNote cannot be
+// written. Use it when the names must become free. If the topic id cannot be read either, the log
+// can be restored only after a restart.
 func (d *Dirs) Abandon(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.removeWith(names, func(l *removedLog) error {

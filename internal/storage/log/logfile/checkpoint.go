@@ -66,7 +66,7 @@ func DecodeOffsetCheckpoint(path string, b []byte) (OffsetCheckpoint, error) {
 	return c, nil
 }
 
-// Encode returns the content of the file.
+// Encode returns the checkpoint in Kafka's text format.
 func (c OffsetCheckpoint) Encode() []byte {
 	b := checkpointHead(len(c))
 	for k, offset := range c {

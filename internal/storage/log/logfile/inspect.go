@@ -18,7 +18,7 @@ type Inspection struct {
 	LatestEpoch    int32 // LatestEpoch is the newest leader epoch, or -1.
 	NextProducerID int64 // NextProducerID is above every producer id found in the log.
 	SizeBytes      int64
-	Tiered         bool // Tiered is true if the remote note confirms tiered storage.
+	Tiered         bool // Tiered is true if the log's RemoteNote confirms that it uses tiered storage.
 	StartsEarlier  bool // the leader epochs begin below the first segment
 
 	openTxns map[int64]bool // openTxns holds the ids of the producers with an open transaction.

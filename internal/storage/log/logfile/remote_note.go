@@ -25,7 +25,9 @@ type RemoteNote struct {
 	Start     int64 // Start is the log start offset.
 	Base      int64 // Base is the base offset of the first local segment.
 	Confirmed bool  // Confirmed is true if the topic is known to have had tiered storage.
-	Overruled int64 // Overruled is the result of log.Log.OverruledStart.
+	// Overruled is a higher start offset that Kafka's checkpoint files had, but that is not trusted
+	// yet, or 0; see log.Log.OverruledStart.
+	Overruled int64
 	Epochs    []EpochStart
 }
 

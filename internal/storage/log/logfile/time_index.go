@@ -8,13 +8,13 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// TimeIndex maps times to offsets, sparsely. The file is a row of 12-byte entries
+// TimeIndex is a sparse map from timestamps to offsets. Its file is a sequence of 12-byte entries:
 //
 //	int64 timestamp in ms: the largest in the segment so far
-//	int32 offset of the last record of the batch that has it, relative to the segment's base offset
+//	int32 last offset of the batch with that timestamp, relative to the segment's base offset
 //
-// with timestamps increasing and offsets not decreasing. The last entry of a rolled or closed segment has the largest
-// timestamp of the segment. Sizes are as in OffsetIndex.
+// Timestamps increase, and offsets do not decrease. The last entry of a rolled or closed segment
+// has the segment's largest timestamp. As in an OffsetIndex, zeros may follow the entries.
 type TimeIndex struct {
 	Entries []TimeEntry
 	indexFile

@@ -40,8 +40,8 @@ type lateSyncFile struct {
 	fs *LateSync
 }
 
-// NewLateSync returns a LateSync for dir as both results. If fsys cannot sync a whole disk, it
-// returns fsys and nil.
+// NewLateSync wraps fsys in a LateSync for the disk of dir, and returns the wrapper both as a
+// vfs.FS and as a *LateSync. If fsys cannot sync a whole disk, it returns fsys and nil.
 func NewLateSync(fsys vfs.FS, dir string) (vfs.FS, *LateSync) {
 	opener, ok := fsys.(interface {
 		OpenDisk(name string) (vfs.Disk, error)

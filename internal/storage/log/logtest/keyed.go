@@ -14,10 +14,10 @@ import (
 type Keyed struct {
 	Offset   int64
 	Key      string
-	Value    string // empty: a tombstone
+	Value    string // Value is empty for a tombstone.
 	Producer int64  // Producer is 0 unless the record is transactional.
 	aborted  bool
-	decided  int64 // offset of the marker; 0: none yet
+	decided  int64 // decided is the offset of the transaction's marker, or 0 if there is none yet.
 }
 
 func (r *Keyed) open(end int64) bool { return r.Producer > 0 && (r.decided == 0 || r.decided >= end) }
@@ -27,7 +27,7 @@ type KeyedLog struct {
 	records []Keyed
 	Start   int64
 	End     int64
-	Clean   int64 // nothing from here on was ever compacted
+	Clean   int64 // Records at or above the offset Clean were never compacted.
 }
 
 // Add appends a record.
@@ -44,7 +44,7 @@ func (m *KeyedLog) Decide(producer int64, aborted bool) {
 			r.decided, r.aborted = m.End, aborted
 		}
 	}
-	m.End++ // the marker
+	m.End++ // The marker occupies one offset.
 }
 
 // Truncate removes the records at and above end.
@@ -55,7 +55,8 @@ func (m *KeyedLog) Truncate(end int64) {
 	}
 }
 
-// ReadKeyed reads all that a consumer sees of a log, as a consumer does.
+// ReadKeyed returns all records of a log that a consumer would see. committed selects the isolation
+// level read_committed.
 func ReadKeyed[S any, P slicePointer[S]](l Reader[S], committed bool, maxBytes int) (list []Keyed, err error) {
 	limit := l.EndOffset()
 	if committed {

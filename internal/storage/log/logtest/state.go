@@ -7,7 +7,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// FileState holds the answers of a log to all kinds of reads.
+// FileState captures the results of every kind of read from a log, so that tests can compare two
+// logs.
 type FileState struct {
 	Start, End, Stable int64
 	Records            map[int64]string // batches by offset

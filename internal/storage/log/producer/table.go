@@ -29,8 +29,10 @@ type Table struct {
 	lastGuard Guard
 	verified  []int64 // verified lists the producers that Commit removes from verifying.
 
-	pending   []entry
-	pendingAt map[int64]int  // pendingAt maps producer ids to indexes in pending, from fewPending on.
+	pending []entry
+	// pendingAt maps producer ids to indexes in pending. It omits the first fewPending entries,
+	// which are searched linearly.
+	pendingAt map[int64]int
 	completed []completedTxn // completed holds the transactions that the pending append ends.
 	started   []openTxn
 }
@@ -104,7 +106,8 @@ func (ps *Table) Check(b record.Batch, t AppendOptions) error {
 // indexed in a map, because a follower's append can contain thousands of producers.
 const fewPending = 32
 
-// pendingCopy returns the pending copy of a producer.
+// pendingCopy returns the copy of a producer's state that the current append modifies, and creates
+// it if necessary.
 func (ps *Table) pendingCopy(id int64) *entry {
 	for i := range min(len(ps.pending), fewPending) {
 		if ps.pending[i].id == id {

@@ -10,7 +10,8 @@ import (
 // Source identifies where credentials come from.
 type Source int
 
-// The sources. Default takes the first of the following six that is set up.
+// The sources of credentials. Default tries SystemProperties through Instance in this order, and
+// uses the first that is configured.
 const (
 	Default Source = iota
 	SystemProperties
@@ -19,11 +20,12 @@ const (
 	Profile
 	Container
 	Instance
-	// Anonymous signs nothing. No other source ever falls back to it.
+	// Anonymous sends requests unsigned. No other source ever falls back to it.
 	Anonymous
 )
 
-// Options say where the keys are. At most one of AccessKey, File and Source may be set.
+// Options selects where the credentials come from. At most one of AccessKey, File and Source may be
+// set.
 type Options struct {
 	AccessKey, SecretKey, SessionToken string
 	// File is a properties file with aws.access.key.id, aws.secret.access.key and perhaps aws.session.token, as Aiven's plugin reads

@@ -37,7 +37,7 @@ func decodeKeys(answer []byte, decode func([]byte, any) error, origin string) (K
 	return Keys{Access: role.Access, Secret: role.Secret, Token: role.Token, Expires: role.Expires, Origin: origin}, nil
 }
 
-// statusError is an answer other than 200.
+// statusError is an HTTP response with a status other than 200.
 type statusError struct {
 	status int
 	detail string
@@ -127,7 +127,7 @@ func (s *sources) tokenService() string {
 	return "https://sts." + region + ".amazonaws.com/"
 }
 
-// fromContainer asks the agent of ECS, or that of EKS Pod Identity.
+// fromContainer fetches credentials from the ECS container agent or the EKS Pod Identity agent.
 func (s *sources) fromContainer(ctx context.Context) (Keys, error) {
 	address := s.env("AWS_CONTAINER_CREDENTIALS_FULL_URI")
 	if path := s.env("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"); path != "" {

@@ -23,7 +23,8 @@ const (
 // because it would be redirected again, but the error counts as transient.
 var errRedirected = errors.New("the store redirects the request")
 
-// answerCheck handles the answers that minio-go would misread.
+// answerCheck is a RoundTripper that checks redirects and listings, which minio-go would otherwise
+// misinterpret.
 type answerCheck struct {
 	next   http.RoundTripper
 	region string

@@ -79,7 +79,8 @@ func isPermanent(err error) bool {
 	switch answer.Code {
 	case "RequestTimeout", "BadDigest", "IncompleteBody", "SlowDown", "Throttling", "RequestLimitExceeded":
 		return false
-	case "NotImplemented", "AccessDenied": // the answer for one key of a bulk deletion has no status
+	// These are matched by code, because the per-key errors of a bulk deletion have no HTTP status.
+	case "NotImplemented", "AccessDenied":
 		return true
 	}
 	switch answer.StatusCode {
@@ -97,7 +98,7 @@ func explain(err error, c *client) error {
 		return objstore.ErrNotFound
 	}
 	// An aborted multipart upload cannot be continued, but a new upload may succeed, so
-	// NoSuchUpload is no refusal.
+	// NoSuchUpload must not be reported as the permanent ErrRefused.
 	refused := isPermanent(err) && answer.Code != "NoSuchUpload" && !errors.Is(err, objstore.ErrRefused)
 	if answer.Code != "" || answer.StatusCode != 0 {
 		err = &answerError{answer: answer, text: explainAnswer(answer, c)}

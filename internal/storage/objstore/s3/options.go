@@ -29,7 +29,7 @@ const (
 	defaultRegion       = "us-east-1"
 )
 
-// Addressing says where a request names the bucket.
+// Addressing selects whether the bucket name goes into the host or the path of a request's URL.
 type Addressing int
 
 // The kinds of addressing.

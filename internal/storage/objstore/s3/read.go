@@ -14,7 +14,7 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// keysPerRequest is the most that S3 lists or deletes at once.
+// keysPerRequest is the maximum number of keys that S3 lists or deletes in one request.
 const keysPerRequest = 1000
 
 func (s *store) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
@@ -70,8 +70,8 @@ func (s *store) readError(ctx context.Context, key string, err error) error {
 	return s.describe("reading", key, err)
 }
 
-// bodyLength checks that an answer has the range that was asked for. It returns how much of its body is to be read; -1 for all of a body
-// whose size is not known.
+// bodyLength checks that a response covers the requested byte range. It returns the number of bytes
+// to read from the body, or -1 to read a body of unknown size to its end.
 func bodyLength(contentRange string, contentLength, offset, length int64) (int64, error) {
 	size := contentLength
 	if contentRange == "" && (offset > 0 || size < 0 && length >= 0) {
@@ -94,7 +94,7 @@ func bodyLength(contentRange string, contentLength, offset, length int64) (int64
 	return size, nil
 }
 
-// download is the body of Get.
+// download is the reader that Get returns for an object's content.
 type download struct {
 	store   *store
 	key     string

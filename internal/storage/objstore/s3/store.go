@@ -51,7 +51,7 @@ type store struct {
 	client *client // client is cached until the keys or the region change.
 }
 
-// client signs with one set of keys for one region.
+// client is a minio-go client that is bound to one set of credentials and one region.
 type client struct {
 	*minio.Core
 	keys   credentials.Keys

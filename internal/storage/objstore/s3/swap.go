@@ -13,7 +13,8 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// What is known about the server's handling of If-Match and If-None-Match on writes.
+// The values of store.conditions, which records whether the server enforces If-Match and
+// If-None-Match on writes.
 const (
 	conditionsUnknown int32 = iota
 	conditionsEnforced
@@ -63,8 +64,8 @@ func (s *store) swap(ctx context.Context, key string, content []byte, version st
 			s.conditions.Store(conditionsMissing)
 			return s.confirmLater(ctx, key, content)
 		case version == "" && answerOf(err).Code == "AccessDenied":
-			// Some servers answer AccessDenied for any missing object. The condition was at least
-			// not ignored.
+			// Some servers answer AccessDenied for any missing object. The server did reject the
+			// probe instead of ignoring its condition, so use a conditional write.
 			return s.swapAtomically(ctx, key, content, version)
 		case !isUnsupported(answerOf(err)):
 			return err

@@ -29,7 +29,8 @@ const (
 	abortTimeout = 10 * time.Second
 )
 
-// errNoETag detects a server that answers 200 to any request, and is no S3 store.
+// errNoETag is returned if an upload's response has no ETag, as from a server that is not S3 and
+// answers 200 to any request.
 var errNoETag = fmt.Errorf("%w: the answer has no ETag, so it is not an S3 response; check the endpoint", objstore.ErrRefused)
 
 // Put uploads an object, and buffers each part in memory. The buffer allows retries and an MD5

@@ -69,7 +69,8 @@ func (m *Memory) SetFaults(faults func(Request) Fault) {
 	m.faults = faults
 }
 
-// SetDown makes every request fail with an error, such as ErrDown or objstore.ErrRefused; nil ends that.
+// SetDown makes every request fail with err, such as ErrDown or objstore.ErrRefused. SetDown(nil)
+// restores normal operation.
 func (m *Memory) SetDown(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -20,7 +20,8 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// Run tests a store. Each case uses a prefix of its own. Objects of largeBytes should need several parts or buffers.
+// Run runs the conformance tests on a store, each under its own key prefix. largeBytes should be an
+// object size for which the store needs several upload parts or buffers.
 func Run(t *testing.T, store objstore.Store, largeBytes int) {
 	cases := []struct {
 		name string

@@ -305,7 +305,8 @@ func (m *Machine) awaitTier(fp *followedPartition) {
 	m.startAfterTier(fp)
 }
 
-// continued handles the result of startAfterTier.
+// continued resumes fetching a partition after Follower.StartAfterTier has finished, or handles its
+// error.
 func (m *Machine) continued(fp *followedPartition, err error, now time.Time) {
 	switch {
 	case m.parts[fp.key] != fp || fp.state != fetchAwaitsTier:

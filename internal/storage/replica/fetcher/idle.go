@@ -29,10 +29,12 @@ import (
 // idleWaitTag is the tagged field of a Fetch request with the idle wait: a uint16 of milliseconds.
 const idleWaitTag = 26494
 
-// maxIdleWait is well below the time after which a leader drops an unused session.
+// maxIdleWait limits how long a leader may hold an idle Fetch. It is well below the time after
+// which a leader drops an unused session.
 const maxIdleWait = 10 * time.Second
 
-// allowIdleWait adds the idle wait to a request, if the configuration allows one.
+// allowIdleWait lets the leader hold an idle Fetch beyond its MaxWaitMillis, if the configuration
+// allows that.
 func allowIdleWait(req *kmsg.FetchRequest, c *Config) {
 	wait := min(maxIdleWait, c.SocketTimeout/3)
 	if c.WaitIsDefault && c.MinBytes == 1 && wait > c.Wait {
@@ -40,12 +42,14 @@ func allowIdleWait(req *kmsg.FetchRequest, c *Config) {
 	}
 }
 
-// SetIdleWait allows the leader to keep a follower's request for this time, at most a minute, while nothing changes.
+// SetIdleWait allows the leader to hold a follower's Fetch for up to wait, even beyond
+// MaxWaitMillis, while nothing changes in its partitions. wait must be at most a minute.
 func SetIdleWait(req *kmsg.FetchRequest, wait time.Duration) {
 	req.UnknownTags.Set(idleWaitTag, binary.BigEndian.AppendUint16(nil, uint16(wait.Milliseconds())))
 }
 
-// IdleWait returns what SetIdleWait has set, or 0.
+// IdleWait returns how long the follower allows its Fetch to be held while nothing changes, or 0;
+// see SetIdleWait.
 func IdleWait(req *kmsg.FetchRequest) (wait time.Duration) {
 	value, _ := tagged.Value(&req.UnknownTags, idleWaitTag)
 	if len(value) != 2 {

@@ -37,7 +37,7 @@ type loop struct {
 	connectAt  time.Time // connectAt is the earliest time to connect again.
 	failures   int
 	reported   bool      // reported is set while Options.Failures lists a failure of this loop.
-	next       time.Time // next is when the goroutine's timer fires, or zero if it need not.
+	next       time.Time // next is when the loop's timer fires, or zero if no timer is needed.
 	connErr    error     // why the connection must be closed
 }
 
@@ -99,8 +99,9 @@ func (l *loop) reply(r fetchReply) {
 	l.wake()
 }
 
-// handleNow handles a response and sends the next requests, and waits for nothing but the disk. It returns false if the fetcher's
-// goroutine must do it. driving is held.
+// handleNow handles a response and sends the next requests on the connection's goroutine, blocking
+// only for the disk. It returns false if the response must be queued for the loop's own goroutine
+// instead. l.driving is held.
 func (l *loop) handleNow(r fetchReply) bool {
 	if r.err != nil || r.generation != l.generation || l.conn == nil || l.connErr != nil || l.hasQueuedEvents() {
 		return false
@@ -217,8 +218,8 @@ const minConnectPause = 20 * time.Millisecond
 // connectTimeout limits one attempt, because the broker may return with another address.
 const connectTimeout = 5 * time.Second
 
-// drive connects if there is something to fetch, and sends requests. It returns when it must run again without an event; zero
-// for never.
+// drive connects if there is something to fetch, and sends requests. It returns the time at which
+// it must be called again even if nothing happens, or the zero time.
 func (l *loop) drive() time.Time {
 	if !l.machine.HasWork() {
 		l.clearFailure()
@@ -232,7 +233,8 @@ func (l *loop) drive() time.Time {
 	return l.sendAll()
 }
 
-// sendAll sends all requests that can be sent, and returns when the next one is due without an event.
+// sendAll sends all requests that are ready. It returns when the next pause of a partition ends, or
+// the zero time.
 func (l *loop) sendAll() time.Time {
 	for {
 		req := l.machine.Next(l.o.Clock())

@@ -53,10 +53,12 @@ type Machine struct {
 // sentRequest is a request without a response yet.
 type sentRequest struct {
 	sequence uint64
-	full     bool                 // full is set for a fetch that opens a session.
-	session  int32                // session is the session id that the fetch carried.
-	asked    []*followedPartition // asked lists the partitions of a lookup. It is nil for a fetch.
-	question fetchState           // question is the kind of the lookup.
+	full     bool  // full is set for a fetch that opens a session.
+	session  int32 // session is the session id that the fetch carried.
+	// asked lists the partitions of a ListOffsets or OffsetForLeaderEpoch request. It is nil for a
+	// fetch.
+	asked    []*followedPartition
+	question fetchState // question identifies the offset or epoch that was asked for.
 }
 
 // followedPartition is the fetch state of one Follower.
@@ -74,8 +76,10 @@ type followedPartition struct {
 	queued    bool   // queued is set while the partition is in Machine.changed.
 	sequence  uint64 // sequence identifies the request that carried Position.
 
-	movedToTier bool      // movedToTier is set after OFFSET_MOVED_TO_TIERED_STORAGE.
-	tierStart   TierStart // tierStart collects the results of the lookups so far.
+	movedToTier bool // movedToTier is set after OFFSET_MOVED_TO_TIERED_STORAGE.
+	// tierStart collects the leader's answers about where this log should continue after the remote
+	// records.
+	tierStart TierStart
 
 	failures int
 	until    time.Time // until is the end of the current pause.
@@ -223,8 +227,8 @@ func (m *Machine) pauseUntil(fp *followedPartition, until time.Time) {
 	heap.Push(&m.paused, fp)
 }
 
-// quietFailures is how many failures in a row are not logged if a change of leaders can explain them. They take two and a half
-// seconds.
+// quietFailures is how many consecutive failures of a partition are not logged if a change of
+// leaders can explain them. With the backoff, that covers about 2.5 seconds.
 const quietFailures = 8
 
 // failureInterval is how often the same failure is logged. Many partitions often fail for the same reason.
