@@ -18,8 +18,8 @@ type Partition struct {
 func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Index) }
 
 // Unnamed returns p without the topic name, for use as a map key. The segments of one partition may
-// have different topic names: if a topic returns from the trash under a new name, Apache Kafka and
-// older releases copy under that new name.
+// have different topic names: if a deleted topic is restored from the trash under a new name,
+// Apache Kafka and older gregor releases upload further segments under that new name.
 func (p Partition) Unnamed() Partition { return Partition{TopicID: p.TopicID, Index: p.Index} }
 
 // State is the stage that the copy or the deletion of a segment has reached. The values match

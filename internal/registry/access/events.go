@@ -16,7 +16,7 @@ import (
 // name of a Kafka API.
 const requestName = "SchemaRegistry"
 
-// reportPolicy logs and reports as a health problem that the next policy is invalid, admits
+// reportPolicy logs and reports a health problem if the new policy, next, is invalid, admits
 // anonymous clients to a secured cluster, or lets credentials cross the network unencrypted.
 func (g *Guard) reportPolicy(old, next *policy) {
 	g.o.Problems.Track(health.ListenerUnavailable, "schema registry", next.err)

@@ -121,7 +121,7 @@ func (a *attempt) checkPassword(name, password string) (proof, error) {
 	logins, proofs := a.policy.logins, a.guard.proofs
 	key := proofs.key(a.Addr, basic, name, password)
 	// Read the password version before checking the password. If the password changes during the
-	// check, the proof is cached with the old version, and never matches again. In the opposite
+	// check, the login is cached with the old version, and never matches again. In the opposite
 	// order, the old password could be cached with the new version, and would stay valid.
 	under := conditions{password: logins.PasswordVersion(name)}
 	found, ok := proofs.find(key, under)
@@ -171,8 +171,8 @@ func (a *attempt) hasCertificate() bool {
 }
 
 // checkCertificate verifies the client's certificate with the trust store and the revocation lists
-// of listener l, which may be stricter than the registry's port. The proof has no principal if none
-// of the listener's principal mapping rules matches.
+// of listener l, which may be stricter than the registry's port. The result has no principal if
+// none of the listener's principal mapping rules matches.
 func (a *attempt) checkCertificate(l config.Listener) (proof, error) {
 	a.mechanism = certificate
 	if !a.hasCertificate() {

@@ -38,8 +38,8 @@ type proof struct {
 	first     bool // true for the first login with these credentials from this address
 }
 
-// conditions is the state under which a proof was verified. The proof is valid only while that
-// state is unchanged.
+// conditions is the broker state under which a login was verified. The cached login is valid only
+// while that state is unchanged.
 type conditions struct {
 	password login.PasswordVersion
 	policy   *policy // set only for bearer tokens and certificates
@@ -65,8 +65,8 @@ func (p *proofs) find(key proofKey, under conditions) (proof, bool) {
 	return found, ok && found.under == under && (found.until.IsZero() || time.Now().Before(found.until))
 }
 
-// findOrMake returns the cached proof for key if it is still valid. Otherwise it calls check, and
-// caches a successful result.
+// findOrMake returns the cached login for key if it is still valid. Otherwise it calls check to
+// verify the credentials, and caches a successful result.
 func (p *proofs) findOrMake(key proofKey, under conditions, check func() (proof, error)) (proof, error) {
 	if found, ok := p.find(key, under); ok {
 		return found, nil
@@ -80,8 +80,8 @@ func (p *proofs) findOrMake(key proofKey, under conditions, check func() (proof,
 	return made, nil
 }
 
-// add caches a proof, and reports whether its key is new. If the cache is full, it evicts a random
-// proof.
+// add caches a successful login, and reports whether its key is new. If the cache is full, it
+// evicts a random entry.
 func (p *proofs) add(key proofKey, made proof) (first bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -19,8 +19,8 @@ const (
 	ownPrefix = "listener.name.registry."
 )
 
-// Check returns an error if a registry on the listener own must not start, because its security
-// settings are invalid or would have no effect.
+// Check returns an error if the registry must not start, because its security settings are invalid
+// or would have no effect. own is the registry's HTTP listener.
 func Check(v *config.Values, own config.Listener) error {
 	unknown := v.Extra()
 	for _, name := range slices.Sorted(maps.Keys(unknown)) {
@@ -31,9 +31,9 @@ func Check(v *config.Values, own config.Listener) error {
 	return readPolicy(v, own, false).err
 }
 
-// whyIneffective explains why an unknown setting does not protect the registry, if its name
-// suggests that it is meant to. For other names it returns "". Such a setting is an error and not a
-// warning, because the port would be less protected than the operator believes.
+// whyIneffective recognizes unknown settings whose names suggest that they protect the registry,
+// and explains why they have no effect. For other names it returns "". Such a setting is an error
+// and not a warning, because the port would be less protected than the operator believes.
 func whyIneffective(name string, own config.Listener) string {
 	const instead = "use " + authenticationKey + " for logins, " + ownPrefix + "ssl.* for TLS, and ACLs for permissions"
 	if key, ok := strings.CutPrefix(name, ownPrefix); ok {

@@ -13,7 +13,7 @@ type name struct {
 	space, simple string
 }
 
-// nameIn parses a type name. A name without a dot belongs to the namespace space.
+// nameIn parses a type name. A name without a dot belongs to the given namespace.
 func nameIn(space, text string) name {
 	if dot := strings.LastIndexByte(text, '.'); dot >= 0 {
 		return name{text[:dot], text[dot+1:]}
@@ -29,7 +29,7 @@ func (n name) String() string {
 	return n.space + "." + n.simple
 }
 
-// relativeTo returns the name as it is written inside the namespace space. It is the inverse of
+// relativeTo returns the name as it is written inside the given namespace. It is the inverse of
 // nameIn.
 func (n name) relativeTo(space string) string {
 	if n.space == space && kindOf(n.simple) == kindUndefined {

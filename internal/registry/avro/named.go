@@ -102,7 +102,8 @@ func (p *parser) fillAliases(n *node, v *jsontree.Value) error {
 		if alias.space == "" {
 			alias.space = n.name.space
 		}
-		// Charge for the namespace, because sorting the aliases builds their full names.
+		// Count the namespace's length toward the parsing limit, because sorting the aliases builds
+		// their full names.
 		p.meter.Add(len(alias.space) / nameBytesPerStep)
 		n.aliases = append(n.aliases, alias)
 	}

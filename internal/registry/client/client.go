@@ -14,7 +14,7 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// Options say where a registry is, and how to log in.
+// Options configure the addresses, credentials and retries of a Client.
 type Options struct {
 	// URLs are the addresses of the nodes of one registry. Each may contain a path, a user and a
 	// password.

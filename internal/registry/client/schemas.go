@@ -174,8 +174,8 @@ func get(query url.Values, path ...string) request {
 	return request{method: http.MethodGet, path: path, query: query}
 }
 
-// flag returns a query with a boolean parameter. A false parameter is omitted, so that the
-// subject's config applies.
+// flag returns a URL query with one boolean parameter. A false parameter is omitted, so that the
+// registry applies its default, which may come from the subject's config.
 func flag(name string, on bool) url.Values {
 	if on {
 		return url.Values{name: {"true"}}
@@ -190,7 +190,7 @@ func segment(version int) string {
 	return strconv.Itoa(version)
 }
 
-// ParseVersion reads a number or "latest". It never returns AllVersions.
+// ParseVersion parses a version number or "latest". It never returns AllVersions.
 func ParseVersion(text string) (int, error) {
 	if text == "latest" {
 		return Latest, nil

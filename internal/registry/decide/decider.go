@@ -13,8 +13,8 @@ import (
 type Decider struct {
 	State  *subjects.State
 	Caller registry.Caller
-	// Job returns the request's parsing job, the same on every call. Reads that parse nothing do
-	// not call it.
+	// Job returns the parsing.Job that limits this request's work on schemas. Every call returns
+	// the same job. Requests that parse no schema do not call it.
 	Job          func() *parsing.Job
 	DefaultLevel subjects.Level
 	// HasACLs is true if the broker has an authorizer, so that contexts may belong to users who do

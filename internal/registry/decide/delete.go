@@ -46,8 +46,8 @@ func (d Decider) DeleteVersion(subject string, number int32, permanent bool) (_ 
 }
 
 // DeleteSubject soft-deletes all versions of a subject, or removes them if permanent is set. It
-// returns the numbers of all these versions, even if the decision is partial and removes only some
-// of them.
+// returns the numbers of all these versions, even if only some of the removals fit into the batch
+// (see subjects.Decision.Partial).
 func (d Decider) DeleteSubject(subject string, permanent bool) (numbers []int32, none subjects.Decision, _ error) {
 	if err := d.CheckExists(subject, subjects.All); err != nil {
 		return nil, none, err
@@ -72,8 +72,8 @@ func (d Decider) DeleteSubject(subject string, permanent bool) (numbers []int32,
 		batch.SoftDeleteSubject(subject)
 		return numbers, batch.Decision(), nil
 	}
-	// Remove the newest versions first. They may refer to older versions, and a deletion that stops
-	// after a partial decision must not leave dangling references.
+	// Remove the newest versions first, because they may refer to older versions. A large deletion
+	// takes several batches, and must not leave dangling references if it stops between them.
 	if !removeAll(batch, d.State.NewestFirst(subject, subjects.All)) {
 		return numbers, batch.PartialDecision(), nil
 	}

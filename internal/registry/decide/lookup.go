@@ -85,7 +85,8 @@ func (d Decider) find(subject string, s subjects.Schema, normalize bool, f subje
 	}
 	m, err := d.findOpened(subject, o, f)
 	if m.Version != nil && len(s.References) == 0 && len(m.References) > 0 {
-		// The request may leave out only references that its text does not need.
+		// The stored version has references, but the request has none. Accept the match only if the
+		// request's text is valid without them.
 		if err := d.checkFlaws(subject, s); err != nil {
 			return Match{}, err
 		}
@@ -119,13 +120,13 @@ func (d Decider) identical(subject string, s subjects.Schema, f subjects.Filter)
 	return v
 }
 
-// equivalent searches versions for the same schema as o in a different spelling, as another
-// registry or client may have stored it.
+// equivalent searches versions for a schema that equals o except in formatting, since another
+// registry or client may have stored the text differently.
 //
-// Each version is parsed once, and later searches skip it unless its fingerprint matches. If
-// parsing the versions takes more than half of the request's budget, equivalent returns
-// parsing.ErrBusy. Clients retry on that error, and the retry benefits from the fingerprints
-// computed so far.
+// Each version is parsed once, and a hash of the result is cached as its fingerprint. Later
+// searches skip the version unless the fingerprint matches. If parsing the versions takes more than
+// half of the request's budget, equivalent returns parsing.ErrBusy. Clients retry on that error,
+// and the retry benefits from the fingerprints computed so far.
 func (d Decider) equivalent(o opened, versions iter.Seq[*subjects.Version]) (Match, error) {
 	if first(versions) == nil {
 		return Match{}, nil

@@ -93,9 +93,9 @@ func first(versions iter.Seq[*subjects.Version]) *subjects.Version {
 	return nil
 }
 
-// ExactlyByID returns a version in scope that has the id and that the client may read, or nil.
-// Registering a new id cannot change a non-nil result, so the state need not contain the newest
-// ids.
+// ExactlyByID returns a version with the given schema id that the client may read, or nil. It
+// searches only scope, which is a subject or a context. Registering a new id cannot change a
+// non-nil result, so d.State need not contain the newest ids.
 func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
 	v := d.State.FirstUse(scope, id)
 	if v == nil || d.Caller.May(registry.Read, v.Subject) {
@@ -125,7 +125,8 @@ func (d Decider) ByID(scope string, id int32) (*subjects.Version, error) {
 	return nil, d.schemaNotFound(id, hidden)
 }
 
-// InEachContext yields one readable version with that guid from each context.
+// InEachContext yields, from each context, one version that has the given guid and that the client
+// may read.
 func (d Decider) InEachContext(guid subjects.GUID) iter.Seq[*subjects.Version] {
 	return func(yield func(*subjects.Version) bool) {
 		for context := range d.State.ContextsOfGUID(guid) {
@@ -137,7 +138,7 @@ func (d Decider) InEachContext(guid subjects.GUID) iter.Seq[*subjects.Version] {
 	}
 }
 
-// ExactlyByGUID finds a readable version with that guid, or nil.
+// ExactlyByGUID returns a version that has the given guid and that the client may read, or nil.
 func (d Decider) ExactlyByGUID(guid subjects.GUID) *subjects.Version {
 	return first(d.InEachContext(guid))
 }

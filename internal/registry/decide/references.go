@@ -141,8 +141,8 @@ func (d Decider) canonical(subject string, s subjects.Schema, how strictness, no
 		return o, nil
 	}
 	o.References = normalReferences(o.References)
-	// Open the normalized text, so that searches and comparisons use exactly the schema that would
-	// be stored.
+	// Continue with the normalized text and references, so that searches and comparisons use
+	// exactly the schema that would be stored.
 	return d.open(subject, o.Schema, how)
 }
 

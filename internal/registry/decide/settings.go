@@ -23,7 +23,7 @@ func (d Decider) OwnConfig(scope string) (subjects.Config, error) {
 	return d.withLevel(c), nil
 }
 
-// SetConfig replaces the config of a scope.
+// SetConfig returns the records that replace the config of a subject or context.
 func (d Decider) SetConfig(scope string, c subjects.Config) (none subjects.Decision, _ error) {
 	err := cmp.Or(checkRules(c.DefaultRuleSet, c.OverrideRuleSet), checkScope(scope), checkMetadataSize(c), d.checkWritable(scope))
 	if err != nil {

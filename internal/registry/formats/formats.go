@@ -13,8 +13,9 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Parse reads a schema of the type t. The error for a size above its limit wraps schema.ErrTooLarge. schema.MaxBytes does not apply to a
-// stored text, which another registry may have accepted.
+// Parse parses a schema of type t. If the schema exceeds a size limit, the error wraps
+// schema.ErrTooLarge. schema.MaxBytes does not apply if source.Stored is set, because another
+// registry may have accepted a larger text.
 func Parse(t schema.Type, source schema.Source) (schema.Parsed, error) {
 	if err := checkSizes(source); err != nil {
 		return nil, err

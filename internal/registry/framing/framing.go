@@ -27,7 +27,8 @@ const (
 	magicGUID = 1
 )
 
-// ErrIndexes says that the bytes after an id are not the indexes of a Protobuf message.
+// ErrIndexes means that the bytes after a schema id are not valid Protobuf message indexes; see
+// [CutIndexes].
 var ErrIndexes = errors.New("the schema id is not followed by the indexes of a Protobuf message")
 
 // Name is the id or the guid of a schema.

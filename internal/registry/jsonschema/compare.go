@@ -33,18 +33,19 @@ const (
 	lenient
 )
 
-// question asks whether the reader r covers the writer w under a policy.
+// question is one pair of schemas to compare: does the reader r accept every document that the
+// writer w accepts, under the given policy?
 type question struct {
 	r, w   *node
 	policy policy
 }
 
-// answer is the memoized state of a question.
+// answer is the memoized result of comparing one pair of schemas.
 type answer struct {
 	covers  bool
-	open    bool  // true while the question is being checked
-	assumed bool  // true if a cycle asked the question again while it was open
-	level   int32 // the nesting depth in the document at which the question was asked
+	open    bool  // true while the pair is being compared
+	assumed bool  // true if a cycle reached the pair again during its comparison
+	level   int32 // the nesting depth in the document at which the pair was compared
 }
 
 // questionSteps is the cost of checking a new pair of nodes. With schema.MaxSteps, it limits the
@@ -54,7 +55,7 @@ const questionSteps = 20
 type comparer struct {
 	schema.Comparison
 	answers   map[question]answer
-	proven    []question // the questions answered with yes, in the order of their answers
+	proven    []question // the pairs found compatible, in the order in which they were decided
 	distinct  map[*node][]int
 	nesting   int
 	explained map[question]bool
@@ -126,8 +127,8 @@ func (c *comparer) decide(q question, level int32) bool {
 	return covers
 }
 
-// run applies the rules to a question. It is called once to get the result, and again with
-// explaining set if a negative result needs messages.
+// run applies the compatibility rules to one pair of schemas. It is called once to get the result,
+// and again with explaining set if a negative result needs messages.
 func (c *comparer) run(q question, level int32, explaining bool) bool {
 	if c.nesting == maxNesting || !c.Budget.Spend(questionSteps+q.r.steps+q.w.steps) {
 		return exhaust(c.Budget)
@@ -164,8 +165,8 @@ func (k *check) coversExactly(r, w *node) bool {
 
 func (k *check) equivalent(a, b *node) bool { return k.coversExactly(a, b) && k.coversExactly(b, a) }
 
-// require fails the check unless r covers w. at is the path from the nodes being checked to r and
-// w, for messages.
+// require fails the check unless r accepts every document that w accepts. at is the path from the
+// nodes being checked to r and w, for messages.
 func (k *check) require(r, w *node, at ...string) bool {
 	if k.finished() {
 		return false

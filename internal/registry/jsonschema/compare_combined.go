@@ -6,7 +6,8 @@ import (
 )
 
 // differentKinds compares nodes of different kinds. They are compatible if one of the reader's
-// alternatives covers the writer, or if the reader covers one part of the writer's allOf.
+// alternatives is compatible with the writer, or if the reader is compatible with one subschema of
+// the writer's allOf.
 func (k *check) differentKinds(r, w *node) {
 	if k.acceptsAnyPart(r) && slices.ContainsFunc(r.parts, func(part *node) bool { return k.covers(part, w) }) {
 		return

@@ -126,8 +126,8 @@ func (k *check) counterparts(r, w *node, own bool) (pairs [][2]*node, ok bool) {
 		}
 	}
 	if own && w.implicit {
-		// These parts make up the two schemas under comparison, so the running check already
-		// compares them.
+		// These pairs are pieces of the two schemas that this check is already comparing, so they
+		// need no separate comparison.
 		return pairs, true
 	}
 	return pairs, !slices.ContainsFunc(pairs, func(p [2]*node) bool { return p[0] == nil || !k.covers(p[0], p[1]) })

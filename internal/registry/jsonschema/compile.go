@@ -9,7 +9,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Costs that are added to the schema.Meter on top of one part for each JSON value and each node.
+// Extra parsing costs, in the unit of schema.Meter (parts). They are added to the base cost of one
+// part for each JSON value and each node.
 const (
 	partsPerTable         = 2
 	canonicalBytesPerPart = 16
@@ -58,8 +59,8 @@ func compile(tree *jsontree.Value, source schema.Source) (*node, error) {
 	return root, c.err
 }
 
-// fail records an error about the value at, unless there already is an error. Errors in a stored
-// schema are ignored.
+// fail records the first compile error. The parameter at is the offending JSON value. Errors in a
+// stored schema are ignored.
 func (c *compiler) fail(at *jsontree.Value, format string, args ...any) {
 	if c.err != nil || c.stored {
 		return

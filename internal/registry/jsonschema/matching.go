@@ -46,8 +46,8 @@ func (m *matching) place(writer int, k *check) {
 	}
 }
 
-// shift applies the augmenting path that ends at the unmatched reader free. Each writer on the path
-// moves to a new reader, and frees its old reader for the preceding writer.
+// shift applies the augmenting path that ends at free, the index of an unmatched reader. Each
+// writer on the path moves to a new reader, and frees its old reader for the preceding writer.
 func (m *matching) shift(free int, wantedBy map[int]int) {
 	m.size++
 	m.next = free + 1

@@ -2,8 +2,9 @@ package jsonschema
 
 import "gregor/internal/registry/jsontree"
 
-// kind is the type of check that a node performs. The order of the constants matters: the entity
-// paths of tags number the subschemas of a combination in this order.
+// kind is the type of check that a node performs. Do not reorder the constants: the paths that
+// identify tagged fields in the REST API number the subschemas of an allOf, anyOf or oneOf in this
+// order.
 type kind uint8
 
 const (

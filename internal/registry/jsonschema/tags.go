@@ -10,8 +10,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// maxEntityPathBytes limits the paths below which tags are searched. Without it, a long name
-// would be copied into the path of every nested property.
+// maxEntityPathBytes is the path length at which the search for tags stops descending into a
+// schema. Without it, a long name would be copied into the path of every nested property.
 const maxEntityPathBytes = 1024
 
 func (p *parsed) Tags() []schema.Tagged {

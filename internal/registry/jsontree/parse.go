@@ -12,8 +12,8 @@ import (
 // Syntax selects the extensions of RFC 8259 that Parse accepts.
 type Syntax struct {
 	Comments  bool // allow Java's line and block comments
-	NonFinite bool // NaN, Infinity and -Infinity are numbers
-	Trailing  bool // whatever follows the first value is ignored
+	NonFinite bool // accept NaN, Infinity and -Infinity as numbers
+	Trailing  bool // ignore any text after the first value
 }
 
 // Parse parses one JSON value in linear time. A duplicate key keeps the position of its first

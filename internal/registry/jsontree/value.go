@@ -59,7 +59,7 @@ func NewStrings(texts []string) *Value {
 	return array
 }
 
-// Is reports whether v is present and has the kind.
+// Is reports whether v is non-nil and of kind k.
 func (v *Value) Is(k Kind) bool { return v != nil && v.Kind == k }
 
 // IsInteger reports whether v is a number that is written with neither a fraction nor an exponent.

@@ -1,4 +1,4 @@
-// Package lru is a cache that is bounded by bytes.
+// Package lru implements a least-recently-used cache that limits the total size of its values.
 package lru
 
 import (
@@ -11,7 +11,8 @@ import (
 // overheadBytes is the approximate memory that an entry uses in addition to its value.
 const overheadBytes = 200
 
-// Cache drops the entries that were least recently used. It is safe for concurrent use.
+// Cache is a map that evicts its least recently used entries when it exceeds its size limit. It is
+// safe for concurrent use.
 type Cache[K comparable, V any] struct {
 	mu        sync.Mutex
 	entries   *simplelru.LRU[K, sized[V]]
@@ -31,7 +32,8 @@ func New[K comparable, V any](maxBytes int) *Cache[K, V] {
 	return c
 }
 
-// Get returns the value of a key.
+// Get returns the cached value for key and whether it was found, and marks the entry as recently
+// used.
 func (c *Cache[K, V]) Get(key K) (V, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -39,7 +41,8 @@ func (c *Cache[K, V]) Get(key K) (V, bool) {
 	return e.value, ok
 }
 
-// Add sets the value of a key. A value that is larger than the cache stays until the next Add.
+// Add caches a value of the given size, and evicts old entries to make room. A value that is larger
+// than the whole cache stays until the next Add.
 func (c *Cache[K, V]) Add(key K, value V, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

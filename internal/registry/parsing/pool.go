@@ -54,8 +54,9 @@ func NewPool(parse func(schema.Type, schema.Source) (schema.Parsed, error), proc
 	}
 }
 
-// Job tracks the work of one request. A request may be decided several times, but is charged only
-// once for each parse and comparison. A Job is not safe for concurrent use.
+// Job tracks the work that one request spends on schemas. A request is evaluated again after a
+// conflicting write, but is charged only once for each parse and comparison. A Job is not safe for
+// concurrent use.
 type Job struct {
 	pool     *Pool
 	ctx      context.Context
@@ -108,8 +109,9 @@ func (j *Job) Open(t schema.Type, source schema.Source) (*Schema, error) {
 	return s, j.chargeUpTo(s.digest, stepsPerParse+s.sizeBytes/parsedBytesPerStep)
 }
 
-// chargeUpTo raises the total that the job has been charged for a source to steps. It is also
-// called on cache hits, so that the outcome of a request does not depend on the cache.
+// chargeUpTo charges the job for parsing a schema source. steps is the total cost, from which
+// earlier charges for the same source are deducted. It is also called on cache hits, so that the
+// outcome of a request does not depend on the cache.
 func (j *Job) chargeUpTo(source digest, steps int) error {
 	owed := max(0, steps-j.charged[source])
 	j.charged[source] += owed

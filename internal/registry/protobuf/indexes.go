@@ -60,8 +60,9 @@ func (m *message) nestedAt(index int) *message {
 		return nested
 	}
 	// The index is beyond the declared messages, so the serializer has also counted the types that
-	// a compiler generates for maps and groups. Their positions are unknown, so accept the index
-	// only if just the last declared message can have it.
+	// a compiler generates for maps and groups. The positions of these types are unknown, so accept
+	// the index only if the last declared message is the only declared message that it could refer
+	// to.
 	earliest := index
 	for _, f := range m.allFields() {
 		if f.keyType != "" || f.isGroup {

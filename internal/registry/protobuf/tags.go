@@ -152,8 +152,8 @@ func (t *tagTarget) apply() {
 	t.removed = nil
 }
 
-// replace removes the items that match. If keep is set, it inserts the item with at the position of
-// the first match, or at the end if nothing matched.
+// replace removes the items that match. If keep is set, it inserts the replacement (with) at the
+// position of the first match, or at the end if nothing matched.
 func replace[T any](items []T, matches func(T) bool, with T, keep bool) []T {
 	place := slices.IndexFunc(items, matches)
 	if place < 0 {

@@ -25,7 +25,7 @@ type Store struct {
 // NewStore returns a Store without records.
 func NewStore() *Store { return &Store{machine: subjects.NewMachine()} }
 
-// NewHandler returns an empty registry that is open to everybody.
+// NewHandler returns the REST API of an empty in-memory registry, without authentication.
 func NewHandler() http.Handler {
 	return rest.New(rest.Options{Store: NewStore(), ClusterID: "test", Version: "test"})
 }
@@ -37,7 +37,7 @@ func (s *Store) State() *subjects.State {
 	return s.machine.State()
 }
 
-// Log returns all records.
+// Log returns all records appended so far, as the schemas topic would contain them.
 func (s *Store) Log() []subjects.Record {
 	s.mu.Lock()
 	defer s.mu.Unlock()

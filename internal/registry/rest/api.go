@@ -24,8 +24,9 @@ type Store interface {
 	// Current returns a state with every write that any broker acknowledged before the call. It
 	// waits for the topic's leader until ctx ends.
 	Current(ctx context.Context) (*subjects.State, error)
-	// Recent is like Current, but nearly free, and the state may lack decisions marked OnlyNewID.
-	// While the leader is unreachable, it returns the last known state. It applies its own timeout.
+	// Recent is like Current, but usually needs no request to the leader, and the state may lack
+	// newly registered ids (see subjects.Decision.OnlyNewID). While the leader is unreachable, it
+	// returns the last known state. It applies its own timeout.
 	Recent(ctx context.Context) (*subjects.State, error)
 	// Write calls decide with the current state, and appends the decision's records if nothing else
 	// was appended in the meantime. Otherwise it calls decide again. It returns a state that
@@ -43,7 +44,7 @@ type Guard interface {
 // Options configure an API. Only Store is required.
 type Options struct {
 	Store        Store
-	Guard        Guard  // nil lets everybody do everything
+	Guard        Guard  // if nil, requests are neither authenticated nor authorized
 	DefaultLevel string // the default compatibility level; BACKWARD if empty
 	Logger       *slog.Logger
 	// HasACLs is true if the broker has an authorizer. Contexts may then belong to different users,
@@ -54,7 +55,8 @@ type Options struct {
 	ClusterID, GroupID, Version string
 }
 
-// API is an http.Handler. It has no goroutine, and needs no closing.
+// API is the http.Handler of the registry's REST API. It starts no goroutines, and need not be
+// closed.
 type API struct {
 	o        Options
 	routes   []route

@@ -147,8 +147,8 @@ func (c *call) currentOrLastKnown(suffices func(decide.Decider) bool) (decide.De
 	return d, nil
 }
 
-// write stores the decision that change returns. While the decision is partial, it calls change
-// again on the new state.
+// write appends the records that change returns to the schemas topic. If they are only one batch of
+// a larger change, it calls change again on the new state, until the change is complete.
 func (c *call) write(change func(decide.Decider) (subjects.Decision, error)) error {
 	ctx, cancel := context.WithTimeout(c.r.Context(), writeTimeout)
 	defer cancel()

@@ -14,9 +14,10 @@ import (
 // schemas are cheaper to encode again.
 const cachedFromBytes = 2 << 10
 
-// findByID returns a version with the id in the request path. It uses the recent state if that
-// contains the id in the requested subject or context. A miss, a match elsewhere and fetchMaxId
-// need the current state, because a newly registered id could change the result.
+// findByID returns a version with the id in the request path. It answers from the possibly stale
+// local state if that contains the id in the requested subject or context. Otherwise, and for
+// fetchMaxId, it catches up with the topic's leader, because a newly registered id could change the
+// result.
 func (c *call) findByID() (d decide.Decider, v *subjects.Version, err error) {
 	id, err := parseNumber("id", c.id)
 	if err != nil {
@@ -101,8 +102,8 @@ func listUses(c *call, show func(*subjects.Version) any) (any, error) {
 	}))
 }
 
-// stateFor returns a Decider on the recent state if that state contains the guid, and otherwise on
-// the current state.
+// stateFor returns a Decider for looking up guid. It uses the possibly stale local state if that
+// contains the guid, and otherwise catches up with the topic's leader.
 func (c *call) stateFor(guid subjects.GUID) (decide.Decider, error) {
 	d, err := c.recent()
 	if err != nil || d.ExactlyByGUID(guid) != nil {

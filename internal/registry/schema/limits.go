@@ -25,9 +25,9 @@ const (
 )
 
 var (
-	// ErrTooLarge is wrapped by the errors for a size above its limit.
+	// ErrTooLarge is wrapped by the errors for a schema that exceeds a size limit.
 	ErrTooLarge = errors.New("the schema is too large")
-	// ErrTooCostly says that a Budget is used up.
+	// ErrTooCostly means that a request has exhausted its Budget.
 	ErrTooCostly = errors.New("the schemas are too costly to compare; make their unions and alternatives smaller, or choose a compatibility level that checks less")
 )
 

@@ -19,7 +19,8 @@ type Source struct {
 	// Stored is true if a registry has accepted the text before, perhaps under laxer rules. The
 	// parser then tolerates defects where possible, such as an invalid default.
 	Stored bool
-	// Meter, if not nil, receives the cost of parsing, even if parsing fails. It must be unused.
+	// Meter, if not nil, receives the cost of parsing, even if parsing fails. Each parse needs a
+	// new Meter.
 	Meter *Meter
 }
 

@@ -127,7 +127,8 @@ func (s *Serde) find(ctx context.Context, key cacheKey) entry {
 
 func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, schema.Source, error) {
 	v, err := s.client.Named(ctx, key.name, key.subject)
-	// Replace the registry's message, which contains the id that Decode adds too.
+	// Replace the registry's message, because Decode adds the schema id to the error, and the id
+	// would appear twice.
 	if client.Code(err) == client.SchemaNotFound {
 		err = &client.Error{Status: client.Status(err), Code: client.SchemaNotFound, Message: "the registry does not have it"}
 	}

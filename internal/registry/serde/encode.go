@@ -44,7 +44,8 @@ func (s *Serde) Encoder(ctx context.Context, v client.Version, o EncoderOptions)
 	return &Encoder{o, parsed, name}, nil
 }
 
-// Encode turns a JSON document into a key or value. header is nil without InHeader.
+// Encode converts a JSON document to a record key or value. If EncoderOptions.InHeader is set,
+// header is the value of the record header that identifies the schema; otherwise it is nil.
 func (e *Encoder) Encode(json []byte) (data, header []byte, err error) {
 	bare, indexes, err := e.parsed.Encode(json, e.options.Message)
 	if err != nil {

@@ -103,9 +103,10 @@ func (s *Store) sendIDs(image *metadata.Image, ids map[string]int32) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// reserveSaved reserves the ids that are saved in the metadata but missing from the log, and
-// reports the loss. The reader must have reached the end of the log. ids must have been read before
-// the leader was asked for that end, so that a missing id is really lost and not just newer.
+// reserveSaved keeps schema ids that are saved in the cluster metadata but missing from the log
+// from being assigned again, and reports the loss. The reader must have reached the end of the log.
+// ids must have been read before the leader was asked for that end, so that a missing id is really
+// lost and not just newer.
 func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 	// Metadata images share this slice until an id changes, so the same address means that these
 	// ids were already checked.

@@ -38,7 +38,7 @@ type reader struct {
 
 	machine  *subjects.Machine // nil if the topic must be read from its start
 	position Position
-	loading  bool  // true until the machine first reaches the end of the log
+	loading  bool  // true until the reader first reaches the end of the log
 	skipped  int   // the number of records that the machine could not apply
 	cause    error // why the first skipped record was skipped
 
@@ -217,7 +217,7 @@ func (r *reader) skip(offset int64, err error) {
 	}
 }
 
-// finish updates r.state after the machine has reached the end of the log.
+// finish updates r.state after the reader has applied all records up to the end of the log.
 func (r *reader) finish(l Leadership) {
 	r.leadership = l
 	if !r.loading && r.stateEnd == r.position.Offset {

@@ -12,11 +12,12 @@ import (
 )
 
 const (
-	// idleInterval is the time between rounds while no caller asks for a round. These rounds keep
-	// the state fresh, in case it has to be served during an outage.
+	// idleInterval is how often the store reads new records from the topic when no request needs
+	// them. This keeps the state fresh, in case it has to be served during an outage.
 	idleInterval = time.Second
-	longestGap   = idleInterval * 3 / 2 // a longer gap between rounds suggests that the process was paused
-	// The backoff after a failed round or write doubles from firstPause up to longestPause.
+	longestGap   = idleInterval * 3 / 2 // a longer gap between reads suggests that the process was paused
+	// The backoff after a failed read or write of the topic doubles from firstPause up to
+	// longestPause.
 	firstPause   = 5 * time.Millisecond
 	longestPause = 250 * time.Millisecond
 )
@@ -38,8 +39,8 @@ func (s *Store) run() {
 			s.repeatRound(r)
 		case <-idle.C:
 			s.o.Problems.Track(health.SchemasTopicUnfit, s.o.Topic, s.checkTopic())
-			// Skip idle rounds while the topic does not exist, because each would send a request to
-			// the controller.
+			// Skip the periodic read while the topic does not exist, because each attempt would
+			// send a request to the controller.
 			if s.leadership().exists() || s.view.Load().leadership.exists() {
 				s.repeatRound(r)
 			}
@@ -47,7 +48,8 @@ func (s *Store) run() {
 	}
 }
 
-// repeatRound retries a round until it succeeds or the store is closed.
+// repeatRound reads the topic up to its end, and retries until that succeeds or the store is
+// closed.
 func (s *Store) repeatRound(r *reader) {
 	since := time.Now()
 	s.pending.Store(&pendingRound{since: since})
@@ -84,8 +86,8 @@ func (s *Store) round(r *reader) error {
 		}
 		return err
 	}
-	// If the leader changed during the round, the former leader may have answered. It lacks the ids
-	// that its successor has assigned, which must not be reported as lost.
+	// If the leader changed while the topic was being read, the former leader may have answered. It
+	// lacks the ids that its successor has assigned, which must not be reported as lost.
 	if v.leadership != s.leadership() {
 		savedIDs = nil
 	}
@@ -107,10 +109,10 @@ func (s *Store) round(r *reader) error {
 
 func (s *Store) publish(v *view) { close(s.view.Swap(v).replaced) }
 
-// awaitMetadataAfterPause refreshes the metadata if this broker leads the topic and has run no
-// round for a while. The process may have been paused, and a new leader may have schemas that this
-// broker would report as unknown. If the controller does not answer, the round continues anyway,
-// because the registry must keep working during a controller outage.
+// awaitMetadataAfterPause refreshes the metadata if this broker leads the topic and has not read it
+// for a while. The process may have been paused, and a new leader may have schemas that this broker
+// would report as unknown. If the controller does not answer, the read continues anyway, because
+// the registry must keep working during a controller outage.
 func (s *Store) awaitMetadataAfterPause() {
 	l := s.view.Load().leadership
 	if l.exists() && l.Leader == s.o.NodeID && time.Since(s.lastRound) > longestGap {

@@ -18,11 +18,12 @@ import (
 )
 
 const (
-	// lease is how long Recent may use a view without asking the leader, measured from the start of
-	// the view's round. A write that Recent must not miss is acknowledged only this long after its
-	// commit. So by the time the client has the response, every view without the write has expired.
+	// lease is how long Recent may serve a state without asking the leader again, measured from the
+	// start of the read that produced the state. A write that Recent must not miss is acknowledged
+	// only this long after its commit. So by the time the client has the response, every state
+	// without the write has expired.
 	lease = 20 * time.Millisecond
-	// outageTimeout is how long rounds may go without success before Recent stops waiting, and
+	// outageTimeout is how long reading the topic may fail or hang before Recent stops waiting, and
 	// returns the last known state.
 	outageTimeout = time.Second
 	// firstLoadTimeout is how long Recent waits for the first state. Recent applies it itself, so
@@ -61,22 +62,22 @@ type Store struct {
 	start   sync.Once
 	running sync.WaitGroup
 
-	wanted    chan struct{} // signals that a caller is waiting for a new round
-	rounds    atomic.Uint64 // the number of rounds started so far
+	wanted    chan struct{} // signals that a caller is waiting for a new read of the topic
+	rounds    atomic.Uint64 // the number of rounds (reads up to the topic's end) started so far
 	view      atomic.Pointer[view]
 	pending   atomic.Pointer[pendingRound] // nil from a successful round until the next round starts
 	lastRound time.Time                    // when the last round started; used only by the goroutine of run
 
-	// writing is held by the one write of this broker that has requested or holds the leader's
-	// turn.
+	// writing serializes this broker's writes. A write holds it while it waits for or has the
+	// leader's permission to append.
 	writing turn.Mutex
 	saved   atomic.Pointer[savedIDs]
 }
 
-// view is the immutable result of a round. Its state contains everything that was committed when
-// the round began.
+// view is the immutable result of one round, which is a read of the topic up to its high watermark.
+// Its state contains everything that was committed when the round began.
 type view struct {
-	state          *subjects.State // nil before the first round
+	state          *subjects.State // nil until the topic has been read
 	leadership     Leadership
 	end            int64 // state reflects all records below this offset
 	hasOtherWriter bool  // a copy of reader.hasOtherWriter
@@ -85,7 +86,7 @@ type view struct {
 	replaced       chan struct{} // closed when there is a newer view
 }
 
-// pendingRound describes a round that has not succeeded yet, including its retries.
+// pendingRound describes a read of the topic that is still running or being retried.
 type pendingRound struct {
 	since time.Time
 	cause error // the error of the last attempt; nil during the first attempt
@@ -137,8 +138,9 @@ func (s *Store) Current(ctx context.Context) (*subjects.State, error) {
 	return v.state, err
 }
 
-// Recent is like Current, but usually does not wait, and the state may lack decisions marked
-// OnlyNewID. While the leader is unreachable, it returns the last known state.
+// Recent is like Current, but usually does not wait, and the state may lack newly registered ids
+// (see subjects.Decision.OnlyNewID). While the leader is unreachable, it returns the last known
+// state.
 func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	v := s.view.Load()
 	if v.state == nil {
@@ -166,9 +168,9 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	return s.view.Load().state, nil
 }
 
-// nextView waits for the view of a round that starts after the call. A round that is already
-// running is not enough: it may have read the end offset before a write that was acknowledged just
-// before this call.
+// nextView waits for the result of a read of the topic that starts after the call. A read that is
+// already running is not enough: it may have fetched the end offset before a write that was
+// acknowledged just before this call.
 func (s *Store) nextView(ctx context.Context) (view, error) {
 	begun := s.rounds.Load()
 	s.Start()

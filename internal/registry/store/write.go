@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	// longestDecision is how long a write may hold the turn while it decides again. After that, it
-	// releases the turn to the other writers.
+	// longestDecision limits how long a write may spend recomputing its records while it holds the
+	// turn, the leader's exclusive permission to append. After that, it releases the turn to the
+	// other writers.
 	longestDecision = 250 * time.Millisecond
 	// Batches larger than compressAbove are compressed, so that they fit into a topic with Kafka's
 	// default max.message.bytes.
@@ -39,7 +40,7 @@ type write struct {
 	decide   func(*subjects.State) (subjects.Decision, error)
 	basis    view
 	decision subjects.Decision // the result of decide for basis.state
-	inTurn   bool              // true while the leader reserves the turn for this write
+	inTurn   bool              // true while this write has the leader's exclusive permission to append
 }
 
 // Write calls decide with the current state, and appends the decision's records if nothing else was
@@ -57,7 +58,7 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	if w.isEmpty() {
 		return w.basis.state, nil
 	}
-	// Wait until every broker's lease on an older view has expired. Otherwise the client could
+	// Wait until the older states that brokers have cached are expired. Otherwise the client could
 	// delete a schema here, and still find it on another broker. A new id needs no wait, because a
 	// broker reads the current state before it reports an id as missing.
 	if !w.decision.OnlyNewID {
@@ -104,9 +105,10 @@ func (w *write) repeat(ctx context.Context) error {
 	}
 }
 
-// attempt makes one attempt to decide and append. It decides once before it requests the turn. So
-// the many requests that change nothing never wait for a writer, and the turn is not held while
-// schemas are parsed and compared for the first time.
+// attempt tries once to compute the records and append them. It calls decide before it requests the
+// turn, the leader's exclusive permission to append. So the many requests that change nothing never
+// wait for a writer, and the turn is not held while schemas are parsed and compared for the first
+// time.
 func (w *write) attempt(ctx context.Context) error {
 	if err := w.update(ctx); err != nil || w.isEmpty() {
 		return err
@@ -142,7 +144,7 @@ func (w *write) attempt(ctx context.Context) error {
 
 func (w *write) isEmpty() bool { return len(w.decision.Records) == 0 }
 
-// update reads the current state, and decides again if the state has changed.
+// update reads the current state, and calls w.decide again if the state has changed.
 func (w *write) update(ctx context.Context) error {
 	v, err := w.s.nextView(ctx)
 	if err != nil {
@@ -159,8 +161,9 @@ func (w *write) baseOn(v view) (err error) {
 	return err
 }
 
-// updateInTurn is like update, but releases the turn and returns a transient error if deciding
-// takes longer than longestDecision.
+// updateInTurn is like update, but runs while this write blocks all other writers. If w.decide
+// takes longer than longestDecision, it calls endTurn to unblock them, and returns a transient
+// error.
 func (w *write) updateInTurn(ctx context.Context, endTurn func()) error {
 	v, err := w.s.nextView(ctx)
 	if err != nil {
@@ -189,7 +192,7 @@ func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	l := w.basis.leadership
 	endTurn = sync.OnceFunc(func() {
 		if w.inTurn {
-			// If this request fails, the turn expires at the leader.
+			// Ignore a failure, because the leader's permission to append also expires by itself.
 			_, _ = w.s.sequence(w.s.ctx, l, sequencer.Pass, 0, nil)
 		}
 		w.s.writing.Unlock()

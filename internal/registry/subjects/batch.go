@@ -27,7 +27,8 @@ type Batch struct {
 	state     *State
 	records   []Record
 	sizeBytes int
-	// changesOld is the opposite of Decision.OnlyNewID.
+	// changesOld is true if the batch does more than introduce a new schema id; see
+	// Decision.OnlyNewID.
 	changesOld bool
 	// released counts, for each id, the versions that the batch removes minus the versions that it
 	// adds.
@@ -102,9 +103,9 @@ func (s *State) valueOf(e entry) []byte {
 	return []byte(s.settings.get(e).raw)
 }
 
-// write sets an entry under its standard key, or deletes it if value is nil. It also writes
-// tombstones for the entry's other keys. They must come first, because a tombstone under any key
-// deletes the entry.
+// write adds a record that sets an entry, or deletes it if value is nil, with the key encoded as
+// Confluent's registry does. It also adds tombstones for other registries' encodings of the same
+// key. They must come first, because a tombstone under any of these keys deletes the entry.
 func (b *Batch) write(e entry, value []byte) {
 	standard := e.appendKey(nil)
 	for _, key := range b.state.keys.get(e) {
@@ -164,8 +165,8 @@ func (b *Batch) release(v *Version) {
 	b.retire(id, v.GUID)
 }
 
-// retire adds a record that retires an id. Each id has its own key, so compaction keeps all these
-// records.
+// retire adds a record that keeps a schema id from being assigned again. Each id has its own key,
+// so compaction keeps all these records.
 func (b *Batch) retire(id contextID, guid GUID) {
 	retired := &retiredValue{ContextName(id.context), id.id, guid.String()}
 	subject := fmt.Sprintf("%s__retired_id/%s/%d", GlobalContext, retired.Context, retired.ID)
@@ -217,7 +218,8 @@ func (b *Batch) DeleteConfig(scope string) { b.deleteSetting(kindConfig, scope) 
 // DeleteMode deletes the mode of a subject or context, if one is set.
 func (b *Batch) DeleteMode(scope string) { b.deleteSetting(kindMode, scope) }
 
-// DeleteContext removes an empty context from the list of contexts. Its ids stay retired.
+// DeleteContext removes an empty context from the list of contexts. Its schema ids are still never
+// assigned again.
 func (b *Batch) DeleteContext(context string) { b.deleteSetting(kindContext, context) }
 
 func (b *Batch) deleteSetting(kind, scope string) {

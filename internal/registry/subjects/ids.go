@@ -175,8 +175,8 @@ func (s *State) Referrers(target *Version, f Filter) iter.Seq[*Version] {
 	}
 }
 
-// Retired reports whether an id has been retired, and returns the guid of the schema that it
-// belonged to. An import may have reused the id since.
+// Retired reports whether an id is retired, which means barred from being assigned to new schemas,
+// and returns the guid of the schema that it belonged to. An import may have reused the id since.
 func (s *State) Retired(context string, id int32) (GUID, bool) {
 	if guid := s.retired.get(contextID{context, id}); guid != nil {
 		return *guid, true

@@ -24,7 +24,8 @@ func (s *State) put(v *Version) error {
 	default:
 		s.remove(old)
 		if len(s.keys.get(v.entry())) > 1 {
-			// A record under another key of this version may still contain the old id.
+			// The log contains this version under several encodings of its key, and one of these
+			// records may still have the old id. Mark the version to be rewritten.
 			s.unsettled.set(v.entry(), true)
 		}
 	}
@@ -53,8 +54,8 @@ func (s *State) remove(v *Version) {
 	}
 }
 
-// reserve retires an id in memory, unless the id is in use or already retired. Repairs later writes
-// it to the log.
+// reserve keeps an id from being assigned, unless the id is in use or already retired. It changes
+// only the memory; State.Repairs later returns the record for the log.
 func (s *State) reserve(id contextID, guid GUID) {
 	if s.FirstUse(id.context, id.id) == nil && s.retired.get(id) == nil {
 		s.retired.set(id, new(guid))

@@ -8,7 +8,8 @@ import (
 	"slices"
 )
 
-// Record is a record of the topic. A nil Value is a tombstone. Decisions fill only Key and Value.
+// Record is a record of the schemas topic. A nil Value is a tombstone. A record that is yet to be
+// appended has only Key and Value set.
 type Record struct {
 	Key, Value          []byte
 	Offset, TimestampMs int64
@@ -38,8 +39,8 @@ func (m *Machine) State() *State {
 	return m.snapshot
 }
 
-// ReserveIDsOf retires every id that old contains and this machine does not. Call it after
-// reloading a log that may have lost records.
+// ReserveIDsOf keeps the schema ids that old contains and m lacks from being assigned again. Call
+// it after reloading a log that may have lost records.
 func (m *Machine) ReserveIDsOf(old *State) {
 	m.snapshot = nil
 	for _, v := range old.byID.ascend(idKey{}) {

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Latest stands for the highest version of a subject that is not deleted.
+// Latest is the version number that selects a subject's highest non-deleted version.
 const Latest = -1
 
 // Schema is the content that a schema id identifies. Its JSON encoding is the form used in the REST

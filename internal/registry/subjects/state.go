@@ -22,8 +22,9 @@ type State struct {
 	// unrecorded contains the ids that are retired only in memory, and still need a record in the
 	// log.
 	unrecorded table[contextID, bool]
-	// keys lists, for each entry, all record keys under which the log contains a value. It omits
-	// entries that were only ever written under their standard key.
+	// keys lists, for each entry, all record keys under which the log contains a value. Registries
+	// encode the same key differently. Entries that were only ever written with Confluent's
+	// encoding are omitted.
 	keys table[entry, []string]
 	// unsettled contains the entries that must be rewritten, because records of other writers would
 	// let compaction change their value.
@@ -32,7 +33,7 @@ type State struct {
 	counts Counts
 }
 
-// Counts are the sizes of a State.
+// Counts contains statistics about the contents of a State.
 type Counts struct {
 	Subjects, Versions int // live subjects and versions, excluding soft-deleted versions
 	Schemas            int // the number of ids in use

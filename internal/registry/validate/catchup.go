@@ -26,9 +26,9 @@ type rounds struct {
 	running sync.WaitGroup
 
 	mu        sync.Mutex
-	next      *round // the round that new callers wait for; nil if nobody is waiting
+	next      *round // the catch-up that new callers wait for; nil if nobody is waiting
 	isRunning bool
-	failure   error // the error of the last round, or nil
+	failure   error // the error of the last catch-up, or nil
 }
 
 type round struct {
@@ -41,10 +41,11 @@ func newRounds(catchUp func(context.Context) error) *rounds {
 	return &rounds{catchUp: catchUp, ctx: ctx, cancel: cancel}
 }
 
-// await waits for a round that starts after the call, because a running round may miss a schema
-// that was just registered. If the last round failed, await returns that error immediately, so that
-// it does not stall records for other topics on the producer's connection. The error does not
-// become stale, because rounds continue until one succeeds.
+// await waits for a catch-up with the schemas topic that starts after the call, because a running
+// catch-up may miss a schema that was just registered. If the last catch-up failed, await returns
+// that error immediately, so that it does not stall records for other topics on the producer's
+// connection. The error does not become stale, because failed catch-ups are retried until one
+// succeeds.
 func (r *rounds) await(ctx context.Context) error {
 	next, err := r.join()
 	if err != nil {
@@ -95,8 +96,8 @@ func (r *rounds) run() {
 	}
 }
 
-// begin takes the round that callers are waiting for. current is nil for a retry that has no
-// waiters. If isNeeded is false, the goroutine must exit.
+// begin starts the next catch-up, and returns the round that its callers wait on. current is nil
+// for a retry that has no waiters. If isNeeded is false, the goroutine must exit.
 func (r *rounds) begin() (current *round, isNeeded bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

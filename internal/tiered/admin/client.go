@@ -30,14 +30,14 @@ func (c Client) to(broker int32) kmsg.Requestor {
 	return request.WithTimeout(c(broker), requestTimeout)
 }
 
-// answer is like [request.Answer], but adds the required permission, needs, to an authorization
-// error.
+// answer converts a response's error code and message to an error, like [request.Answer]. needs is
+// the permission that the request requires, which an authorization error then names.
 func answer(code int16, message *string, needs string) error {
 	return explainDenial(request.Answer(code, message), needs)
 }
 
-// explainDenial rewrites an authorization error so that it states the missing permission, needs. It
-// returns other errors unchanged.
+// explainDenial rewrites an authorization error so that it names the missing permission, which the
+// caller passes in needs. It returns other errors unchanged.
 func explainDenial(err error, needs string) error {
 	switch code, _ := errors.AsType[*kerr.Error](err); code {
 	case kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed:

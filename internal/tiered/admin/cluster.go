@@ -21,7 +21,7 @@ import (
 // startTimeout is how long brokers that have just started may need to create __remote_log_metadata.
 const startTimeout = 15 * time.Second
 
-// ErrNoTiering says that a cluster has no __remote_log_metadata.
+// ErrNoTiering means that the cluster has no __remote_log_metadata topic.
 var ErrNoTiering = errors.New("the cluster has no topic " + ident.RemoteLogTopic + ". Its brokers create that when they run with " +
 	"tiered storage, for example with remote.log.storage.url, and when there are enough brokers for its replicas")
 

@@ -125,7 +125,7 @@ func (c Client) GroupSettings(ctx context.Context, group string) (settings map[s
 	return settings, err
 }
 
-// AlterGroup sets some settings of a group.
+// AlterGroup sets the given configs of a group, and leaves its other configs unchanged.
 func (c Client) AlterGroup(ctx context.Context, group string, set map[string]string) error {
 	return c.alter(ctx, alteration(kmsg.ConfigResourceTypeGroupConfig, group, set), "the group")
 }

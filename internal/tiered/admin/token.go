@@ -33,9 +33,11 @@ func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 	return token, nil
 }
 
-// CheckClaim returns nil if a claim names this cluster and the catalog is at least as new as the
+// CheckClaim verifies that this cluster owns the store's prefix. It returns nil if claim, the
+// ownership object in the store, names this cluster, and the catalog is at least as new as the
 // claim. A very recent clone of the owner also passes, unless [owner.Challenge] has replaced the
-// token since the cloning. [owner.IsRefusal] distinguishes a refusal from a failed request.
+// ownership token since the cloning. [owner.IsRefusal] distinguishes a refusal from a failed
+// request.
 func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim owner.Claim) error {
 	switch {
 	case claim.Free():
@@ -63,8 +65,9 @@ func (c *Catalog) CheckNewestSegments(ctx context.Context, bucket *layout.Bucket
 	})
 }
 
-// AreOlder reports whether all the given brokers run a release that predates ownership tokens. It
-// tests for support of the trash, which was added in the same release.
+// AreOlder reports whether all the given brokers run a release that predates ownership tokens (see
+// [catalog.Token]). It tests whether they support the trash for deleted topics, which was added in
+// the same release.
 func (c Client) AreOlder(ctx context.Context, brokers []int32) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -20,7 +20,7 @@ const topicsAtOnce = 500
 type NewTopic struct {
 	Name       string
 	Partitions int32
-	Replicas   int16 // -1 is the default of the cluster
+	Replicas   int16 // replication factor; -1 selects the cluster's default
 	Settings   map[string]string
 	// SchemaIDs maps each schema context to the highest schema id that the records of a restored
 	// topic may refer to.
@@ -67,7 +67,8 @@ func (c Client) createTopic(ctx context.Context, t NewTopic, validateOnly bool) 
 	return result, err
 }
 
-// TopicSettings returns the values of some keys, by topic.
+// TopicSettings returns the values of the given config keys for each topic, keyed by topic name and
+// then by config key.
 func (c Client) TopicSettings(ctx context.Context, topics []string, keys ...string) (map[string]map[string]string, error) {
 	all := map[string]map[string]string{}
 	for names := range slices.Chunk(topics, topicsAtOnce) {
@@ -128,7 +129,7 @@ func settingsOf(configs []request.Config) (settings map[string]string, hidden []
 	return settings, hidden
 }
 
-// AlterTopic sets some settings of a topic.
+// AlterTopic sets the given configs of a topic, and leaves its other configs unchanged.
 func (c Client) AlterTopic(ctx context.Context, topic string, set map[string]string) error {
 	return c.alter(ctx, alteration(kmsg.ConfigResourceTypeTopic, topic, set), "topic "+topic)
 }

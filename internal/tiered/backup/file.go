@@ -39,7 +39,8 @@ type File struct {
 	Broker     int32     `json:"broker"`
 	At         time.Time `json:"at"`
 	IntervalMs int64     `json:"interval_ms"` // time between the broker's backups
-	// Generation is the number of the generation with the same content. Older releases leave it 0.
+	// Generation is the number under which an immutable copy of this file's content is stored.
+	// Older releases leave it 0.
 	Generation int64 `json:"generation,omitempty"`
 
 	MetadataOffset int64   `json:"metadata_offset"`
@@ -115,7 +116,8 @@ func (l *Log) HasGoneOnWithout(s tiered.Segment, offset int64) bool {
 	return epoch >= 0 && s.EventMs < l.At.UnixMilli() && (isReplaced || l.HasSkipped(epoch))
 }
 
-// Shard has all groups of one partition of __consumer_offsets, as its leader saw them.
+// Shard is the backup of all groups in one partition of __consumer_offsets, as saved by that
+// partition's leader.
 type Shard struct {
 	Partition   int32     `json:"partition"`
 	LeaderEpoch int32     `json:"leader_epoch"`
@@ -126,7 +128,7 @@ type Shard struct {
 	Lineage catalog.Lineage `json:"-"` // set only in an Observation, to detect losses
 }
 
-// Group has the offsets of a group in topics with tiered storage.
+// Group is the backup of one group's offsets in topics with tiered storage.
 type Group struct {
 	ID      string   `json:"id"`
 	Share   bool     `json:"share,omitempty"` // true for a share group, whose Offsets are start offsets
@@ -167,7 +169,7 @@ func (f *File) fingerprint() (string, error) {
 	return checksumOf(text), err
 }
 
-// Encode returns the content of the object: JSON in gzip, which adds a checksum.
+// Encode serializes the backup file as gzipped JSON. The gzip checksum lets readers detect damage.
 func (f *File) Encode() ([]byte, error) { return pack(f) }
 
 func pack(value any) ([]byte, error) {
@@ -185,7 +187,7 @@ func pack(value any) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// Decode reads the content of an object.
+// Decode parses a backup file that [File.Encode] has serialized.
 func Decode(content []byte) (*File, error) {
 	var f File
 	err := unpack(content, &f)

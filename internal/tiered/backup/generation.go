@@ -31,15 +31,15 @@ const (
 // selects exactly one generation.
 func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// Generation is the parsed key of an immutable File or Loss. Keys contain enough information to
-// select and prune generations without downloading them. A key includes a checksum of the content,
-// so a write never replaces an object with different content, even if a broker repeats a number and
-// a time.
+// Generation identifies an immutable version of a broker's backup File, or a stored Loss. All its
+// fields are encoded in the object key, so generations can be selected and pruned without
+// downloading them. The key includes a checksum of the content, so a write never replaces an object
+// with different content, even if a broker repeats a number and a time.
 type Generation struct {
 	Cluster metadata.UUID
 	Broker  int32
-	// Number increases with each generation of the broker, regardless of its clock. A loss has the
-	// number of the following generation.
+	// Number increases with each backup version that the broker stores, regardless of its clock. A
+	// Loss has the same number as the next version.
 	Number int64
 	At     time.Time // File.At or Loss.Before, in whole milliseconds
 
@@ -61,7 +61,7 @@ func labelOf(f *File) string {
 
 func (g Generation) isLoss() bool { return g.label == lossLabel }
 
-// Key returns the key of the object.
+// Key returns the object key under which the generation is stored.
 func (g Generation) Key(prefix string) string {
 	return fmt.Sprintf("%s%s%s/%s%d/%012d_%s_%s_%s%s",
 		prefix, generationsFolder, g.Cluster, namePrefix, g.Broker, g.Number, g.At.UTC().Format(keyTimeFormat), g.checksum, g.label, nameSuffix)
@@ -82,7 +82,7 @@ func parseGeneration(prefix, key string) (g Generation, ok bool) {
 	return g, g.Key(prefix) == key
 }
 
-// series contains the generations and the losses of one broker, both sorted by number.
+// series lists the stored backup versions and Loss records of one broker, both sorted by number.
 type series struct {
 	files, losses []Generation
 }

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// thinAfter is the number of new generations after which a broker deletes old ones.
+// thinAfter is how many backup generations a broker writes before it prunes its old generations
+// again.
 const thinAfter = 10
 
 // written is a Writer's record of the objects that it has stored for one cluster.
@@ -90,8 +91,8 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 // data.
 func (w *Writer) recordLoss(ctx context.Context, observed *Observation) error {
 	led := observed.leaderships()
-	// The first call always compares, because even a broker that leads nothing can have lost
-	// settings.
+	// The first call always compares the broker's state with the backup, because even a broker that
+	// leads no partition can have lost settings.
 	isCompared := w.compared != nil && !observed.isRebuiltSince(w.last)
 	for l := range led {
 		isCompared = isCompared && w.compared[l]
@@ -135,8 +136,9 @@ func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 }
 
 func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error {
-	// A broker of an older release writes no generations, and will overwrite its file. That file
-	// still contains the state from before the loss, so preserve it as a generation.
+	// A broker of an older release keeps no earlier versions of its backup file, and will overwrite
+	// the file. That file still contains the state from before the data loss, so store an immutable
+	// copy of it.
 	for _, f := range others {
 		if f.Generation != 0 {
 			continue

@@ -63,8 +63,9 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 			return nil, err
 		}
 	}
-	// List the generations after reading the files. A broker stores a loss before the first file
-	// that reflects the loss, so this listing includes every loss that the files reflect.
+	// List the generations after reading the latest backup files. A broker stores a Loss record
+	// before the first file that lacks the lost data, so this listing includes the Loss records for
+	// all files that were read.
 	listed, err := listGenerations(ctx, store, prefix, "")
 	if err != nil {
 		return nil, err
@@ -85,7 +86,8 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 	return clusters, nil
 }
 
-// addSeries reads the losses of a broker, and its newest generation if its latest file is damaged or gone.
+// addSeries reads the Loss records of a broker into c. If the broker's latest backup file is
+// damaged or missing, it falls back to the newest readable generation of that file.
 func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix string, broker int32) error {
 	for _, g := range c.series[broker].losses {
 		loss, err := readChecked(ctx, store, prefix, g, decodeLoss)

@@ -23,14 +23,16 @@ type Loss struct {
 	// ShareState is true if share groups have lost their positions. The affected topics are not
 	// recorded.
 	ShareState bool `json:"share_state,omitempty"`
-	// Settings says that settings of tiered topics or of groups were lost with the metadata.
+	// Settings is true if settings of tiered topics or of groups were lost together with the
+	// cluster metadata.
 	Settings bool `json:"settings,omitempty"`
 	// Unknown is true if the object that records the loss is damaged, so that anything may have
 	// been lost.
 	Unknown bool `json:"-"`
 }
 
-// LostLog is a partition whose leader lacks records that had been copied.
+// LostLog identifies a partition whose leader lacks records that had already been uploaded to the
+// store.
 type LostLog struct {
 	Topic       ID    `json:"topic"`
 	Partition   int32 `json:"partition"`
@@ -75,8 +77,9 @@ func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bo
 	return has.End < saved.end || has.EpochAt(saved.end-1) > saved.leaderEpoch
 }
 
-// include raises Before to the time at which a lost item was last saved. Items that were saved
-// earlier were still in the backup at that time.
+// include raises l.Before to savedAt, the time at which a piece of the lost data was last backed
+// up. Lost data with an earlier time was still in the backup at savedAt, so the latest time covers
+// all of it.
 func (l *Loss) include(savedAt time.Time) {
 	if savedAt.After(l.Before) {
 		l.Before = savedAt.Truncate(time.Millisecond)

@@ -11,10 +11,10 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// rivalWindow decides between entries that several brokers have saved for the same item. Among the
-// entries within this time of the newest entry, the highest epoch or offset wins, because an
-// isolated broker keeps writing stale entries with new timestamps. Older entries always lose,
-// because a cluster with rebuilt metadata may repeat epochs and offsets.
+// rivalWindow resolves conflicts if the backups of several brokers describe the same item, such as
+// a partition. Among the entries saved within rivalWindow of the newest entry, the highest epoch or
+// offset wins, because an isolated broker keeps writing stale entries with new timestamps. Older
+// entries always lose, because a cluster with rebuilt metadata may repeat epochs and offsets.
 const rivalWindow = time.Hour
 
 // Backup is the merged content of the files of all brokers and clusters.
@@ -69,7 +69,7 @@ func Merge(clusters []*Cluster) *Backup {
 	return b
 }
 
-// LastWritten returns the time of the newest object, or zero.
+// LastWritten returns when the cluster last wrote a backup, or the zero time if it has no backup.
 func (c *Cluster) LastWritten() time.Time {
 	var last time.Time
 	for _, f := range c.Files {

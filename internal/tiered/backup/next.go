@@ -30,9 +30,11 @@ type Observation struct {
 	LedSchemas     SchemasLog
 	SchemasLineage catalog.Lineage
 	ReadSchemas    func(ctx context.Context) ([]byte, error)
-	// ShareStateTopic is the id of __share_group_state. Its logs are saved only so that their next leader can notice a loss.
+	// ShareStateTopic is the id of __share_group_state. The offsets of its partitions are saved
+	// only so that a later leader can detect that records were lost.
 	ShareStateTopic ID
-	// ReadErr is the error, if any, that kept data led by this broker out of File.
+	// ReadErr is non-nil if File is incomplete, because reading a partition that this broker leads
+	// has failed.
 	ReadErr error
 }
 

@@ -55,12 +55,12 @@ func (c *SchemasCopy) segmentIn(folder string) tiered.Segment {
 	}
 }
 
-// SavedSchemas is the topic of the schema registry of one cluster.
+// SavedSchemas is the backup of one cluster's schema registry topic.
 type SavedSchemas struct {
 	Topic
 	Cluster metadata.UUID // the MetadataTopic of the cluster that saved the schemas
 	Copy    *SchemasCopy  // nil if no leader has uploaded a copy
-	Losses  []*Loss       // the losses of that cluster
+	Losses  []*Loss       // the data losses recorded in that cluster's backup
 
 	broker int32 // the broker that uploaded Copy
 }

@@ -36,8 +36,8 @@ func surplus(all map[int32]series, broker int32) []Generation {
 			keep(period[len(period)-1])
 		}
 	}
-	// In a series of losses the first losses matter most, because the cluster was intact before
-	// them.
+	// If a cluster loses data repeatedly, the first Loss records matter most, because the cluster
+	// was intact before them.
 	keep(lastOf(own.losses, keptLosses)...)
 	for _, period := range lastOf(periods(own.losses, day), keptDays) {
 		keep(period[:min(len(period), keptLosses)]...)

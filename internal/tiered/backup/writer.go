@@ -112,10 +112,10 @@ func (w *Writer) write(ctx context.Context) error {
 	observed := w.o.Observe(observeCtx)
 	stopObserving()
 	observed.IntervalMs = w.o.Interval.Milliseconds()
-	// Store a loss before any file that reflects the loss. A loss is detected by comparison with
-	// the latest files, so overwriting this broker's file first could destroy the evidence. In this
-	// order a crash leaves either the Loss, or the files from which the next process detects it
-	// again.
+	// If the cluster has lost data, store the Loss record before writing a backup file that lacks
+	// the data. A loss is detected by comparison with the latest files, so overwriting this
+	// broker's file first could destroy the evidence. In this order a crash leaves either the Loss,
+	// or the files from which the next process detects it again.
 	err = w.recordLoss(ctx, observed)
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ type Lineage struct {
 	Start, End int64                // the log start, and the offset after the last record
 }
 
-// LineageOf returns the lineage of a log.
+// LineageOf returns a snapshot of a log's offset range and leader epochs.
 func LineageOf(l tiered.Log) Lineage {
 	// The end is read first, so that the epochs cover all records below it, even if a new epoch begins meanwhile.
 	end := l.EndOffset()
@@ -69,7 +69,8 @@ func (l Lineage) validEnd(first, last int64, epochs []logfile.EpochStart) int64 
 	return valid
 }
 
-// epochAt returns the epoch of an offset or -1, and where the next epoch starts. It passes over epochs without records.
+// epochAt returns the leader epoch of an offset, or -1 if the offset precedes all epochs. end is
+// the offset at which the next epoch starts. Epochs without records are skipped.
 func epochAt(epochs []logfile.EpochStart, offset int64) (epoch int32, end int64) {
 	next := sort.Search(len(epochs), func(i int) bool { return epochs[i].Start > offset })
 	end = math.MaxInt64

@@ -1,7 +1,8 @@
 package catalog
 
-// LastDeleted describes the newest record, in any lineage, whose finished segment was deleted. It
-// returns the record's leader epoch and the following offset, or -1 and 0 if nothing was deleted.
+// LastDeleted returns the leader epoch and the end offset of the newest record in any fully
+// uploaded segment that has since been deleted, even if an unclean election had discarded that
+// record. It returns -1 and 0 if no such segment was deleted.
 func (v View) LastDeleted() (epoch int32, end int64) {
 	if len(v.deletedEnds) == 0 {
 		return -1, 0

@@ -64,7 +64,8 @@ func (n *node) updateDigest(generation uint64) digest {
 	return n.digest
 }
 
-// isRunOf reports whether the segments form a run whose records all belong to lineage l.
+// isRunOf reports whether the summarized segments are adjacent, fully uploaded and of one leader
+// epoch, and all their records belong to the log history l.
 func (d *digest) isRunOf(l Lineage) bool {
 	epoch, end := epochAt(l.Epochs, d.first)
 	return d.isRun && epoch >= 0 && epoch == d.highestEpoch && d.first >= l.Start && d.last < min(end, l.End)
@@ -124,8 +125,9 @@ func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool
 	}
 }
 
-// OutsideRuns is like [View.All], but omits most of the finished segments that belong entirely to
-// lineage l.
+// OutsideRuns is like [View.All], but skips tree nodes that contain only adjacent finished segments
+// of the log history l. Callers use it to find the other segments quickly. It may still yield some
+// finished segments of l.
 func (v View) OutsideRuns(l Lineage) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		v.root.walk(func(n *node) bool { return n.digest.isRunOf(l) }, func(e *entry) bool { return yield(e.segment(v.partition)) })

@@ -34,7 +34,8 @@ type partitionState struct {
 // Len returns the number of segments of all partitions.
 func (s *State) Len() int { return s.segments }
 
-// Partitions returns the partitions that records were applied for, in no order. Some may have no segments left.
+// Partitions returns every partition that an applied record has mentioned, in no particular order.
+// Some may have no segments left.
 func (s *State) Partitions() []tiered.Partition {
 	var all []tiered.Partition
 	for _, state := range s.partitions {

@@ -42,7 +42,8 @@ func TokenPartition(home, n int32) tiered.Partition {
 	return p
 }
 
-// EncodeToken returns the record of a token, for a partition from [TokenPartition].
+// EncodeToken encodes the catalog record for the ownership token with the given id. p must come
+// from [TokenPartition].
 func EncodeToken(p tiered.Partition, id metadata.UUID, broker int32, eventMs int64) ([]byte, error) {
 	return EncodeUpdate(tiered.Segment{Partition: p, ID: id, State: tiered.DeleteFinished, Broker: broker, EventMs: eventMs})
 }

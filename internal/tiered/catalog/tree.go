@@ -176,18 +176,18 @@ func (n *node) summarized() *node {
 	return n
 }
 
-// childFor returns the index of the child that has k, or would have it.
+// childFor returns the index of the child whose key range covers k.
 func (n *node) childFor(k *key) int {
 	above := sort.Search(len(n.children), func(i int) bool { return n.children[i].lowest.compare(k) > 0 })
 	return max(above-1, 0)
 }
 
-// position returns the index of k in a leaf, or where it would be.
+// position returns the index of k in a leaf, or the index at which k would be inserted.
 func (n *node) position(k *key) int {
 	return sort.Search(len(n.entries), func(i int) bool { return n.entries[i].compare(k) >= 0 })
 }
 
-// get returns the entry of a key, or nil.
+// get returns the entry with key k in the subtree of n, or nil.
 func (n *node) get(k *key) *entry {
 	for n.children != nil {
 		n = n.children[n.childFor(k)]

@@ -14,8 +14,8 @@ import (
 const trimTopic = "gregor:trimmed"
 
 // EncodeTrim encodes a record which announces that the catalog records below an offset are
-// obsolete. Readers use it to distinguish a trimmed topic from a topic that has lost records. Like
-// a token, it has no effect on segments. p must come from [TokenPartition].
+// obsolete. Readers use it to distinguish a trimmed topic from a topic that has lost records. The
+// record has no effect on segments. p must come from [TokenPartition].
 func EncodeTrim(p tiered.Partition, below int64, broker int32, eventMs int64) ([]byte, error) {
 	p.Topic = trimTopic
 	var id metadata.UUID

@@ -9,9 +9,10 @@ import (
 	"gregor/internal/tiered"
 )
 
-// View has the segments of one partition at one moment, ordered by first offset. It never changes, is cheap to copy, and may be
-// used by many goroutines. The zero value has no segments. Segments may overlap, and none is in the state DeleteFinished.
-// Callers must not change the Epochs or the Custom of a segment in place.
+// View is an immutable snapshot of one partition's remote segments, ordered by first offset. It is
+// cheap to copy, and safe for concurrent use. The zero value has no segments. Segments may overlap,
+// and none is in the state DeleteFinished. Callers must not modify a segment's Epochs or Custom
+// slices.
 type View struct {
 	partition   tiered.Partition
 	root        *node
@@ -40,7 +41,7 @@ func (v View) Same(other View) bool {
 // PartitionDeleted reports whether a broker has recorded that the topic was deleted.
 func (v View) PartitionDeleted() bool { return v.deleted }
 
-// Len returns the number of segments in all states and of all lineages.
+// Len returns the number of segments, regardless of their state and leader epochs.
 func (v View) Len() int {
 	if v.root == nil {
 		return 0
@@ -48,7 +49,8 @@ func (v View) Len() int {
 	return v.root.count
 }
 
-// Total returns the number and the size of the segments in a state, of all lineages. It takes constant time.
+// Total returns the number and the total size of the segments in a state, regardless of their
+// leader epochs. It takes constant time.
 func (v View) Total(state tiered.State) (segments int, bytes int64) {
 	if state == tiered.DeleteFinished {
 		return 0, 0
@@ -71,7 +73,7 @@ func (v View) Get(first int64, id metadata.UUID) (tiered.Segment, bool) {
 	return e.segment(v.partition), true
 }
 
-// All yields the segments in all states and of all lineages.
+// All yields every segment, regardless of its state and leader epochs.
 func (v View) All() iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		v.root.walk(nil, func(e *entry) bool { return yield(e.segment(v.partition)) })
@@ -88,14 +90,16 @@ func (v View) Unfinished() iter.Seq[tiered.Segment] {
 	}
 }
 
-// Reaching yields the segments whose last offset is at least offset, in all states and of all lineages.
+// Reaching yields the segments whose last offset is at least offset, regardless of their state and
+// leader epochs.
 func (v View) Reaching(offset int64) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		v.reaching(offset, func(e *entry) bool { return yield(e.segment(v.partition)) })
 	}
 }
 
-// Holding yields the segments that contain the given offset, in all states and of all lineages.
+// Holding yields the segments that contain the given offset, regardless of their state and leader
+// epochs.
 func (v View) Holding(offset int64) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		v.reaching(offset, func(e *entry) bool { return e.first <= offset && yield(e.segment(v.partition)) })

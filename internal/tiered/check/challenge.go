@@ -10,14 +10,16 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// writerTimeout is how long the check waits for newly started brokers to appear as writers in the
-// claim.
+// writerTimeout is how long the check waits for newly started brokers to be listed as writers in
+// the store's ownership object (see [owner.Claim]).
 const writerTimeout = 4 * owner.DefaultLease
 
-// challengeOwner makes the brokers that own the prefix replace their token. If this cluster is a
-// clone, either challengeOwner or the next checkOwner fails. This matters because the newest
-// segments of the original look like orphans to a clone. A missing answer proves nothing, since the
-// original may be stopped, and is accepted only if the brokers are too old to answer.
+// challengeOwner guards against deleting segments on behalf of a clone of the cluster that owns the
+// store. To a clone, the newest segments of the original look like orphans.
+//
+// It asks the owner's brokers to write a new ownership token, which a clone lacks, so that either
+// this call or the next checkOwner fails for a clone. A missing answer proves nothing, since the
+// original may be stopped, and is accepted only if the brokers' release is too old to answer.
 func (c *Check) challengeOwner(ctx context.Context) error {
 	deadline := time.Now().Add(writerTimeout)
 	for {
@@ -37,8 +39,9 @@ func (c *Check) challengeOwner(ctx context.Context) error {
 	}
 }
 
-// checkRolledBack handles a cluster that was downgraded to a release without tokens. Every clone
-// made since the downgrade contains the claim's token, so it compares the newest segments instead.
+// checkRolledBack detects a clone if the cluster was downgraded to a release that writes no
+// ownership tokens. Every clone made since the downgrade has the last token too, so checkRolledBack
+// compares the newest segments in the store with the catalog instead.
 func (c *Check) checkRolledBack(ctx context.Context) error {
 	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
 	if err != nil || !claim.HadWriters() {

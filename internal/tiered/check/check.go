@@ -24,7 +24,7 @@ const DefaultMinAge = time.Hour
 
 const segmentsAtOnce = 8
 
-// Options say what to check.
+// Options select the topics to check, and the orphaned segments that may be deleted.
 type Options struct {
 	Topics []string // topics to check; empty means all
 	Verify bool     // download all objects and verify their content

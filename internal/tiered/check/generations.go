@@ -18,9 +18,10 @@ import (
 // need.
 const KeptForGeneration = "a restore of an earlier generation of the backup may need it"
 
-// keepForGenerations protects the complete orphans that a restore to an earlier time could use,
-// unless the cluster has another copy of their records. Only the saved log starts limit this,
-// because such a restore continues past the saved log ends.
+// keepForGenerations keeps complete orphaned segments from being deleted if a restore to an earlier
+// time could use them, and the cluster has no other copy of their records. Only segments below the
+// lowest log start in the backups are ruled out. The saved log ends rule out nothing, because such
+// a restore continues past them.
 func (c *Check) keepForGenerations(ctx context.Context) error {
 	var due []*Orphan
 	for i := range c.Orphans {

@@ -30,7 +30,8 @@ type Report struct {
 // IsSound reports whether all remote records can be read, as far as the check can tell.
 func (r *Report) IsSound() bool { return len(r.Missing)+len(r.Damaged)+len(r.Gaps) == 0 }
 
-// OrphansMayFillAGap reports whether the store has a segment that the cluster does not know, and that begins in or before a gap.
+// OrphansMayFillAGap reports whether the store contains a segment that is missing from the catalog,
+// and that begins in or before one of r.Gaps. Such a segment may contain the missing records.
 func (r *Report) OrphansMayFillAGap() bool {
 	lastMissing := map[ident.TopicPartition]int64{}
 	for _, gap := range r.Gaps {

@@ -127,8 +127,9 @@ func (f *Feed) Close() {
 // MetadataChanged notifies the feed that Options.Image has changed. It does not block.
 func (f *Feed) MetadataChanged() { wake.Up(f.imageChanged) }
 
-// View returns the segments of a partition, as far as this broker has read the topic. It never waits. The error is ErrNotLoaded
-// until the broker has once read to the end.
+// View returns the remote segments of a partition, according to the records of
+// __remote_log_metadata that this broker has read. It never waits. It returns ErrNotLoaded until
+// the broker has caught up with these records for the first time.
 func (f *Feed) View(p tiered.Partition) (catalog.View, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -160,8 +161,8 @@ func (f *Feed) shardOf(p tiered.Partition) *shard {
 	return f.shards[catalog.PartitionFor(p, int32(len(f.shards)))]
 }
 
-// Partitions returns the tiered partitions in all loaded shards, in no particular order. Some may
-// have no segments left.
+// Partitions returns the tiered partitions whose catalog records are loaded, in no particular
+// order. Some may have no segments left.
 func (f *Feed) Partitions() []tiered.Partition {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -209,7 +210,8 @@ func (f *Feed) Loaded(ctx context.Context) error {
 	return f.await(ctx, f.allLoaded)
 }
 
-// allLoaded reports whether the topic exists and all shards are loaded. The caller holds mu.
+// allLoaded reports whether __remote_log_metadata exists, and each of its partitions has been read
+// to the end. The caller holds mu.
 func (f *Feed) allLoaded() bool {
 	for _, s := range f.shards {
 		if !s.loaded {
@@ -261,7 +263,7 @@ func (f *Feed) Stats() Stats {
 	return stats
 }
 
-// segments returns the number of segments in all shards. The caller holds mu.
+// segments returns the number of remote segments in the whole catalog. The caller holds mu.
 func (f *Feed) segments() int {
 	n := 0
 	for _, s := range f.shards {

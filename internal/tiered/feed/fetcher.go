@@ -42,7 +42,7 @@ type cursor struct {
 	leadership
 	shard   *shard
 	phase   phase
-	end     int64 // the leader's end offset when the comparison began
+	end     int64 // the leader's end offset, as fetched in phase askingForEnd
 	pause   backoff.Backoff
 	retryAt time.Time
 }
@@ -51,7 +51,7 @@ type phase int
 
 const (
 	askingForEnd phase = iota
-	comparing          // the batch that was read last is fetched again
+	comparing          // refetching the last applied batch, to check that the leader has it too
 	reading
 )
 
@@ -119,7 +119,8 @@ func (r *fetcher) askForEnds(ctx context.Context) {
 	}
 }
 
-// confirm records that the shard's state matches the log of this fetcher's leader.
+// confirm records that the batches applied so far match the current leader's log, so that reading
+// can continue.
 func (r *fetcher) confirm(c *cursor) {
 	c.phase = reading
 	r.f.update(func() {
@@ -128,7 +129,7 @@ func (r *fetcher) confirm(c *cursor) {
 	})
 }
 
-// publish notifies waiters of the applied records, unless the shard must be read again from its
+// publish notifies waiters of the applied records, unless the partition must be read again from its
 // start.
 func (r *fetcher) publish(c *cursor, changed changes) {
 	if c.shard.position >= c.end && r.f.settleMissed(c.shard) {
@@ -221,8 +222,9 @@ func (r *fetcher) compare(c *cursor, b record.Batch) {
 	c.phase = askingForEnd
 }
 
-// outOfRange handles OFFSET_OUT_OF_RANGE. If the log start has passed offset, the shard skips
-// ahead. Otherwise the leader's log was truncated, which the next comparison detects.
+// outOfRange handles OFFSET_OUT_OF_RANGE. If the log start has passed offset, reading continues at
+// the log start. Otherwise the leader's log was truncated, which the fetcher detects when it next
+// compares its last applied batch with that log.
 func (r *fetcher) outOfRange(ctx context.Context, c *cursor, offset int64) error {
 	start, err := c.offset(ctx, r.to, request.Earliest)
 	if err != nil {

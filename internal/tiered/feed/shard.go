@@ -149,8 +149,9 @@ func (f *Feed) decode(s *shard, b record.Batch) (records []catalog.Record, skipp
 	return records, skipped, firstErr
 }
 
-// publish wakes the waiters of a confirmed shard, and announces the changed partitions. The shard
-// becomes loaded when it reaches end, a recent end offset of the leader's log.
+// publish wakes the goroutines that wait for records of s, and announces the tiered partitions
+// whose segments have changed. s must be known to match the leader's log. It is marked as loaded
+// when it reaches end, a recent end offset of that log.
 func (f *Feed) publish(s *shard, end int64, changed changes) {
 	becameLoaded := !s.loaded && s.position >= end
 	partitions := slices.Collect(maps.Keys(changed))

@@ -50,7 +50,8 @@ func (f *Feed) worthSaving() bool {
 	return f.unsaved >= saveAfterRecords && f.unsaved >= f.segments()/10 && !f.catchingUp()
 }
 
-// catchingUp reports whether a shard is being read for the first time. The caller holds mu.
+// catchingUp reports whether a partition of __remote_log_metadata is being read for the first time.
+// The caller holds mu.
 func (f *Feed) catchingUp() bool {
 	return slices.ContainsFunc(f.shards, func(s *shard) bool { return !s.loaded && s.confirmed() })
 }
@@ -82,7 +83,8 @@ func (f *Feed) saveAtClose() {
 	}
 }
 
-// savedShard is a shard at one moment.
+// savedShard is the state of one partition of __remote_log_metadata, as captured for the snapshot
+// file.
 type savedShard struct {
 	position int64
 	last     batchMark
@@ -98,9 +100,9 @@ func (f *Feed) save() {
 	f.mu.Lock()
 	if slices.ContainsFunc(f.shards, func(s *shard) bool { return s.missed.from > 0 }) {
 		f.mu.Unlock()
-		// A shard that has skipped records may still list segments whose deletions were trimmed.
-		// The snapshot does not store the skipped range, so a restart would keep these segments
-		// forever.
+		// Write no snapshot if records were trimmed before this broker could read them. The state
+		// may still list segments that those records deleted. The snapshot does not store the
+		// skipped range, so a restart would keep these segments forever.
 		return
 	}
 	id := f.topicID

@@ -44,7 +44,8 @@ func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 }
 
 // CommitPending is like Sync, but also waits for the records about p that were appended but not yet
-// committed. It does so by committing a token behind these records.
+// committed. It does so by appending a record without effect (a token) after them, and waiting for
+// its commit.
 func (f *Feed) CommitPending(ctx context.Context, p tiered.Partition) error {
 	topic := f.topic()
 	if topic == nil {

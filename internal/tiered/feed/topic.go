@@ -19,7 +19,8 @@ const creationWarningDelay = 20 * time.Second
 
 var errNoLeader = errors.New("the partition has no leader")
 
-// followTopic keeps the shards and the fetchers in step with the metadata.
+// followTopic watches the metadata of __remote_log_metadata, and updates the per-partition state
+// and the fetchers when the topic or its leaders change.
 func (f *Feed) followTopic() {
 	fetchers := map[int32]*fetcher{}
 	defer func() { stopFetchers(fetchers, nil) }()

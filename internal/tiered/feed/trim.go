@@ -31,8 +31,8 @@ const (
 
 // TrimOptions are the parts of a broker that trimming needs.
 type TrimOptions struct {
-	// Allow reports whether the topic may be trimmed now. It also returns the claim's token, which
-	// must not be trimmed.
+	// Allow reports whether the topic may be trimmed now. It also returns the position of the
+	// record that proves this cluster's ownership of the store, which must not be trimmed.
 	Allow func(context.Context) (catalog.Token, bool)
 	// RaiseStart raises the log start of a catalog partition, if this broker still leads it in
 	// leaderEpoch.
@@ -81,8 +81,9 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 		return err
 	}
 	needed := min(scan.kept, scan.needs.First())
-	// Keep the claim's token. Without it, the cluster would look like an outdated clone after its
-	// next restart, and could no longer write to the store.
+	// Keep the token record, which proves that this cluster owns the store. Without it, the cluster
+	// would look like an outdated clone after its next restart, and could no longer write to the
+	// store.
 	if token.Partition == home {
 		needed = min(needed, token.Offset)
 	}

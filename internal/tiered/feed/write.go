@@ -191,8 +191,9 @@ func (d destination) wrap(err error) error {
 	return fmt.Errorf("%s at broker %d: %w", d.shard.name(), d.broker, err)
 }
 
-// awaitLeader waits until the shard of p is loaded and confirmed by its current leader, and returns
-// that leader.
+// awaitLeader returns the leader of the __remote_log_metadata partition that stores the records
+// about p. It waits until this broker has loaded that partition, and has verified its state against
+// that leader's log.
 func (f *Feed) awaitLeader(ctx context.Context, p tiered.Partition) (destination, error) {
 	var to destination
 	name := ident.RemoteLogTopic

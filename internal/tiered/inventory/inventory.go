@@ -16,10 +16,10 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// Absent is the size of an object that the store does not have.
+// Absent is the placeholder size of an object that is missing from the store.
 const Absent = -1
 
-// Key names a segment.
+// Key identifies a segment by the fields that its object keys contain.
 type Key struct {
 	Partition tiered.Partition
 	First     int64
@@ -88,7 +88,7 @@ func (inv *Inventory) Find(key Key) *Stored {
 	return &Stored{Key: key, Log: Absent, Indexes: Absent, Manifest: Absent}
 }
 
-// Take lists the prefix of a bucket.
+// Take lists all objects below the bucket's prefix, and groups them by segment.
 func Take(ctx context.Context, bucket *layout.Bucket) (*Inventory, error) {
 	return takeBelow(ctx, bucket, bucket.Prefix())
 }

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/tiered"
 )
 
-// DefaultChunkSize is the size that the plugin's manual advises.
+// DefaultChunkSize is the chunk size that the manual of Aiven's tiered storage plugin recommends.
 const DefaultChunkSize = 4 << 20
 
 // A Bucket returns these errors in addition to the errors of its store.
@@ -32,13 +32,13 @@ type Options struct {
 	CompressHeuristic bool // do not compress a segment whose first batch is already compressed
 
 	Encrypt bool
-	KeyID   string             // the pair in Keys that protects new segments
+	KeyID   string             // id of the key pair in Keys that encrypts new segments
 	Keys    map[string]KeyPair // key pairs by id
 
 	CustomFields []CustomField
 }
 
-// Bucket holds segments in a store. Its methods may be called from any goroutine.
+// Bucket uploads, reads and deletes segments in an object store. It is safe for concurrent use.
 type Bucket struct {
 	store   objstore.Store
 	o       Options
@@ -52,17 +52,17 @@ func New(store objstore.Store, o Options) *Bucket {
 	return &Bucket{store: store, o: o}
 }
 
-// Store returns the store of the bucket.
+// Store returns the underlying object store.
 func (b *Bucket) Store() objstore.Store { return b.store }
 
 // Prefix returns the common prefix of all keys.
 func (b *Bucket) Prefix() string { return b.o.Prefix }
 
-// Delete removes the objects of segments, whichever of them exist. The manifests go first, so that an interrupted deletion leaves
-// nothing that looks complete.
+// Delete removes the objects of segments, and ignores missing objects. It deletes the manifests
+// first, so that an interrupted deletion leaves nothing that looks complete.
 //
-// Like the plugin, it deletes below the configured prefix only, even if a segment's custom metadata names another one. That
-// prefix may belong to another cluster by now.
+// Like Aiven's plugin, it deletes only below the configured prefix, even if a segment's custom
+// metadata names a different prefix. That prefix may belong to another cluster by now.
 func (b *Bucket) Delete(ctx context.Context, segments ...tiered.Segment) error {
 	if len(segments) == 0 {
 		return nil

@@ -9,7 +9,8 @@ import (
 	"slices"
 )
 
-// maxChunkListBytes is the plugin's limit for the list of chunk sizes, before it is compressed.
+// maxChunkListBytes limits the uncompressed list of chunk sizes in a manifest, as in Aiven's
+// plugin.
 const maxChunkListBytes = 10 << 20
 
 // chunkIndex maps chunks to their byte positions in the .log object.
@@ -17,7 +18,8 @@ type chunkIndex struct {
 	chunkSize int64 // bytes in each chunk except the last, before compression and encryption
 	fileSize  int64 // total bytes of records
 	overhead  int64 // bytes that encryption adds to each chunk
-	// ends has the position after each compressed chunk. It is nil if the chunks are not compressed.
+	// ends contains the end position of each compressed chunk in the object. It is nil if the
+	// chunks are not compressed.
 	ends []int64
 }
 
@@ -119,9 +121,9 @@ func (c *chunkIndex) setEnds(z *zstdCodec, frame []byte) error {
 	return nil
 }
 
-// encodeSizes encodes chunk sizes in the plugin's format. The count comes first, and the size of
-// the last chunk comes last. Any other sizes lie in between, as their minimum, a width in bytes,
-// and the difference of each size from that minimum.
+// encodeSizes encodes chunk sizes in the format of Aiven's plugin. The count comes first, and the
+// size of the last chunk comes last. Any other sizes lie in between, as their minimum, a width in
+// bytes, and the difference of each size from that minimum.
 func encodeSizes(sizes []int64) []byte {
 	out := binary.BigEndian.AppendUint32(nil, uint32(len(sizes)))
 	others := sizes[:len(sizes)-1]

@@ -11,14 +11,14 @@ import (
 // field's tag.
 type CustomField int
 
-// The fields that the plugin knows.
+// These are the custom metadata fields that Aiven's plugin defines.
 const (
-	RemoteSize   CustomField = iota // bytes of the three objects
+	RemoteSize   CustomField = iota // total size of the segment's three objects
 	ObjectPrefix                    // the prefix of the keys
 	ObjectKey                       // the keys without prefix and suffix
 )
 
-// ParseCustomField parses a field name as it appears in the plugin's settings.
+// ParseCustomField parses a field name as it appears in the settings of Aiven's plugin.
 func ParseCustomField(name string) (CustomField, error) {
 	i := slices.Index([]string{"REMOTE_SIZE", "OBJECT_PREFIX", "OBJECT_KEY"}, name)
 	if i < 0 {

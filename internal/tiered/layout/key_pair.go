@@ -45,7 +45,8 @@ func LoadKeyPair(publicPEM, privatePEM []byte) (KeyPair, error) {
 	return KeyPair{private: private}, nil
 }
 
-// parsePublicKey parses an RSA public key. Like the plugin, it ignores the label of the PEM block.
+// parsePublicKey parses an RSA public key. Like Aiven's plugin, it ignores the label of the PEM
+// block.
 func parsePublicKey(text []byte) (*rsa.PublicKey, error) {
 	if block, _ := pem.Decode(text); block != nil {
 		key, _ := x509.ParsePKIXPublicKey(block.Bytes)
@@ -66,7 +67,8 @@ func parsePrivateKey(text []byte) (*rsa.PrivateKey, error) {
 	return nil, errors.New("the private key is not an RSA key in PKCS #8 PEM format without a password (BEGIN PRIVATE KEY)")
 }
 
-// newDataKey makes the key of a new segment, and records it in the manifest.
+// newDataKey generates the encryption key of a new segment, and stores it in the manifest,
+// encrypted with the configured key pair.
 func (b *Bucket) newDataKey(m *Manifest) (*sealer, error) {
 	id := b.o.KeyID
 	pair := b.o.Keys[id]

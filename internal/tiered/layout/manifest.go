@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// maxManifestBytes leaves room for the largest list of chunk sizes that the plugin accepts.
+	// maxManifestBytes limits the size of a manifest. It leaves room for the largest list of chunk
+	// sizes that Aiven's plugin accepts.
 	maxManifestBytes = 16 << 20
 	// maxIndexBytes limits the size of one index. The largest index is the producer snapshot, and
 	// this limit allows ten million producers.
@@ -43,7 +44,7 @@ func (i Index) String() string {
 	return [...]string{"offset index", "time index", "producer snapshot", "list of leader epochs", "transaction index"}[i]
 }
 
-// In returns a pointer to the field of all that stores index i.
+// In returns a pointer to the field for index i in the given SegmentIndexes.
 func (i Index) In(all *log.SegmentIndexes) *[]byte {
 	return [...]*[]byte{&all.Offsets, &all.Times, &all.Producers, &all.Epochs, &all.Transactions}[i]
 }
@@ -81,7 +82,8 @@ func (m *Manifest) IndexBytes() int64 {
 	return end
 }
 
-// The manifest as JSON. The plugin refuses a field that it does not know.
+// These types define the JSON format of a manifest. Do not add fields: Aiven's plugin refuses
+// unknown fields.
 type (
 	manifestJSON struct {
 		Version     string          `json:"version"`
@@ -208,7 +210,7 @@ func (m *Manifest) setEncryption(j *encryptionJSON) error {
 }
 
 // setIndexes validates and stores the index ranges. They may be in any order, but must be
-// contiguous, as the plugin writes them. This check also detects a corrupted position or size.
+// contiguous, as Aiven's plugin writes them. This check also detects a corrupted position or size.
 func (m *Manifest) setIndexes(j indexesJSON) error {
 	m.indexes = [indexCount]*indexRange{j.Offsets, j.Times, j.Producers, j.Epochs, j.Transactions}
 	for i := range Transactions {

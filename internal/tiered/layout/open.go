@@ -18,7 +18,8 @@ import (
 func (b *Bucket) Manifest(ctx context.Context, s tiered.Segment) (*Manifest, error) {
 	key := b.Keys(s).Manifest
 	data, err := b.readManifest(ctx, key)
-	// The plugin looks for the manifest below the configured prefix, whatever the custom metadata says.
+	// Fall back to the configured prefix, where Aiven's plugin looks for the manifest regardless of
+	// the custom metadata.
 	configured := b.configuredKeys(s).Manifest
 	if errors.Is(err, objstore.ErrNotFound) && configured != key {
 		key = configured
@@ -52,7 +53,7 @@ type Opened struct {
 	bucket  *Bucket
 	keys    Keys
 	sealer  *sealer
-	trailer *trailer // nil if the plugin has written the segment
+	trailer *trailer // gregor's checksums; nil if Aiven's plugin wrote the segment
 }
 
 // Open reads the manifest of a segment and the wanted indexes, with two requests. If gregor has written the segment, both are
@@ -82,7 +83,7 @@ func (b *Bucket) Open(ctx context.Context, s tiered.Segment, wanted ...Index) (*
 func (o *Opened) HasChecksums() bool { return o.trailer != nil }
 
 // Committed returns the producer ids whose transactions are open at the end of the segment and were
-// committed later. It returns nil for segments written by the plugin or by older releases.
+// committed later. It returns nil for segments written by Aiven's plugin or by older releases.
 func (o *Opened) Committed() []int64 {
 	if o.trailer == nil {
 		return nil
@@ -91,7 +92,7 @@ func (o *Opened) Committed() []int64 {
 }
 
 // LaterEpochs returns the leader epochs that followed the segment in the log from which it was
-// copied. It returns nil for segments written by the plugin or by older releases.
+// copied. It returns nil for segments written by Aiven's plugin or by older releases.
 func (o *Opened) LaterEpochs() []int32 {
 	if o.trailer == nil {
 		return nil

@@ -152,7 +152,7 @@ func (r *Range) decodeChunk() error {
 	return nil
 }
 
-// Close ends the request.
+// Close ends the download, and releases its buffers.
 func (r *Range) Close() error {
 	if r.buffers != nil {
 		r.o.bucket.buffers.pool.Put(r.buffers)

@@ -22,7 +22,8 @@ type zstdCodec struct {
 	encoders, decoders sync.Pool
 }
 
-// compress appends one frame to dst. The frame always states the size of its content, without which the plugin cannot read it.
+// compress appends one zstd frame to dst. The frame always includes its uncompressed size, which
+// Aiven's plugin requires.
 func (z *zstdCodec) compress(dst, plain []byte) ([]byte, error) {
 	encoder, ok := z.encoders.Get().(*zstd.Encoder)
 	if !ok {

@@ -13,8 +13,9 @@ import (
 	"gregor/internal/tiered"
 )
 
-// Upload stores the records, the indexes and the manifest of a segment, in this order, and returns its custom metadata; nil if no
-// field is configured. After an error some of the objects may exist, and the caller deletes them. The caller closes c.Records.
+// Upload stores the records, the indexes and the manifest of a segment, in this order. It returns
+// the segment's custom metadata, or nil if Options.CustomFields is empty. After an error some of
+// the objects may exist, and the caller must delete them. The caller must also close c.Records.
 func (b *Bucket) Upload(ctx context.Context, s tiered.Segment, c *log.SegmentCopy) (custom []byte, err error) {
 	if s.Size != c.Size || s.Size <= 0 || s.Size > math.MaxInt32 {
 		return nil, fmt.Errorf("a segment of %d bytes cannot be stored as one of %d", c.Size, s.Size)
@@ -174,7 +175,7 @@ func joinIndexes(m *Manifest, s *sealer, c *log.SegmentCopy, blocks []uint32) ([
 			return nil, fmt.Errorf("the %s has %d bytes, and at most %d can be stored", i, len(index), maxIndexBytes-sealOverhead)
 		}
 		start := len(object)
-		// The plugin does not encrypt an empty index.
+		// Leave an empty index unencrypted, as Aiven's plugin does.
 		if len(index) > 0 {
 			object = s.seal(object, index)
 		}

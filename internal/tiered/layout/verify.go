@@ -14,7 +14,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// Positions in a batch. The messages of the old formats have their magic at the same place.
+// These are byte positions in a record batch. The message formats v0 and v1 have their magic byte
+// at the same position.
 const (
 	magicPosition   = 16
 	checkedPosition = 21 // the checksum of a batch covers the bytes from here on

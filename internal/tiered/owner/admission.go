@@ -34,12 +34,13 @@ const (
 	changesPerDecision = 3
 	// takeoverTries is how often writeClaim attempts to store a claim with a new token.
 	takeoverTries = 4
-	// harmlessRefusals is how many rejected applications are tolerated silently. The writers'
-	// metadata may simply not contain the new process yet.
+	// harmlessRefusals is how often a new process may be refused write access to the store before
+	// that is reported. The brokers that decide may simply not have the new process in their
+	// metadata yet.
 	harmlessRefusals = 6
 )
 
-// admission is the state of a process that is trying to become a writer.
+// admission is the state of a process that is requesting write access to the store.
 type admission struct {
 	past  Past
 	owned Cluster // the cluster's identity when this process was last a writer
@@ -49,7 +50,7 @@ type admission struct {
 	draft           draft
 	hasApplied      bool
 	applications    int
-	collisions      int // applications that seemed to fail on a store without conditional writes
+	collisions      int // access requests that seemed to fail, if the store lacks conditional writes
 	nextApplication time.Time
 }
 
@@ -94,9 +95,10 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 	}
 }
 
-// checkAdmission rejects an admission that a clone has granted. A clone made while this process was
-// waiting also contains this process's registration. But the clone created a new token when it
-// replaced the writers, and this cluster's catalog lacks that token.
+// checkAdmission verifies that this process was granted write access by its own cluster, and not by
+// a clone of the cluster. A clone made while this process was waiting also contains this process's
+// registration. But the clone created a new ownership token when it took over the store, and this
+// cluster's catalog lacks that token.
 func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster) error {
 	a := &g.admission
 	if !a.hasApplied || !g.mayWrite(claim, cluster) || claim.Token == a.draft.token {
@@ -109,9 +111,10 @@ func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster
 	return err
 }
 
-// writeClaim replaces old with wanted. If wanted has a new token, it retries failures immediately,
-// because the wait for the writers would otherwise start over. The write is conditional, so a retry
-// cannot overwrite a writer's answer.
+// writeClaim replaces the claim old with wanted. If wanted has a new token, as in a takeover from
+// unresponsive brokers, it retries failures immediately, because the wait for these brokers would
+// otherwise start over. The write is conditional, so a retry cannot overwrite a late answer from
+// them.
 func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	for range takeoverTries {
 		err = write(ctx, g.Store, g.Prefix, wanted)
@@ -123,7 +126,8 @@ func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 }
 
 // readClaim reads the claim with a short timeout, which grows if the previous read was slow. So one
-// hanging request does not prevent a writer from answering applicants.
+// hanging request does not keep this broker from answering other processes that request write
+// access.
 func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*(DefaultLease+g.lastReadTook))
 	defer cancel()
@@ -155,17 +159,18 @@ func (g *Guard) mayWrite(claim Claim, cluster Cluster) bool {
 func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	a := &g.admission
 	if !errors.Is(err, objstore.ErrChanged) {
-		// Time the writers' silence anew. They need time to see a successful write, and if the
-		// store rejects writes, they cannot answer at all.
+		// Restart the timeout for the current writers to respond. They need time to see the updated
+		// claim, and if the store rejects writes, they cannot respond at all.
 		a.silence.restart()
 	}
 	if err == nil && slices.Contains(wanted.applicants, g.Self) {
 		a.applications++
 		a.nextApplication = time.Now().Add(backoff.Doubled(firstPause, longestPause, a.applications))
 	}
-	// Without conditional writes, an application that was immediately answered or overwritten looks
-	// like a failed write. If applicants retried without a pause, no writer would ever see a claim
-	// without applicants. The pause is random, so that applicants do not collide again.
+	// Pause before requesting write access again. On a store without conditional writes, a request
+	// that was immediately answered or overwritten looks like a failed write. With immediate
+	// retries the claim would always contain a pending request, which blocks all writers. The pause
+	// is random, so that the requests do not collide again.
 	if errors.Is(err, objstore.ErrChanged) && objstore.LacksConditions(g.Store) && slices.Contains(wanted.applicants, g.Self) {
 		a.collisions++
 		pause := backoff.Doubled(firstPause, longestPause, a.collisions)
@@ -221,7 +226,8 @@ func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	return nil
 }
 
-// join returns a claim that adds this process as an applicant, or that replaces the writers if they
+// join returns the claim with which this process tries to get write access. That claim either lists
+// the process as an applicant for the current writers to admit, or replaces the writers if they
 // have stopped or do not answer.
 func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	if err := g.checkToken(ctx, claim); err != nil {
@@ -230,7 +236,9 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	a := &g.admission
 	subject := claim.Version
 	if claim.HasWriters() {
-		subject = "the application" // not the version, which other applicants may change
+		// Time the wait from this process's request for access, and not from the claim's latest
+		// version, which other applicants may change.
+		subject = "the application"
 		if !slices.Contains(claim.applicants, g.Self) {
 			a.silence.restart()
 			if time.Now().Before(a.nextApplication) {
@@ -251,7 +259,8 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	return g.asOnlyWriter(ctx, claim)
 }
 
-// wait returns how long a process waits before it replaces the writers.
+// wait returns how long a new process must wait before it may take over from the writers listed in
+// the claim.
 func (c Claim) wait() time.Duration {
 	if !c.HadWriters() {
 		return c.Lease // a tool wrote the claim; the former owner's leases must expire

@@ -20,7 +20,8 @@ const (
 	ballastBytes = 256 << 10
 )
 
-// keepBallast creates the ballast object, and recreates it after dropBallast, until ctx ends.
+// keepBallast stores the ballast, a filler object that can be deleted to free space in a full
+// store. It recreates the object after dropBallast, until ctx ends.
 func (g *Guard) keepBallast(ctx context.Context) {
 	for ctx.Err() == nil {
 		if !g.hasBallast.Swap(true) && g.storeBallast(ctx) != nil {
@@ -44,8 +45,8 @@ func (g *Guard) storeBallast(ctx context.Context) error {
 	return g.Store.Put(ctx, g.Prefix+ballastName, incompressible, ballastBytes)
 }
 
-// dropBallast deletes the ballast object. It is called whenever the claim can be read but not
-// written, because stores have no common error code for being full.
+// dropBallast deletes the filler object to free space in the store. It is called whenever the claim
+// can be read but not written, because stores have no common error code for being full.
 func (g *Guard) dropBallast(ctx context.Context) {
 	_ = g.Store.Delete(ctx, g.Prefix+ballastName) // the caller reports the failed write
 	g.hasBallast.Store(false)

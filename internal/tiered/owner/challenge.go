@@ -17,7 +17,7 @@ type Answer int
 
 // The answers to a challenge.
 const (
-	Silent Answer = iota // no writer runs
+	Silent Answer = iota // no broker that writes to the store has responded
 	Moved                // the claim has a new token, which only the writers' cluster contains
 	Stuck                // a writer is running, but has not replaced the token
 )
@@ -29,8 +29,9 @@ var (
 		"If its brokers have just started, try again in a minute; otherwise see gregor doctor")
 )
 
-// Challenge makes the running writers replace the claim's token. It adds an applicant that is
-// registered in no cluster, which the writers treat as a clone. Afterwards only the writers' own
+// Challenge lets a tool distinguish the cluster that owns a prefix from its clones. It requests
+// write access for a process that is registered in no cluster. The owner's running brokers take
+// that process for a clone, and react by writing a new ownership token. Afterwards only their own
 // cluster contains the token.
 func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer, error) {
 	self := Process{Broker: -1, Incarnation: ident.NewUUID()}
@@ -58,7 +59,8 @@ func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer
 	return awaitAnswer(ctx, store, prefix, before, self)
 }
 
-// challengeTries is how often a tool tries to add its application while others change the claim.
+// challengeTries is how often Challenge tries to write the claim while other processes change it
+// concurrently.
 const challengeTries = 10
 
 func awaitAnswer(ctx context.Context, store objstore.Store, prefix string, before Claim, self Process) (Answer, error) {

@@ -78,7 +78,8 @@ func (c Cluster) Key(prefix, name string) string {
 	return prefix + ClustersFolder + c.MetadataTopic.String() + "/" + name
 }
 
-// Claim says which cluster owns a prefix.
+// Claim is the content of the object gregor/owner.json. It names the cluster that owns a prefix of
+// the store, and the broker processes that may write below that prefix.
 type Claim struct {
 	Cluster Cluster
 	Since   time.Time
@@ -112,10 +113,12 @@ func (c Claim) HasWriters() bool {
 	return slices.ContainsFunc(c.writers, func(p Process) bool { return !p.stopped })
 }
 
-// HadWriters reports whether a process has become a writer since a tool or an older release wrote the claim.
+// HadWriters reports whether the claim lists any writer, running or stopped. It is false for a
+// claim that a tool or an older release wrote, until the first broker adds itself.
 func (c Claim) HadWriters() bool { return len(c.writers) > 0 }
 
-// HasApplicants reports whether a process waits for the answer of the writers.
+// HasApplicants reports whether a process has requested write access, and is waiting to be admitted
+// or refused.
 func (c Claim) HasApplicants() bool { return len(c.applicants) > 0 }
 
 func (c Claim) describeWriters() string {
@@ -158,8 +161,8 @@ func (c Claim) withStopped(which func(Process) bool) Claim {
 	return c
 }
 
-// answered returns the claim with all applications decided: registered applicants become writers,
-// and the other applicants are removed.
+// answered returns the claim with all pending requests for write access decided: applicants that
+// are registered in the cluster become writers, and the other applicants are removed.
 func (c Claim) answered(registered func(Process) bool) Claim {
 	for _, p := range c.applicants {
 		if registered(p) {

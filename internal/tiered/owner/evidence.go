@@ -58,7 +58,8 @@ type Evidence struct {
 	older olderWatch // needs no lock, because the Guard serializes its calls
 }
 
-// Past is the role that a process had under the last claim that it saw.
+// Past records whether a process was allowed to write to the store when it last found a claim
+// there.
 type Past int
 
 // These are the values of Past.
@@ -129,7 +130,8 @@ func (e *Evidence) reachControllers(ctx context.Context) error {
 	return nil
 }
 
-// checkNotClone is like checkFiles, but allows for a recreated claim that does not list all writers
+// checkNotClone returns an error if this broker may be a clone of a broker of the owner. It is like
+// checkFiles, but allows for a claim that was deleted and recreated, and does not list all writers
 // yet. A former writer whose catalog contains the new token is not a clone. However, another
 // process may have taken over its broker id, which only the controllers can tell.
 func (e *Evidence) checkNotClone(ctx context.Context, claim Claim, past Past) error {

@@ -18,8 +18,8 @@ import (
 // Any other process waits to be admitted by a writer or by the operator, who alone knows whether
 // the cluster has moved.
 
-// AnyDirectoriesName is the key, relative to the prefix, of an object whose existence disables the
-// comparison of files and places.
+// AnyDirectoriesName is the key, relative to the prefix, of a marker object. If it exists, brokers
+// skip the check that their log directories are the originals and not copies.
 const AnyDirectoriesName = Folder + "any-directories"
 
 // These cases of ErrBehind also occur if the original cluster has merely moved.
@@ -62,14 +62,15 @@ func (f Files) overlaps(other Files) bool {
 // checkFiles returns nil if the claim lists a former writer with this broker's id and files, and
 // with either the same address or a common entry in Places.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
-	// A downgraded broker of this cluster already uses the store, but cannot admit applicants.
-	// checkOlderRelease verifies that this broker is really running.
+	// Skip the check if a broker of this cluster that was downgraded to an older release already
+	// uses the store, because that broker cannot grant write access to this process.
+	// checkOlderRelease verifies that the downgraded broker is really running.
 	if e.hasRolledBackWriter(claim) {
 		return nil
 	}
 	refusal := ErrCopiedFiles
 	for _, w := range claim.writers {
-		// A writer lists no files if all its disks hung at its start.
+		// w.Files is empty if all disks of that broker hung when it started.
 		if w.Broker != e.Self.Broker || w.Files != "" && !w.Files.overlaps(e.Self.Files) {
 			continue
 		}

@@ -56,7 +56,8 @@ type Options struct {
 	Board *health.Board
 }
 
-// Guard tells a broker whether it may write and delete.
+// Guard decides whether this broker may write and delete in the remote store, by reading and
+// updating the [Claim].
 type Guard struct {
 	Options
 	// mu is held while a goroutine reads and updates the claim. It guards the next three fields.
@@ -88,8 +89,9 @@ func New(o Options) *Guard {
 	return &Guard{Options: o, moveWanted: make(chan struct{}, 1)}
 }
 
-// Run checks the store, answers applicants and replaces the token, until ctx ends. If Run is not
-// running, applicants may conclude that this process is dead.
+// Run does the Guard's background work until ctx ends: it tests the store, answers other processes
+// that request write access, and renews the ownership token. Without Run, those processes may
+// conclude that this process is dead.
 func (g *Guard) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() {

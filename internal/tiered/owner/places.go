@@ -39,11 +39,12 @@ func ThisMachine() Machine {
 	return Machine{Name: name, ID: string(id), Boot: string(boot)}
 }
 
-// PlacesOf returns the places of a broker that advertises host. dirs maps the absolute path of each
-// log directory to its origin.
+// PlacesOf returns checksums that identify where a broker's log directories are on this machine.
+// host is the broker's advertised host. dirs maps the absolute path of each log directory to its
+// file system identity.
 func (m Machine) PlacesOf(host string, dirs map[string]vfs.Origin) Places {
-	// An advertised DNS name is part of the place, because pods in two namespaces may differ in
-	// nothing else. An IP address is ignored, because it may change.
+	// Include an advertised DNS name in the checksum, because pods in two namespaces may differ in
+	// nothing else. Ignore an IP address, because it may change.
 	if net.ParseIP(host) != nil || host == "localhost" {
 		host = ""
 	}

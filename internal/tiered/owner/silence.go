@@ -2,16 +2,18 @@ package owner
 
 import "time"
 
-// answerTime returns how long a running writer may need to answer an applicant. A writer reads the
-// claim once per lease.
+// answerTime returns how long a running broker may need to answer another process's request for
+// write access. Brokers read the claim, which contains these requests, once per lease.
 func answerTime(lease time.Duration) time.Duration { return 3*lease + 2*time.Second }
 
-// silence measures how long the writers have been able to change the claim without doing so.
+// silence measures how long the brokers that own the store have not responded, to decide when they
+// count as stopped.
 //
-// Writers cannot answer while the store is down, and their requests may still hang after it
-// recovers. So only the time between two successful reads counts, and slow reads extend the wait.
+// They respond by changing the claim, which they cannot do while the store is down, and their
+// requests may still hang after it recovers. So only the time between two successful reads of the
+// claim counts, and slow reads extend the wait.
 type silence struct {
-	subject  string // label of the unchanged state; a new label restarts the count
+	subject  string // identifies what is being waited on; a new value restarts the count
 	counted  time.Duration
 	lastRead time.Time     // when the last reading ended; zero if it failed
 	extra    time.Duration // additional wait because the store was slow
@@ -34,8 +36,9 @@ func (s *silence) noteReading(began time.Time, err error) {
 
 func (s *silence) restart() { *s = silence{extra: s.extra} }
 
-// hasLasted reports whether the silence has lasted for the wanted time. A different subject than in
-// the previous call restarts the measurement.
+// hasLasted reports whether there has been no response for the wanted time. subject identifies what
+// the caller waits on, such as a version of the claim. If it differs from the previous call, the
+// measurement restarts.
 func (s *silence) hasLasted(subject string, wanted time.Duration) bool {
 	if s.subject != subject {
 		s.subject = subject

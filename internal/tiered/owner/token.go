@@ -89,7 +89,9 @@ func (g *Guard) moveTokens(ctx context.Context) {
 		if claim.Token == d.token {
 			covered = max(covered, d.changes) // our write succeeded, even if its response was lost
 		} else if claim.Token != seen && !seen.IsZero() {
-			covered = g.Tokens.Changes() // another broker wrote this token, and handles the changes until now
+			// Another broker wrote this token, and is responsible for the catalog changes until
+			// now.
+			covered = g.Tokens.Changes()
 		}
 		seen = claim.Token
 		if !wanted && g.Tokens.Changes() == covered && g.catalogHas(ctx, seen) {
@@ -123,10 +125,10 @@ func (g *Guard) move(ctx context.Context, d *draft, change func(Claim) (Claim, b
 	return write(ctx, g.Store, g.Prefix, claim)
 }
 
-// Leave marks this process as stopped in the claim, so that its successor need not wait for an
-// answer. It also replaces the token, so that an earlier clone cannot take advantage of the mark.
-// Call Leave after Run has returned and after the last call of Allow. If Leave fails, the successor
-// merely has to wait.
+// Leave marks this process as stopped in the claim, so that the restarted broker can write without
+// waiting for this process to time out. It also replaces the ownership token, so that an earlier
+// clone of the cluster cannot do the same. Call Leave after Run has returned and after the last
+// call of Allow. If Leave fails, the restarted broker merely has to wait.
 func (g *Guard) Leave() {
 	if last := g.last.Load(); last == nil || last.err != nil {
 		return

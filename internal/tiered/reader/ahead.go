@@ -23,8 +23,9 @@ func (r *Reader) runBytes(streamed int64) int64 {
 	return min(max(share, minRunBytes), maxRunBytes)
 }
 
-// readAhead starts jobs that prefetch the data after position, in the read's segment and in the
-// following segments. It starts no job while jobs that reads need are queued. The caller holds mu.
+// readAhead prefetches the data after position, in the read's segment and in the following
+// segments. It starts nothing while requests that consumers are waiting for are still queued. The
+// caller holds mu.
 func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	window := min(aheadFactor*streamed, r.o.ReadAheadBytes, r.windowShare())
 	run := r.runBytes(streamed)
@@ -75,12 +76,14 @@ func (rd *read) segmentAfter(s tiered.Segment) (tiered.Segment, bool) {
 	return rd.view.Find(rd.lineage, offset)
 }
 
-// mayRunAhead reports whether read-ahead may begin a job. It leaves room for one job that a read needs.
+// mayRunAhead reports whether a prefetch job may start. The queue must be empty, and one slot must
+// stay free for a job that a consumer waits for.
 func mayRunAhead(q *queue, running, most int) bool {
 	return q.length == 0 && running < most-1
 }
 
-// openAhead begins to open a segment, after which its first bytes are downloaded. It reports whether the segment is being opened.
+// openAhead starts prefetching a segment's manifest and indexes, followed by its first upTo bytes
+// of records. It reports whether the manifest and indexes are now being loaded.
 func (r *Reader) openAhead(s *segment, upTo, run int64, now time.Time) bool {
 	if s.opener != nil {
 		return true

@@ -27,7 +27,7 @@ func sizeClass(n int) (capacity, class int) {
 		return n, -1
 	}
 	shift := bits.Len(uint(n-1)) - 3
-	steps := (n-1)>>shift + 1 // 5 to 8
+	steps := (n-1)>>shift + 1 // n in units of 1<<shift, rounded up; always 5 to 8
 	return steps << shift, 4*shift + steps - 5
 }
 

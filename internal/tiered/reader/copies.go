@@ -25,9 +25,10 @@ func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.
 	}
 }
 
-// useAnyCopy calls use with the finished segment. If that segment is missing or damaged at offset,
-// it tries the other copies. It never waits for the retry of another copy that has already failed:
-// if all copies were lost, the read would wait for each in turn and never fail.
+// useAnyCopy calls use with finished, the segment that the catalog lists as fully uploaded. If that
+// segment is missing or damaged at offset, it tries the other uploads of the same records. It never
+// waits for the retry of another upload that has already failed: if all were lost, the read would
+// wait for each in turn and never fail.
 func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.Seq[tiered.Segment],
 	use func(tiered.Segment) (log.Pending, error)) (log.Pending, error) {
 	pending, err := use(finished)
@@ -45,9 +46,9 @@ func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.S
 	return pending, err
 }
 
-// seemsLost reports whether the result of using a segment shows that the segment is missing or
-// damaged, or is waiting to retry after such a failure. Damage in parts that the read does not need
-// is ignored.
+// seemsLost reports whether pending and err, the result of reading a segment, show that the segment
+// is missing or damaged, or that the read waits to retry after such a failure. Damage in parts that
+// the read does not need is ignored.
 func (r *Reader) seemsLost(described tiered.Segment, offset int64, pending log.Pending, err error) bool {
 	if pending == nil {
 		return layout.IsLost(err)

@@ -13,11 +13,11 @@ const (
 	// maxQueued limits the length of each job queue. A read that finds the queue full is retried
 	// after retryInterval.
 	maxQueued = 4096
-	// retryInterval is how often waiting jobs check again for free memory, which expired page
-	// leases may have released.
+	// retryInterval is how often queued jobs check again for free memory. Cached pages may have
+	// become evictable in the meantime.
 	retryInterval = 100 * time.Millisecond
-	// wantedFor is how long a job without waiters still counts as wanted after a read has requested
-	// it.
+	// wantedFor is how long after a read has requested a job its consumer is expected to return for
+	// the result, even if no fetch is waiting for the job.
 	wantedFor = unreadLease / 2
 )
 
@@ -33,7 +33,7 @@ type job struct {
 	// A download must load the byte range [from, upTo). If there is room, it is extended to run
 	// bytes.
 	from, upTo, run int64
-	isAhead         bool // no read has asked for the download
+	isAhead         bool // true for a prefetch that no read has requested
 	// then is an optional callback that runs with mu held after the segment has been opened.
 	then func(now time.Time)
 	// keeps lists other segments whose reads wait for this job. These segments are not evicted

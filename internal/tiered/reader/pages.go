@@ -22,7 +22,7 @@ const (
 	aheadLease = 30 * time.Second
 )
 
-// page is a part of the records of a segment.
+// page is the unit of caching: up to pageSize consecutive bytes of a remote segment's records.
 type page struct {
 	segment *segment
 	index   int64
@@ -46,7 +46,7 @@ type pageList struct {
 	bytes int64
 }
 
-// pageCache keeps the pages of all segments within a limit.
+// pageCache caches the downloaded records of all segments, within a memory limit.
 type pageCache struct {
 	limit   int64
 	used    int64 // bytes of loaded and loading pages, and of download buffers
@@ -78,7 +78,7 @@ func (c *pageCache) add(s *segment, index int64, loader *job) *page {
 	return p
 }
 
-// fill makes a page readable.
+// fill stores the downloaded data in a reserved page, which makes the page readable.
 func (c *pageCache) fill(p *page, data *buffer, now time.Time) {
 	p.loader = nil
 	p.data = data
@@ -96,8 +96,8 @@ func (c *pageCache) spend(p *page) {
 	p.moveTo(&c.spent)
 }
 
-// park protects a loaded page for longer than lease does. It does nothing if parked pages would
-// exceed half of the cache, so that other pages can still be loaded.
+// park is like lease, but protects the page from eviction for longer. It does nothing if parked
+// pages would exceed half of the cache, so that other pages can still be loaded.
 func (c *pageCache) park(p *page, now time.Time) {
 	if c.parked.bytes+p.cost <= c.limit/2 {
 		p.leased = now
@@ -143,8 +143,9 @@ func (c *pageCache) makeRoom(bytes, held int64, now time.Time, lease time.Durati
 	fits := func() bool { return c.used+bytes <= c.limit || c.used == held }
 	c.evict(&c.spent, func(*page) bool { return !fits() })
 	c.evict(&c.unread, func(p *page) bool { return !fits() && !p.leased.After(now.Add(-lease)) })
-	// Parked pages may be waiting for jobs that are queued behind the caller's job. To avoid a
-	// deadlock, evict them if the caller could never fit otherwise.
+	// Parked pages, which are normally kept longer, may belong to reads whose remaining downloads
+	// are queued behind the caller's job. To avoid a deadlock, evict them if the caller's bytes
+	// could never fit otherwise.
 	c.evict(&c.parked, func(p *page) bool {
 		return !fits() && (c.parked.bytes+bytes+held > c.limit || now.Sub(p.leased) >= aheadLease)
 	})

@@ -31,7 +31,7 @@ func (q *queue) push(j *job) {
 	q.length++
 }
 
-// first returns the job whose turn it is; nil if there is none.
+// first returns the next job to run without removing it, or nil if the queue is empty.
 func (q *queue) first() *job {
 	if q.length == 0 {
 		return nil

@@ -104,7 +104,8 @@ func (r *Reader) read(rd *read) (log.RemoteRecords, error) {
 		return log.RemoteRecords{}, err
 	}
 	rd.lineage = catalog.LineageOf(rd.log)
-	// A read in a gap fails. Serving the next segment would make the consumer skip records without anybody knowing.
+	// Fail if no remote segment contains the offset. Serving the next segment would make the
+	// consumer skip records silently.
 	described, found := rd.view.Find(rd.lineage, rd.Offset)
 	if !found {
 		return log.RemoteRecords{}, gapAt(rd.log, rd.view, rd.lineage, rd.Offset)
@@ -147,8 +148,8 @@ func (r *Reader) readFrom(rd *read, described tiered.Segment) (log.RemoteRecords
 	}
 }
 
-// beginRead sets the segment and the stream of a read. It returns the segment's contents if the
-// segment is open, and otherwise a Pending or an error.
+// beginRead looks up the cached segment and the consumer's position for rd. It returns the
+// segment's manifest and indexes if they are loaded, and otherwise a Pending or an error.
 func (r *Reader) beginRead(rd *read, described tiered.Segment) (*contents, log.Pending, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -271,8 +272,8 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	return result, nil
 }
 
-// stopped handles a walk that stopped before its first batch, at an uncached page or a damaged
-// batch. It returns the read's Pending or error.
+// stopped handles a read that reached an uncached page or a damaged batch before it had any batch
+// to return. It returns the read's Pending or error.
 func (r *Reader) stopped(rd *read, w *walk, start int64, cause error) (log.Pending, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -291,14 +292,16 @@ func (r *Reader) stopped(rd *read, w *walk, start int64, cause error) (log.Pendi
 	return pending, err
 }
 
-// rememberPlace lets the next read of the same offset go on where the walk has stopped. The caller holds mu.
+// rememberPlace saves the byte position that w has reached, so that the next read of the same
+// offset resumes its scan there. The caller holds mu.
 func (rd *read) rememberPlace(w *walk) {
 	at := cursor{offset: rd.Offset, segment: keyOf(rd.segment.Segment), place: w.place, streamed: rd.cursor.streamed}
 	rd.stream.from = at
 	rd.stream.to = at
 }
 
-// needRest requests the bytes whose absence stopped a walk with errNotCached. The caller holds mu.
+// needRest requests the download of the missing bytes after w has returned errNotCached. The caller
+// holds mu.
 func (r *Reader) needRest(w *walk, run int64, now time.Time) (log.Pending, error) {
 	if w.segment.contents == nil {
 		return delay(0), nil // the segment was evicted during the walk, so retry immediately
@@ -334,7 +337,7 @@ func (rd *read) placeholder() log.Slice {
 	return log.SliceOf(builder.Build(), nil)
 }
 
-// gapAt returns the error for an offset that no segment has.
+// gapAt returns the error for an offset that no remote segment contains.
 func gapAt(l tiered.Log, view catalog.View, lineage catalog.Lineage, offset int64) error {
 	end := l.LocalStartOffset()
 	for s := range view.From(lineage, offset) {

@@ -28,7 +28,8 @@ const (
 	minBackoff = 250 * time.Millisecond
 	maxBackoff = 4 * time.Second
 
-	// maxBadReads is how many offsets of a segment are remembered as bad.
+	// maxBadReads limits, for each segment, the remembered offsets at which a read found a damaged
+	// batch.
 	maxBadReads = 16
 )
 

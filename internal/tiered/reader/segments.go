@@ -64,7 +64,8 @@ type segment struct {
 	leased  time.Time // when the last job for this segment ended
 }
 
-// segmentCache keeps the opened segments within a limit. Evicting a segment drops its pages.
+// segmentCache caches the manifests and indexes of remote segments, within a memory limit. Evicting
+// a segment also drops its cached records.
 type segmentCache struct {
 	limit int64
 	used  int64

@@ -19,7 +19,8 @@ const concurrentStates = 16
 
 // StateAt returns the leader epochs and the producer state that a replica needs to continue after a
 // remote segment. It selects the finished segment that contains offset in the given epoch. The
-// caller must set Start in the result. The local records of l affect only LacksBelow.
+// caller must set the result's Start field. Only the result's LacksBelow field depends on the local
+// records of l.
 func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -55,7 +56,8 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	}
 	var state log.RemoteState
 	_, err = r.useAnyCopy(finished, offset, copiesWithState(view, finished, offset), func(s tiered.Segment) (log.Pending, error) {
-		// A longer copy makes the replica skip records that it has not probed, so probe them now.
+		// If this substitute ends later than the original segment, the replica will not store the
+		// additional records locally. So check now that the store can serve them.
 		if s.Last > finished.Last {
 			if err := r.probe(ctx, s); err != nil {
 				return nil, err
@@ -70,9 +72,9 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	return state, err
 }
 
-// copiesWithState yields the segments that can replace finished as the source of a replica's state.
-// Such a segment has the same record at offset. All its later records must be in finished segments,
-// because the replica will not store them locally.
+// copiesWithState yields the segments from which a replica can take its epochs and producer state
+// if the given finished segment is lost. Such a segment has the same record at offset. All its
+// later records must be in finished segments, because the replica will not store them locally.
 func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) iter.Seq[tiered.Segment] {
 	rest := func(s tiered.Segment) catalog.Lineage {
 		return catalog.Lineage{Epochs: s.Epochs, Start: offset, End: s.Last + 1}

@@ -44,7 +44,7 @@ func (c *counters) of(topic string) *TopicStats {
 	return counts
 }
 
-// Stats returns the counters.
+// Stats returns a snapshot of the metrics for remote reads.
 func (r *Reader) Stats() Stats {
 	r.mu.Lock()
 	stats := Stats{

@@ -11,7 +11,7 @@ const (
 	// maxStreams is how many consumer positions are tracked per partition. Additional consumers
 	// need an index lookup for each read.
 	maxStreams = 32
-	// streamIdleTime is how long a stream is remembered.
+	// streamIdleTime is how long the position of an idle consumer is remembered.
 	streamIdleTime = 2 * time.Minute
 	// activePeriod is how recently a consumer must have read to get a share of the cache.
 	activePeriod = 2 * time.Second
@@ -42,7 +42,7 @@ type stream struct {
 	period   int64 // the last period in which the stream was counted as active
 }
 
-// streams are the consumers of all partitions.
+// streams tracks the positions of the consumers of all partitions, and counts the active consumers.
 type streams struct {
 	byPartition map[tiered.Partition][]*stream
 
@@ -51,7 +51,8 @@ type streams struct {
 	current, previous int // streams that have read in this period, and in the one before
 }
 
-// find returns the stream that reads at an offset, and its cursor. An unknown offset begins a new stream.
+// find returns the tracked consumer that is reading at offset, and its position in the segment. If
+// no consumer matches, it starts tracking a new consumer.
 func (all *streams) find(p tiered.Partition, offset int64, now time.Time) (*stream, cursor) {
 	s := all.match(p, offset)
 	s.used = now
@@ -97,7 +98,7 @@ func (all *streams) count(s *stream, now time.Time) {
 	}
 }
 
-// active returns how many streams have read lately; at least 1.
+// active returns the number of consumers that have read recently, but at least 1.
 func (all *streams) active() int64 { return int64(max(1, all.current, all.previous)) }
 
 func (all *streams) expire(now time.Time) {

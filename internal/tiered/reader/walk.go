@@ -153,7 +153,8 @@ func (w *walk) pass(header record.Batch) error {
 	return nil
 }
 
-// batch returns the current batch, after check. It is valid until the next call.
+// batch returns the current batch, which check must have verified. The result is valid until the
+// next call.
 func (w *walk) batch() record.Batch {
 	if within := w.from(w.position); int64(len(within)) >= w.size {
 		return within[:w.size]

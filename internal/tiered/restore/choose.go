@@ -17,7 +17,7 @@ const clockSlack = 15 * time.Minute
 // candidate is a topic that appears in the backup or has segments in the store.
 type candidate struct {
 	name     string
-	keyName  string // name in object keys and the catalog; differs if renamed via the trash
+	keyName  string // topic name in object keys; differs if undeleted under a new name
 	id       metadata.UUID
 	saved    *backup.Saved                 // nil if the topic is in no backup
 	stored   map[int32][]*inventory.Stored // listed segments, by partition

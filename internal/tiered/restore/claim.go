@@ -13,7 +13,7 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// ClaimOptions say how a cluster takes its prefix over without a restore.
+// ClaimOptions configure [Claim].
 type ClaimOptions struct {
 	Execute bool // if false, Claim only checks and changes nothing
 	Force   bool // the prefix is taken over even if its owner runs
@@ -64,8 +64,9 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 // and become its first writer.
 const writerTimeout = 9 * owner.DefaultLease
 
-// awaitWriter waits until the claim lists a broker as a writer. Until then the claim identifies no
-// files, so the cluster cannot be distinguished from a clone.
+// awaitWriter waits until a broker of this cluster has added itself to the claim as a writer. Until
+// then the claim does not identify any broker's log directories, so the cluster cannot be
+// distinguished from a clone.
 func (r *restorer) awaitWriter(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, writerTimeout)
 	defer cancel()
@@ -83,10 +84,10 @@ func (r *restorer) awaitWriter(ctx context.Context) {
 	r.Say("No broker has taken the claim up yet; see gregor doctor. Until one has, a copy of this cluster could become the owner, so start none.")
 }
 
-// confirm verifies the ownership of a cluster whose catalog contains the claim's token. The cluster
-// may still be a clone, or its brokers may refuse to write for a reason that only the operator can
-// override. So unless running writers answer a challenge, the cluster is treated as behind, and
-// must take the prefix over.
+// confirm double-checks a cluster that appears to own the prefix, because its catalog contains the
+// ownership token. The cluster may still be a clone, or its brokers may refuse to write for a
+// reason that only the operator can override. So unless running brokers answer [owner.Challenge],
+// the cluster is treated as outdated, and must take the prefix over.
 func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOptions) (Ownership, error) {
 	claim := before.Claim
 	switch {
@@ -110,15 +111,15 @@ func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOpti
 	}
 	o, err := p.ownership(ctx)
 	if err == nil && o.Ours && options.Force {
-		// Reset the writers. The current writer may be cut off from the controllers, and reject the
-		// other brokers.
+		// Rewrite the claim to clear its list of brokers that may write. The listed broker may be
+		// cut off from the controllers, and so refuse to admit the other brokers.
 		err = p.writeClaim(ctx, o.Claim)
 	}
 	return o, err
 }
 
-// disown makes p treat the cluster as behind until the claim old is replaced, and returns the
-// resulting ownership.
+// disown makes p's ownership checks fail with owner.ErrBehind until a takeover replaces the given
+// claim. It returns the resulting ownership.
 func (p *place) disown(ctx context.Context, old owner.Claim) (Ownership, error) {
 	check := p.check
 	p.check = func(ctx context.Context, claim owner.Claim) error {

@@ -107,10 +107,10 @@ func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 	return saved
 }
 
-// segmentsAt returns the segments that had been copied at a time, and the later segments that
-// continue the same history without a gap. Without the later segments, healthy partitions would
-// lose records just because another partition has to go back. saved is the backup of the log at
-// that time, or nil.
+// segmentsAt returns the segments that had been uploaded by the given time, and the later segments
+// that continue the same history without a gap. Without the later segments, healthy partitions
+// would lose records just because another partition must be restored to an earlier time. saved is
+// the backup of the log at that time, or nil.
 func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier, continuing []tiered.Segment) {
 	var later []tiered.Segment
 	for _, s := range slices.SortedStableFunc(slices.Values(all), resume.CompareNewest) {

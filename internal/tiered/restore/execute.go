@@ -23,7 +23,7 @@ import (
 // changesAtOnce is the number of topics, groups or partitions that are changed at the same time.
 const changesAtOnce = 8
 
-// ErrObstacles says that a plan was not carried out. Plan.Obstacles has the reasons.
+// ErrObstacles means that the restore plan was not executed. Plan.Obstacles lists the reasons.
 var ErrObstacles = errors.New("nothing was restored")
 
 // Execute restores topics, and returns when clients can use them. It may be interrupted at any

@@ -20,7 +20,8 @@ const (
 
 var errOtherHistories = errors.New("the topics come from clusters that had different schemas; restore those of one cluster with --topic")
 
-// history contains the records of a schema registry's topic up to the offset end.
+// history contains the records of a schema registry's topic. end is the offset after its last
+// batch.
 type history struct {
 	records []record.Record // sorted by offset; omits the records that a registry ignores
 	end     int64
@@ -116,7 +117,8 @@ func (h *history) has(r record.Record) bool {
 	return found && bytes.Equal(h.records[i].Key, r.Key) && bytes.Equal(h.records[i].Value, r.Value)
 }
 
-// schemasSource is the copy of the schemas of one cluster.
+// schemasSource is one earlier cluster's backup of the schemas topic, from which the schemas could
+// be restored.
 type schemasSource struct {
 	saved   *backup.SavedSchemas
 	history *history

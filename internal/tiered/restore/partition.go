@@ -36,14 +36,14 @@ func (s partitionSource) isRecorded(segment tiered.Segment) bool {
 	return found
 }
 
-// wasShorterAfter reports whether the backup shows a later leader whose log ended before the end of
-// last, although last had already been copied.
+// wasShorterAfter reports whether, according to the backup, a later leader's log lacked the end of
+// the given segment after that segment had been uploaded.
 func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) && s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
-// replacingIn returns how many offsets at the end of a lineage follow the point at which a later
-// leader overwrote records of the saved log.
+// replacingIn returns how many offsets at the end of the restored history may contain other records
+// than at the time of the backup. It counts from the first offset that a later leader overwrote.
 func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
 	for _, e := range lineage.Epochs {
 		if s.saved != nil && e.Epoch > s.saved.LeaderEpoch && e.Start < s.saved.End {
@@ -121,7 +121,8 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 	p.End = p.Start
 
 	var notes []string
-	// Restore the lineage of the newest record, because its leader was elected last.
+	// Restore the history that contains the record with the highest leader epoch, because the
+	// leader that wrote it was elected last.
 	slices.SortStableFunc(source.segments, resume.CompareNewest)
 	for len(source.segments) > 0 {
 		last := source.segments[len(source.segments)-1]

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// Options say what to restore, and how.
+// Options select the data to restore, and override saved settings.
 type Options struct {
 	// Topics lists the names or ids of the topics to restore, which may include deleted topics. If
 	// it is empty, all topics that were not deleted are restored.
@@ -167,7 +167,7 @@ type Range struct {
 
 func (r Range) String() string { return fmt.Sprintf("%d to %d", r.First, r.Last) }
 
-// Offsets returns how many offsets the partition has.
+// Offsets returns the number of offsets that are restored for the partition.
 func (p *Partition) Offsets() int64 {
 	n := p.End - p.Start
 	for _, gap := range p.Gaps {
@@ -176,7 +176,7 @@ func (p *Partition) Offsets() int64 {
 	return n
 }
 
-// Group has the offsets of a group in one topic.
+// Group contains the offsets to restore for one group in one topic.
 type Group struct {
 	ID      string          `json:"group"`
 	Share   bool            `json:"share,omitempty"`

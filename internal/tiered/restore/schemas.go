@@ -24,8 +24,8 @@ const (
 	idsAreUnknown    = "restored records name ids that then mean no schema, or one that this cluster already has"
 )
 
-// planSchemas adds the schemas needed by the topics in due to the plan. It returns due without the
-// schemas topic, which is restored separately.
+// planSchemas adds the required schemas to the plan. due lists the topics to restore. The result is
+// that list without the schemas topic, which is restored separately.
 func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate) []*candidate {
 	sources := r.schemasSources(plan, due)
 	readable, err := r.readSchemas(ctx, sources)
@@ -54,9 +54,9 @@ func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate
 	return slices.DeleteFunc(due, func(c *candidate) bool { return c.name == name && c.isLocal() })
 }
 
-// schemasSources returns the saved schemas of other clusters, starting with the oldest copy that a
-// topic in due needs. If no topic refers to a copy, the last copy up to the chosen time counts as
-// needed.
+// schemasSources returns the schema backups of other clusters, starting with the oldest backup that
+// one of the topics to restore (due) needs. If no topic needs a particular backup, the list starts
+// with the last backup up to Options.At.
 func (r *restorer) schemasSources(plan *Plan, due []*candidate) []schemasSource {
 	var sources []schemasSource
 	for _, saved := range r.backup.Schemas {
@@ -127,9 +127,10 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 	}
 	s.from = present.end
 	s.Records = s.history.countFrom(s.from)
-	// CreateTopics also reserves the ids, but older controllers ignore that field, so write skip
-	// records too. A read-only restore must not write them: the owner keeps adding schemas, and a
-	// later real restore needs the next offsets for those records.
+	// The CreateTopics requests of a restore also reserve the old schema ids, but older controllers
+	// ignore that field. So write records that reserve the ids to the schemas topic too. A
+	// read-only restore must not write them: the original cluster keeps adding schemas, and a later
+	// real restore needs the next offsets for those records.
 	if !r.ReadOnly {
 		s.skips = present.state().SkipIDs(r.usedSchemaIDs)
 		s.SkippedTo = r.usedSchemaIDs[subjects.DefaultContext]

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// chain is a sequence of segments that covers a lineage.
+// chain is the sequence of remote segments from which one partition's log is restored.
 type chain struct {
 	segments []tiered.Segment // sorted by offset
 	gaps     []Range          // ranges missing between the segments, sorted by offset

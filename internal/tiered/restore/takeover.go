@@ -147,8 +147,10 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	return o, nil
 }
 
-// awaitStop returns nil if the owner has stopped. A running owner's backups may be failing, so a
-// clone, which operators easily mistake for the original, also challenges the owner's brokers.
+// awaitStop returns nil if the cluster that owns the prefix has stopped. Missing backups do not
+// prove that, because a running owner's backups may be failing. So if this cluster is a clone,
+// which operators easily mistake for the original, awaitStop also tests the owner's brokers with
+// [owner.Challenge].
 func (p place) awaitStop(ctx context.Context, o Ownership) error {
 	err := p.awaitSilence(ctx, o)
 	if err != nil || !o.Behind {

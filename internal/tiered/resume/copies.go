@@ -7,7 +7,8 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// copies combines the catalog, the listing and the backup for one partition.
+// copies combines three sources of information about one partition's remote segments: the catalog,
+// a listing of the store, and the backup.
 type copies struct {
 	view   catalog.View
 	listed bool // the store was listed; otherwise the fields below are empty
@@ -61,7 +62,8 @@ func (c copies) unreadableEnd() *inventory.Stored {
 	return nil
 }
 
-// unreadableBelow returns the first segment that cannot be read, begins below an offset, and is not known to be deleted; or nil.
+// unreadableBelow returns the first unreadable segment that begins below offset and is not known to
+// be deleted. It returns nil if there is no such segment.
 func (c copies) unreadableBelow(offset int64) (first *inventory.Stored) {
 	for _, s := range c.unreadable {
 		if c.view.LastDeletedEnd() <= s.First && s.First < offset {

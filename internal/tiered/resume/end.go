@@ -15,7 +15,8 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// settleEnd decides where a waiting leader continues, and lets it serve.
+// settleEnd decides whether a new leader keeps its local log or continues after newer records in
+// the store, and then lets the leader serve clients.
 func (a *attempt) settleEnd(ctx context.Context) error {
 	view, err := a.currentView(ctx)
 	if err != nil {
@@ -76,8 +77,9 @@ func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) (
 	if err != nil && !layout.IsLost(err) {
 		return nil, fmt.Errorf("the log and the last segment in the store have different records: %w", err)
 	}
-	// Ignore the later epochs unless they precede this leader's epoch. Higher epochs occur if the
-	// metadata was restored from an older copy.
+	// The segment replaces the local log only if all epochs that followed it in its source log are
+	// below this leader's epoch. Higher epochs occur if the metadata was restored from an older
+	// copy.
 	if isOverruled(a.local, later) && slices.Max(later) < a.Epoch {
 		return []tiered.Segment{last}, nil
 	}
@@ -91,8 +93,9 @@ func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 	if a.Restore || a.isLost() && !isUnused {
 		return false
 	}
-	// A cluster that never had a catalog has no claim and no segments. So a store outage matters to
-	// it only if the log was lost.
+	// A cluster that never had __remote_log_metadata has neither claimed the store nor uploaded
+	// segments. So its leader need not wait for an unreachable store, unless the local log was
+	// lost.
 	if err := a.checkStore(ctx); err != nil && !(isUnused && errors.Is(err, objstore.ErrNotFound)) {
 		return isUnused && !a.isLost()
 	}
@@ -141,8 +144,9 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
-	// A catalog without segments of the partition may have been recreated. But a catalog that
-	// records their deletion is as trustworthy as a catalog that still lists them.
+	// If the catalog lists no segments of the partition, its topic may have been deleted and
+	// recreated. But if it records that the segments were deleted, it is as trustworthy as if it
+	// still listed them.
 	isKnown := hasCopies || hasPassedDeletions(view, a.local)
 	switch {
 	case a.Restore:
@@ -158,7 +162,8 @@ func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, er
 	return false, nil
 }
 
-// continueAfter replaces the log with the history that ends with a segment.
+// continueAfter replaces the local log, so that it continues after the given remote segment, with
+// that segment's leader epochs and producer state.
 func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segment) error {
 	// New records must get a higher leader epoch than all remote records. Otherwise the same epoch
 	// and offset could identify two different records.

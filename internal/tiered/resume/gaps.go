@@ -35,7 +35,8 @@ func hasGap(view catalog.View, history catalog.Lineage) bool {
 // fillGaps adds the stored segments of a serving leader back to the catalog, after the catalog may
 // have lost records, for example with another broker's disk.
 func (a *attempt) fillGaps(ctx context.Context) error {
-	part := a.remotePart() // read before the view, so that a complete view covers the whole part
+	// Read the log's range before the catalog, so that an intact catalog covers the whole range.
+	part := a.remotePart()
 	view, err := a.currentView(ctx)
 	if err != nil || !hasGap(view, part) {
 		return err

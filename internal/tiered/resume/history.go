@@ -89,9 +89,9 @@ func newerThan(segments []tiered.Segment, local catalog.Lineage) []tiered.Segmen
 	return newer
 }
 
-// savedStartOf returns the highest log start in the backup that applies to a history. It ignores a
-// start that lies beyond records of a later leader: no leader can delete such records, so that
-// start belongs to another history.
+// savedStartOf returns the highest log start offset in the backup files that applies to history. It
+// ignores a saved start if history has records of a later leader epoch below that start. A leader
+// cannot delete the records of a later leader, so such a start belongs to another history.
 func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Lineage) int64 {
 	var start int64
 	for _, f := range files {

@@ -27,8 +27,8 @@ type Subject int
 // These are the values of Subject.
 const (
 	End   Subject = iota // a new leader waits to learn whether the store has newer records
-	Start                // the replica's files do not prove its log start
-	Gaps                 // the catalog may have lost segments of a leader
+	Start                // the replica's log start offset may be wrong
+	Gaps                 // the catalog may have lost entries for a leader's remote segments
 )
 
 // Question requests the comparison of a replica with the store. Questions are used as map keys, so

@@ -52,12 +52,12 @@ func New(o Options) *Resumer {
 	return r
 }
 
-// Wake notifies the Resumer that the questions or the set of restoring topics may have changed. It
-// does not block.
+// Wake notifies the Resumer that the result of Options.Questions or the set of restoring topics may
+// have changed. It does not block.
 func (r *Resumer) Wake() { wake.Up(r.wake) }
 
-// Run performs comparisons until ctx ends. Each question gets its own goroutine, so that a failing
-// partition does not delay other partitions.
+// Run compares replicas with the remote store, as Options.Questions requests, until ctx ends. Each
+// comparison gets its own goroutine, so that a failing partition does not delay other partitions.
 func (r *Resumer) Run(ctx context.Context) {
 	defer r.o.Board.Watch(r.problems.ReportTo)()
 	var running sync.WaitGroup
@@ -75,7 +75,8 @@ func (r *Resumer) Run(ctx context.Context) {
 	}
 }
 
-// updateJobs starts a job for each new question, and ends those whose questions are gone.
+// updateJobs starts a goroutine for each newly requested comparison with the store, and cancels the
+// comparisons that are no longer requested.
 func (r *Resumer) updateJobs(ctx context.Context, running *sync.WaitGroup, old map[Question]context.CancelFunc) map[Question]context.CancelFunc {
 	jobs := map[Question]context.CancelFunc{}
 	for _, q := range r.o.Questions() {
@@ -127,7 +128,8 @@ type attempt struct {
 	hasNamedUnreadable bool
 }
 
-// answer repeats attempts until one succeeds or ctx ends.
+// answer compares a replica with the remote store as q requests, and retries until that succeeds or
+// ctx ends.
 func (r *Resumer) answer(ctx context.Context, q Question) {
 	a := &attempt{Resumer: r, Question: q, name: tiered.PartitionOf(q.Log), syncWait: shortWait, manifests: &sync.Map{}}
 	defer a.report(nil)
@@ -156,7 +158,8 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 	}
 }
 
-// report sets or clears the health problem for this comparison. Package tasks reports gaps.
+// report sets or clears the health problem for a failing comparison with the store. It reports
+// nothing for Gaps, because package tasks already reports missing segments.
 func (a *attempt) report(err error) {
 	switch a.About {
 	case End:

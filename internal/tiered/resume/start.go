@@ -9,8 +9,8 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// settleStart determines the start of a log whose local files do not prove it. See
-// storage/log/remote_doubt.go.
+// settleStart uses the remote segments to determine the start offset of a log whose local files
+// leave that offset uncertain. See [log.Log.StartInDoubt].
 func (a *attempt) settleStart(ctx context.Context) error {
 	view, err := a.currentView(ctx)
 	if err != nil {
@@ -44,7 +44,9 @@ func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	if err != nil {
 		return err
 	}
-	if saved < a.local.Start { // a higher saved start may merely repeat the doubtful start
+	// Use the log start from the backup only if it is below the local log's start. Otherwise the
+	// backup may merely have saved the same wrong offset.
+	if saved < a.local.Start {
 		history.Start = max(history.Start, saved)
 	}
 	start := min(firstCopied(view, history), a.local.Start)

@@ -20,8 +20,8 @@ import (
 // requestsAtOnce limits the concurrent manifest reads and catalog writes of one partition.
 const requestsAtOnce = 8
 
-// findClaim checks that the store responds and contains a claim. A bucket without a claim may be
-// the wrong bucket, whose empty listing would prove nothing.
+// findClaim checks that the store responds and contains an ownership object (see [owner.Claim]). A
+// bucket without that object may be the wrong bucket, whose empty listing would prove nothing.
 func (r *Resumer) findClaim(ctx context.Context) (none struct{}, err error) {
 	store := r.o.Bucket.Store()
 	key := r.o.Bucket.Prefix() + owner.ClaimName
@@ -51,7 +51,7 @@ func (r *Resumer) readBackup(ctx context.Context) (backup.Cluster, error) {
 	return backup.ReadCluster(ctx, r.o.Bucket.Store(), r.o.Bucket.Prefix(), own.ID)
 }
 
-// list returns the objects of the partition.
+// list lists the partition's objects in the remote store.
 func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
 	if err := a.takeSlot(ctx); err != nil {
 		return nil, err
@@ -161,7 +161,8 @@ func (a *attempt) unreadableOf(c copies, stored []*inventory.Stored) (unreadable
 	return unreadable
 }
 
-// latestStored returns the segment with the highest offset, and the one that was written last. One of them has the newest record.
+// latestStored returns the stored segment with the highest offset, and the most recently uploaded
+// segment. One of the two contains the partition's newest record.
 func (a *attempt) latestStored(ctx context.Context) ([]tiered.Segment, error) {
 	objects, err := a.list(ctx)
 	if err != nil {
@@ -231,7 +232,8 @@ func (a *attempt) stateAt(ctx context.Context, s tiered.Segment, offset int64) (
 	return a.o.StateAt(ctx, a.Log, offset, epochAt(s, offset))
 }
 
-// savedStart returns the log start of a history according to the restore or the backup.
+// savedStart returns the log start offset that the running restore or the backup has recorded for
+// the given log history.
 func (a *attempt) savedStart(ctx context.Context, history catalog.Lineage) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil

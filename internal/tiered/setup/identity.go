@@ -27,8 +27,9 @@ type Identity struct {
 	// are unknown.
 	Keys map[string]string `json:"keys"`
 
-	// The remaining fields come from an owner.Observation. Equal witnesses prove that two stores are the
-	// same, whatever their addresses. A broker's registration omits these fields.
+	// The remaining fields are copied from [owner.Observation], and are omitted from a broker's
+	// registration. Two brokers with the same Witness use the same store, even if they reach it at
+	// different addresses.
 	Witness   string `json:"witness,omitempty"`
 	ClaimedMs int64  `json:"claimedMs,omitempty"`
 	MissedMs  int64  `json:"missedMs,omitempty"`
@@ -96,7 +97,8 @@ func (s Storage) Identify(v *config.Values, getenv func(string) string) (*Identi
 	return id, nil
 }
 
-// described are the settings of a broker as DescribeConfigs gives them. A hidden value is empty.
+// described contains a broker's settings from a DescribeConfigs response. Sensitive values are
+// empty.
 type described map[string]string
 
 func (d described) Has(name string) bool      { return d[name] != "" }

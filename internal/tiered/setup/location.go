@@ -85,7 +85,8 @@ func locateStore(plugins texts) (location, error) {
 	return at, nil
 }
 
-// pluginLocation reads the settings of Aiven's plugin. Its prefix is used as it is written, also without a last '/'.
+// pluginLocation returns the store location from the settings of Aiven's plugin. The key prefix is
+// used unchanged, even if it does not end with '/'.
 func pluginLocation(plugins texts) (location, error) {
 	at := location{prefix: plugins.String(prefixKey)}
 	var needed string
@@ -139,7 +140,7 @@ func parseFileURL(u *url.URL) (location, error) {
 		return location{}, errors.New("a directory is written as file:///DIRECTORY, with three slashes and nothing after it")
 	}
 	path := filepath.FromSlash(u.Path)
-	if filepath.VolumeName(path[1:]) != "" { // file:///C:/data
+	if filepath.VolumeName(path[1:]) != "" { // strip the leading slash of a Windows path, as in file:///C:/data
 		path = path[1:]
 	}
 	return location{directory: path}, nil

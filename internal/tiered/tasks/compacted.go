@@ -9,8 +9,8 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// hasCopiesAfterGap reports whether the log has finished copies above the offset copied, which do
-// not count because of a gap at that offset.
+// hasCopiesAfterGap reports whether the log has finished remote segments beyond a gap. copied is
+// the offset at which the gapless uploaded range ends.
 func hasCopiesAfterGap(f facts, copied int64) bool {
 	for s := range f.view.From(f.lineage, copied) {
 		return s.First > copied

@@ -16,15 +16,15 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// copier is the state that the copy steps of one partition share.
+// copier is the state that one partition keeps between its segment uploads.
 type copier struct {
 	checkedRole Role            // the role in which checkLeadership has last succeeded
 	refusal     error           // if set, nothing is copied until the role changes
 	uploaded    *tiered.Segment // a complete upload whose CopyFinished record is not yet confirmed
-	renewal     *renewal        // nil unless lost copies are being made again
+	renewal     *renewal        // nil unless segments that the store has lost are being uploaded again
 }
 
-// copyStep copies the next segment of a partition, if that is due.
+// copyStep uploads the next segment of a partition, if a segment is due for upload.
 func (t *Tasks) copyStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {
@@ -58,7 +58,7 @@ func (t *Tasks) copyNext(ctx context.Context, p *partition) (more bool, err erro
 	}
 	f, l := t.readFacts(p.currentReplica(), view)
 	if l == nil || f.role != role {
-		return false, nil // the next survey queues the copy again
+		return false, nil // Tasks.survey will queue the upload again
 	}
 	next, due, err := nextSegment(l, f, copiedEnd(f))
 	if !due && err == nil && f.mode == copying {
@@ -131,8 +131,8 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 	s.Broker = t.o.Broker
 	s.EventMs = t.o.Now().UnixMilli()
 	if source.End != next.End || !f.lineage.Has(s) {
-		// A copy outside the lineage would never count as copied, so it would be uploaded again
-		// endlessly.
+		// A segment whose leader epochs do not match the log would never count as copied, so it
+		// would be uploaded again endlessly.
 		return fmt.Errorf("the leader epochs of the log do not fit its segment at offset %d", s.First)
 	}
 
@@ -154,8 +154,9 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		s.Custom = nil
 	}
 	if err == nil && p.copier.renewal != nil {
-		// Probe the replacement of a lost copy. Otherwise a store that immediately loses or
-		// archives every object would accumulate finished copies without end.
+		// This upload replaces a segment that the store has lost, so check that it can be read
+		// back. Otherwise a store that immediately loses or archives every object would cause
+		// endless uploads, each recorded as finished.
 		err = t.probe(ctx, s)
 	}
 	if err != nil {

@@ -230,7 +230,8 @@ func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments
 // maxRetriesOfPart limits consecutive retries, so that a step ends soon if the store goes down.
 const maxRetriesOfPart = 3
 
-// withAbandoned appends the abandoned copies to batch, without duplicates.
+// withAbandoned appends the segments of abandoned uploads to a batch of deletions, without
+// duplicates.
 func withAbandoned(batch, abandoned []tiered.Segment) []tiered.Segment {
 	for _, s := range abandoned {
 		if !containsSegment(batch, s) {
@@ -252,7 +253,8 @@ func (t *Tasks) abandon(s tiered.Segment) {
 // forgotten copy once finished segments cover its records.
 const maxAbandoned = 30
 
-// abandonedCopies holds the abandoned copies until they are deleted.
+// abandonedCopies tracks this process's uploads that can never finish, until their objects are
+// deleted.
 type abandonedCopies struct {
 	mu     sync.Mutex // no other lock is acquired while mu is held
 	copies map[tiered.Partition][]tiered.Segment

@@ -28,24 +28,27 @@ import (
 // log has copies from before this process, but no remote-only records, tiering may have been
 // disabled moments ago.
 
-// LateDeletions describes whether a partition may be affected by deletions that an older leader
-// sent without a notice.
+// LateDeletions describes whether a delayed deletion of a partition's remote segments may still
+// reach the catalog. Apache Kafka and older releases send such deletions unannounced when tiering
+// is disabled.
 type LateDeletions struct {
-	OldReplica     bool // a replica runs Apache Kafka or a release that writes no notices
+	OldReplica     bool // a replica runs Kafka or a release that does not announce deletions
 	MayHaveBeenOff bool // the topic sets remote.log.delete.on.disable, to any value
 }
 
 // grace tracks the grace period before one replica may delete local segments.
 type grace struct {
-	mu        sync.Mutex // no other lock is acquired while mu is held
-	wasOff    bool       // this process has seen tiering disabled
-	lastOld   time.Time  // when OldReplica was last true; a deletion may arrive after an upgrade
-	dueEnd    int64      // the segments below this offset are in their grace period
-	since     time.Time  // start of the grace period
-	began     time.Time  // when this process first compared the log with the catalog
-	hadCopies bool       // the catalog had segments of the log at the time began
+	mu     sync.Mutex // no other lock is acquired while mu is held
+	wasOff bool       // this process has seen tiering disabled
+	// lastOld is when LateDeletions.OldReplica was last true. A deletion of remote segments that
+	// the old replica sent may still arrive after its upgrade.
+	lastOld   time.Time
+	dueEnd    int64     // the segments below this offset are in their grace period
+	since     time.Time // start of the grace period
+	began     time.Time // when this process first compared the log with the catalog
+	hadCopies bool      // the catalog had segments of the log at that first comparison
 
-	mayBePending atomic.Bool // the catalog may have a deletion that is not committed
+	mayBePending atomic.Bool // the catalog may have an uncommitted deletion of remote segments
 }
 
 func (g *grace) noteOff() {
@@ -84,8 +87,8 @@ func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	return g.dueEnd
 }
 
-// dueEnd returns the offset below which local segments may be deleted, once their copies have been
-// probed.
+// dueEnd returns the offset below which local segments may be deleted, once their remote copies
+// have been found readable.
 func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	var late LateDeletions
 	if t.o.LateDeletions != nil {
@@ -94,8 +97,8 @@ func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	return p.grace.waitedEnd(late, f, l.DueEnd())
 }
 
-// commitLateDeletions makes sure that any uncommitted deletion from an older leader is committed
-// and visible in the catalog.
+// commitLateDeletions waits until any pending deletion of remote segments by a leader that runs
+// Apache Kafka or an older release is committed and visible in the catalog.
 func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
 	if !p.grace.mayBePending.Swap(false) {
 		return nil

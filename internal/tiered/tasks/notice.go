@@ -24,13 +24,14 @@ import (
 //     been copied again. A new Apache Kafka leader uses the catalog's first segment as its log
 //     start, and would otherwise skip local records.
 
-// noticeSuffix ends the id of a notice. The rest of the id is random.
+// noticeSuffix marks a catalog entry as a deletion notice and not a real segment. It ends the
+// entry's segment id, whose other bytes are random.
 const noticeSuffix = "tier-off"
 
 func isNotice(s tiered.Segment) bool { return bytes.HasSuffix(s.ID[:], []byte(noticeSuffix)) }
 
-// needsNotice reports whether disabling tiering would delete a copy of local records that no notice
-// covers yet.
+// needsNotice reports whether disabling tiering would delete remote copies of local records, and
+// that deletion has yet to be announced in the catalog.
 func needsNotice(f facts) bool {
 	hasNone := len(noticesOf(f.view)) == 0 // Apache Kafka and older releases begin deletions without a notice
 	for s := range f.view.Reaching(f.lineage.Start) {
@@ -41,8 +42,9 @@ func needsNotice(f facts) bool {
 	return false
 }
 
-// describeNotice builds a notice from the first copy of local records. It prefers a copy in the
-// log's own lineage.
+// describeNotice builds the catalog entry that announces the deletion of a partition's remote
+// segments. The entry duplicates the first remote segment whose records are also local, preferably
+// a segment whose leader epochs match the log.
 func describeNotice(f facts, random metadata.UUID) tiered.Segment {
 	var notice tiered.Segment
 	for s := range f.view.Reaching(f.lineage.Start) {
@@ -69,13 +71,14 @@ func noticesOf(view catalog.View) []tiered.Segment {
 	return notices
 }
 
-// openNotices returns the notices that are not yet closed. The deletions that they announce may
-// still reach the catalog.
+// openNotices returns the catalog entries that announce a deletion of the partition's remote
+// segments, and are not yet closed. The announced deletion records may still reach the catalog.
 func openNotices(view catalog.View) []tiered.Segment {
 	return slices.DeleteFunc(noticesOf(view), func(s tiered.Segment) bool { return s.State != tiered.CopyStarted })
 }
 
-// isSpent reports whether a notice can be deleted after tiering was enabled again.
+// isSpent reports whether a notice, the catalog entry that announced the deletion of the remote
+// segments, can be removed after tiering was enabled again.
 func isSpent(f facts, notice tiered.Segment) bool {
 	if notice.State == tiered.CopyStarted {
 		return false
@@ -84,8 +87,9 @@ func isSpent(f facts, notice tiered.Segment) bool {
 	return isCopied || !hasRecordsOfLog(f, notice)
 }
 
-// withLastNotices appends the notices to a batch of deletions if the batch contains all other
-// segments of the partition. Notices must be deleted last.
+// withLastNotices appends the notices (the catalog entries that announced the deletion) to a batch
+// of segments to delete, if the batch contains all other segments of the partition. Notices must be
+// deleted last.
 func withLastNotices(batch []tiered.Segment, view catalog.View) []tiered.Segment {
 	notices := noticesOf(view)
 	if len(batch)+len(notices) < view.Len() {

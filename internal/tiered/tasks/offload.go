@@ -32,9 +32,9 @@ const (
 
 var errStaleProbe = fmt.Errorf("the local disk has not deleted a segment within %v of the look at its copy, so that look is repeated", ProbeValidity)
 
-// hasOffloadWork reports whether a survey should queue an offload step. Each process also probes
-// one copy per replica before any segment is due, so that the operator learns early of a wrong
-// store or an outdated catalog.
+// hasOffloadWork reports whether offloadStep should run for a replica. Besides deleting local
+// segments, that step test-reads one remote segment per replica after the broker starts, so that
+// the operator learns early of a wrong store or an outdated catalog.
 func (t *Tasks) hasOffloadWork(p *partition, l *log.Log, f facts, copied int64) bool {
 	isDue := t.dueEnd(p, l, f) > f.localStart
 	return f.mode == copying && (isDue || !p.hasProbed.Load() && l.Copied() > f.localStart || hasCopiesAfterGap(f, copied))
@@ -49,7 +49,7 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 	view, err := t.o.Catalog.View(id)
 	f, l := t.readFacts(p.currentReplica(), view)
 	if err != nil || l == nil || f.mode != copying {
-		return false, nil // the next survey queues this step again if necessary
+		return false, nil // Tasks.survey queues this step again if necessary
 	}
 	copied := copiedEnd(f)
 	end := min(l.FirstSegmentEnd(), copied)
@@ -93,12 +93,13 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 	return n > 0, err
 }
 
-// viewOfOwner returns a current view that includes all pending deletions. It fails unless this
-// cluster owns the prefix, because only the owner's catalog records deletions.
+// viewOfOwner returns the partition's current remote segments, with all pending deletions applied.
+// It fails unless this cluster owns the prefix, because only the owner's catalog records deletions.
 //
-// The view is taken after the segment has exceeded local retention. So it contains every earlier
-// notice, even on a follower that missed the disabling of tiering. A later notice means that the
-// operator disabled tiering while the records were already beyond local retention.
+// The view is taken after the local segment has exceeded local retention. So it contains every
+// earlier announcement that the remote segments will be deleted (see notice.go), even on a follower
+// that missed the disabling of tiering. A later announcement means that the operator disabled
+// tiering while the records were already beyond local retention.
 func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, error) {
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return catalog.View{}, err

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// Replica is a replica on this broker.
+// Replica provides the log and the role of a partition replica on this broker.
 type Replica interface {
 	// Topic returns the name that the topic has in the remote tier.
 	Topic() string
@@ -34,8 +34,9 @@ type Replica interface {
 type Role struct {
 	Leads bool
 	Epoch int32 // the leader epoch
-	// Restoring is true during a restore or a comparison with the store. Until that ends, the log
-	// does not determine which remote segments belong to it.
+	// Restoring is true while the topic is being restored, or the log is being compared with the
+	// store. Until that ends, the local log cannot be used to decide which remote segments belong
+	// to the partition.
 	Restoring bool
 }
 
@@ -60,7 +61,7 @@ type Catalog interface {
 	MarkDeleted(context.Context, tiered.Partition) error
 }
 
-// Bucket holds the objects of segments.
+// Bucket uploads, reads and deletes remote segments; see [layout.Bucket].
 type Bucket interface {
 	Upload(context.Context, tiered.Segment, *log.SegmentCopy) (custom []byte, err error)
 	Delete(context.Context, ...tiered.Segment) error
@@ -111,10 +112,10 @@ type Options struct {
 
 	Copiers   func() int // number of concurrent uploads
 	Expirers  func() int // number of partitions with concurrent deletions
-	Followers func() int // number of replicas that are surveyed concurrently
+	Followers func() int // number of replicas that are compared with the catalog concurrently
 
 	CopyBytesPerSecond func() int64 // quota for the whole broker; 0 or less means no limit
-	CopyWindow         quota.Window // allows a burst of all samples but one after an idle period
+	CopyWindow         quota.Window // after an idle period, uploads may burst by the quota of this window minus one sample
 	// UploadBytesPerSecond limits the combined transfer rate of all uploads, whereas
 	// CopyBytesPerSecond only delays their starts. 0 or less means no limit.
 	UploadBytesPerSecond int64

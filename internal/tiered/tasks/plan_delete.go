@@ -19,12 +19,13 @@ type deletionPlan struct {
 	start    int64
 	segments []tiered.Segment // the next batch of segments to delete
 	due      amount           // total of all segments to delete, including later batches
-	// needsNotice is true if the deletion must first be announced by a notice (see notice.go).
+	// needsNotice is true if the deletion must first be announced in the catalog, so that replicas
+	// keep their local segments (see notice.go).
 	needsNotice bool
 
 	laterEpoch int32   // highest epoch in the store if it exceeds the leader's epoch, or -1
 	gap        offsets // the first records above start that are neither local nor remote
-	foreign    amount  // finished segments of other lineages that are kept
+	foreign    amount  // kept segments whose leader epochs do not match the log
 	totalBytes int64   // log size as counted by retention.bytes; 0 without that limit
 }
 
@@ -89,7 +90,8 @@ func (p *deletionPlan) deleteAll(f facts) {
 	p.needsNotice = needsNotice(f)
 }
 
-// piece is the part of a finished segment that belongs to the log, and that no earlier segment has.
+// piece is the offset range of a finished remote segment that belongs to the log, and does not
+// overlap an earlier segment.
 type piece struct {
 	offsets
 	segment tiered.Segment
@@ -237,7 +239,7 @@ func (p *deletionPlan) chooseSegments(f facts) {
 				p.delete(s)
 			}
 		case hasRecordsOfLog(f, s):
-			// The segment stays.
+			// Keep the segment, because it contains records of this log.
 		case isExpired(f, s) || isLeftBehind(f, s):
 			p.delete(s)
 		default:

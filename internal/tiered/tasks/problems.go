@@ -19,7 +19,8 @@ type finding struct {
 	since  time.Time
 }
 
-// with returns the finding with a new detail and the same age.
+// with returns a copy of f with the given detail. It keeps the time at which the problem was first
+// seen.
 func (f finding) with(detail string) finding {
 	if f.since.IsZero() {
 		f.since = time.Now()

@@ -27,14 +27,14 @@ type renewal struct {
 	left []tiered.Segment // the segments of view that remain to be probed
 }
 
-// noteLost schedules a renewal if this broker is the leader, and returns the error to report for
-// the lost segment.
+// noteLost handles a remote segment that is missing or damaged. On the leader, it schedules a pass
+// that uploads lost segments again from the local log. It returns the error to report.
 func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, cause error) error {
 	if !f.role.Leads {
 		return cause
 	}
-	// A lost copy that cannot be replaced is found again at every retry, but should trigger only
-	// one renewal.
+	// A lost segment that cannot be uploaded again is found at every retry, but should trigger the
+	// check of all other segments only once.
 	if canRenew(l, f, s) || p.lastLost != s.ID {
 		p.renewalDue.Store(true)
 		t.copies.add(p.id)
@@ -55,7 +55,8 @@ func canRenew(l *log.Log, f facts, s tiered.Segment) bool {
 	return !hasGap && hasRecordsOfLog(f, s) && max(s.First, f.lineage.Start) >= f.localStart && len(last) > 0 && last[0].End <= f.stable
 }
 
-// renewNext does one step of a renewal, if there is one.
+// renewNext performs one step of the pass that uploads lost remote segments again, if such a pass
+// is due or running.
 func (t *Tasks) renewNext(ctx context.Context, p *partition, l *log.Log, f facts) (more bool, err error) {
 	if p.renewalDue.Swap(false) && p.copier.renewal == nil {
 		p.copier.renewal = &renewal{view: f.view, left: slices.Collect(f.view.From(f.lineage, f.localStart))}
@@ -105,8 +106,8 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 	return t.deleteSegments(ctx, p.id, f.view, []tiered.Segment{lost})
 }
 
-// renewedEnd returns the offset up to which a lost copy has been replaced. It counts only copies
-// that this broker made during the renewal, and that pass a probe.
+// renewedEnd returns the offset up to which a lost remote segment has been uploaded again. It
+// counts only segments that this broker uploaded during the pass r, and that can be read back.
 func (t *Tasks) renewedEnd(ctx context.Context, r *renewal, f facts, lost tiered.Segment) (int64, error) {
 	end := max(lost.First, f.lineage.Start)
 	for s := range f.view.From(f.lineage, end) {

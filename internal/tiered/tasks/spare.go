@@ -11,12 +11,13 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// withoutRenewals removes the unfinished copies from due that may be about to replace lost copies.
-// Such a copy looks redundant in the catalog, because finished copies cover its records. But its
-// deletion may be recorded much later, when it has finished and both the lost copy and the local
-// segment are gone. So the finished copies must first pass a probe.
+// withoutRenewals filters due, the segments to delete. It spares the unfinished uploads that may
+// belong to a renewal, which uploads a lost remote segment again. Such an upload looks redundant in
+// the catalog, because finished copies cover its records. But its deletion may be recorded much
+// later, when it has finished and both the lost copy and the local segment are gone. So the
+// finished copies must first be found readable.
 //
-// The probe alone is not enough, because an old copy may appear lost to the renewal and intact to
+// That check alone is not enough, because an old copy may appear lost to the renewal and intact to
 // this step. However, a renewal relies only on copies that its own broker finished while it was the
 // leader. This broker has just confirmed its leadership, and can finish only its newest copy. So no
 // renewal can come to rely on any other copy that is still unfinished in a later view.
@@ -54,7 +55,8 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 	return safe, nil
 }
 
-// probeOthers probes the finished copies that overlap an unfinished copy.
+// probeOthers checks that the store can serve the finished segments that overlap an unfinished
+// upload.
 func (t *Tasks) probeOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
 	for s := range f.view.From(f.lineage, max(unfinished.First, f.lineage.Start)) {
 		if s.First > unfinished.Last {
@@ -67,10 +69,10 @@ func (t *Tasks) probeOthers(ctx context.Context, f facts, unfinished tiered.Segm
 	return nil
 }
 
-// withoutLastCopies removes the segments from due whose deletion was interrupted, and that have
-// since become the last copy of some records. The deletion of a failed copy begins while the
-// records are still on local disks. By the time it resumes, both the disks and the finished copy
-// may be lost.
+// withoutLastCopies filters due, the segments to delete. It spares segments whose deletion was
+// interrupted, and that have since become the last copy of some records. The deletion of a failed
+// upload begins while the records are still on local disks. By the time it resumes, both the disks
+// and the finished copy may be lost.
 func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []tiered.Segment) (safe []tiered.Segment, err error) {
 	// After one probe fails, cancel the remaining probes instead of waiting for each. Segments that
 	// need no probe are still deleted.
@@ -108,7 +110,7 @@ func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, due
 		}
 		err := t.probe(ctx, s)
 		switch {
-		case errors.Is(err, objstore.ErrArchived): // an archived copy can be recovered, so it counts
+		case errors.Is(err, objstore.ErrArchived): // an archived segment can be recovered, so it counts as present
 		case layout.IsLost(err):
 			return false, nil
 		case err != nil:

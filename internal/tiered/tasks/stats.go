@@ -41,7 +41,7 @@ type PartitionStats struct {
 	DeleteLagSegments int
 	DeleteLagBytes    int64
 
-	RemoteSegments int           // number of segments in all states and lineages
+	RemoteSegments int           // number of remote segments, regardless of state and leader epochs
 	RemoteBytes    int64         // size of the remote segments, without unfinished uploads
 	PlanTime       time.Duration // duration of the last computation of sizes and deletions
 
@@ -49,7 +49,8 @@ type PartitionStats struct {
 	RetentionPercent, LocalRetentionPercent int64
 }
 
-// Stats returns the current figures. It does not wait for the store, the catalog or a disk.
+// Stats returns the current upload and deletion metrics. It does not wait for the store, the
+// catalog or a disk.
 func (t *Tasks) Stats() Stats {
 	stats := Stats{CopiersIdle: t.copies.idleShare()}
 	stats.Total, stats.Topics = t.counters.read()

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// findings contains the metrics and problems from the last survey of a leader.
+// findings contains the metrics and problems from the last comparison of a leader's log with the
+// catalog.
 type findings struct {
 	leads bool
 	stats PartitionStats
@@ -54,7 +55,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		}
 	}
 	if copied == f.highWatermark && copied > f.localStart {
-		p.awaited.Store(copied + 1) // survey again later, because more records may be copied already
+		// The copied offset is capped at the high watermark, but later records may be uploaded
+		// already. Compute it again when the last stable offset passes it.
+		p.awaited.Store(copied + 1)
 	}
 	if !f.role.Leads {
 		p.forgetFindings()
@@ -77,7 +80,8 @@ func setCopied(l *log.Log, f facts, end int64) {
 	}
 }
 
-// surveyCopies measures the lag of a leader, and queues its next copy if that is due.
+// surveyCopies measures how far a leader's uploads lag behind its log, and queues the next upload
+// if a segment is due.
 func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) error {
 	var lag amount
 	if f.mode == copying {

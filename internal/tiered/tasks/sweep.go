@@ -197,7 +197,8 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 	return deleting
 }
 
-// readCatalog returns the partitions that have segments, and the topics whose deletion is recorded.
+// readCatalog returns the partitions that have remote segments, and the topics that the catalog
+// marks as deleted.
 func (t *Tasks) readCatalog() (views []catalog.View, marked map[metadata.UUID]bool) {
 	marked = map[metadata.UUID]bool{}
 	for _, id := range t.o.Catalog.Partitions() {
@@ -241,7 +242,8 @@ func (t *Tasks) notOwner(ctx context.Context) error {
 	return nil
 }
 
-// segmentsOfDeletedTopic returns the next segments of a deleted topic.
+// segmentsOfDeletedTopic returns the next batch of remote segments to delete for a partition of a
+// deleted topic. It first records the topic's deletion in the catalog, if necessary.
 func (t *Tasks) segmentsOfDeletedTopic(ctx context.Context, id tiered.Partition, view catalog.View) ([]tiered.Segment, error) {
 	if view.Len() > 0 && !view.PartitionDeleted() {
 		if err := t.markDeleted(ctx, id, t.notOwner(ctx)); err != nil {

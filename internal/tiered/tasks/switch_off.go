@@ -7,11 +7,12 @@ import (
 	"gregor/internal/tiered"
 )
 
-// giveUpCopies marks all segments of a partition as DeleteStarted, after announcing this with a
-// notice. Later steps delete the objects.
+// giveUpCopies marks all remote segments of a partition as DeleteStarted, because tiering was
+// disabled. It first announces the deletion in the catalog (see notice.go). Later steps delete the
+// objects.
 func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
-	// One deadline covers all calls, so that a paused process cannot send the deletion after other
-	// replicas have closed its notice as overdue.
+	// One deadline covers all calls, so that a paused process cannot send the deletion records
+	// after other replicas have declared their announcement expired.
 	ctx, cancel := context.WithTimeout(ctx, 3*catalogTimeout)
 	defer cancel()
 	if err := t.allowDeletion(ctx, p.id); err != nil {
@@ -29,8 +30,8 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 			marks = append(marks, s)
 		}
 	}
-	// Close the notices last. The catalog commits records in order, so once a replica sees a closed
-	// notice, it has also seen all the announced deletions.
+	// Close the notices, which announced this deletion, last. The catalog commits records in order,
+	// so once a replica sees a closed notice, it has also seen all the announced deletions.
 	marks = append(marks, openNotices(f.view)...)
 	marks = append(marks, notice)
 	if err := t.record(ctx, tiered.DeleteStarted, marks...); err != nil {
@@ -40,8 +41,9 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 	return nil
 }
 
-// giveNotice commits a notice, and reports whether tiering was still disabled afterwards. If so,
-// the notice is in the catalog before tiering can be enabled again.
+// giveNotice commits the catalog entry that announces the deletion of the remote segments, and
+// reports whether tiering was still disabled afterwards. If so, the announcement is in the catalog
+// before tiering can be enabled again.
 func (t *Tasks) giveNotice(ctx context.Context, p *partition, f facts, notice tiered.Segment) (isOff bool, err error) {
 	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, notice) })
 	if err != nil {

@@ -14,8 +14,9 @@ import (
 // catalog partition.
 const lateDeletion = 5 * time.Minute
 
-// undisputedEnd returns copied, unless an open notice announces the deletion of the copies. In that
-// case it returns the local start, so that no local segment is deleted.
+// undisputedEnd returns copied, the end of the uploaded range, unless the catalog announces a
+// pending deletion of the remote segments. In that case it returns the local log start, so that no
+// local segment is deleted.
 func undisputedEnd(f facts, copied int64) int64 {
 	if len(openNotices(f.view)) > 0 {
 		return f.localStart
@@ -23,8 +24,9 @@ func undisputedEnd(f facts, copied int64) int64 {
 	return copied
 }
 
-// checkNotices closes overdue notices. Every replica does this, because an Apache Kafka leader
-// would not.
+// checkNotices closes overdue notices. A notice is a catalog entry that announces the deletion of
+// the remote segments, and blocks local retention while it is open. Every replica closes notices,
+// because an Apache Kafka leader would not.
 //
 // A notice must be closed by a record, and never just time out. A deletion can stay uncommitted in
 // the catalog's log indefinitely, but it is committed before the closing record that follows it.
@@ -40,8 +42,9 @@ func (t *Tasks) checkNotices(ctx context.Context, id tiered.Partition) (more boo
 	return false, t.record(ctx, tiered.DeleteStarted, p.overdueNotices(view)...)
 }
 
-// overdueNotices returns the open notices whose deletions are no longer expected. The wait begins when this process first sees a notice,
-// so that no wrong clock can shorten the wait.
+// overdueNotices returns the announcements of remote segment deletions that have been open for so
+// long that the deletion records are no longer expected. The wait begins when this process first
+// sees an announcement, so that no wrong clock can shorten it.
 func (p *partition) overdueNotices(view catalog.View) []tiered.Segment {
 	p.mu.Lock()
 	defer p.mu.Unlock()

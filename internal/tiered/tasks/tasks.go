@@ -58,11 +58,11 @@ type partition struct {
 	replica atomic.Pointer[Replica]
 
 	seen    observation  // the replica's state when watchReplicas last saw a change
-	awaited atomic.Int64 // last stable offset that triggers the next survey, or 0
-	planDue atomic.Bool  // something has changed since the last plan of deletions
+	awaited atomic.Int64 // last stable offset at which Tasks.survey must run again, or 0
+	planDue atomic.Bool  // the remote segments to delete must be computed again
 
 	hasProbed  atomic.Bool // this process has successfully probed a copy of local records
-	renewalDue atomic.Bool // a copy of local records is lost: see renew.go
+	renewalDue atomic.Bool // the store has lost a segment whose records are local; see renew.go
 	grace      grace
 
 	newestCopy atomic.Pointer[metadata.UUID] // the id of the last copy that this process has begun
@@ -73,11 +73,11 @@ type partition struct {
 
 	mu          sync.Mutex // no other lock is acquired while mu is held
 	findings    findings
-	noticesSeen map[metadata.UUID]time.Time // when each open notice was first seen
+	noticesSeen map[metadata.UUID]time.Time // when each pending deletion announcement was first seen
 }
 
-// observation contains the properties of a replica that are cheap to poll. Any change triggers a
-// survey.
+// observation contains the properties of a replica that are cheap to poll. After any change, the
+// replica is checked for due uploads and deletions.
 type observation struct {
 	log               *log.Log
 	config            *log.Config
@@ -163,8 +163,8 @@ func (t *Tasks) diskOf(id tiered.Partition) *vfs.Watchdog {
 
 func (p *partition) currentReplica() Replica { return *p.replica.Load() }
 
-// watchReplicas queues a survey whenever a replica changes, and a survey of every replica at each
-// interval.
+// watchReplicas queues a survey, which looks for due uploads and deletions, whenever a replica
+// changes, and for every replica at each interval.
 func (t *Tasks) watchReplicas(ctx context.Context) {
 	interval := time.NewTicker(t.o.Interval)
 	defer interval.Stop()
@@ -222,7 +222,8 @@ func (t *Tasks) listReplicas() {
 	}
 }
 
-// observe queues a survey if the replica has changed, or if always is set.
+// observe queues a check for due uploads and deletions if the replica has changed, or if always is
+// set.
 func (t *Tasks) observe(p *partition, always bool) {
 	replica := p.currentReplica()
 	_, err := t.o.Catalog.View(p.id)

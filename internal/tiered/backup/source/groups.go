@@ -78,8 +78,8 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 	return shards, lacks
 }
 
-// sortGroups sorts groups and their offsets, so that unchanged offsets do not cause a new
-// generation.
+// sortGroups sorts groups and their offsets, so that unchanged offsets give identical content, and
+// no new backup version is stored.
 func sortGroups(groups []backup.Group) {
 	slices.SortFunc(groups, func(a, b backup.Group) int { return cmp.Compare(a.ID, b.ID) })
 	for _, g := range groups {

@@ -137,8 +137,9 @@ func (b Broker) appendLogs(logs []backup.Log, topic *metadata.Topic, now time.Ti
 	return logs
 }
 
-// ledLog describes a log if this broker leads it. It reports false while the log has yet to be
-// compared with its remote segments, because such a log would be mistaken for a loss.
+// ledLog returns the backup entry of a partition, if this broker leads it. It reports false while a
+// new leader has yet to compare its log with the remote segments, because the log may still be too
+// short, and would be recorded as a data loss.
 func (b Broker) ledLog(topic metadata.UUID, index int32) (l backup.Log, leads bool) {
 	partition, err := b.Replicas.PartitionByID(topic, index)
 	if err != nil {
