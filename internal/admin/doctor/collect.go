@@ -43,7 +43,8 @@ func (c *collector) recordGap(subject string, err error, checks ...string) bool 
 	return true
 }
 
-// failed is like recordGap, with the visited broker as the subject.
+// failed reports whether err is not nil, and if so marks the given checks as incomplete for this
+// broker.
 func (v *visit) failed(err error, checks ...string) bool {
 	return v.recordGap(v.broker.String(), err, checks...)
 }

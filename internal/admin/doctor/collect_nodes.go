@@ -77,8 +77,8 @@ func (c *collector) askThroughBroker(ctx context.Context, visits []*visit) []hea
 	return nodes
 }
 
-// addNodes stores one report for each node that has not reported its problems as a broker. It
-// prefers first-hand reports to second-hand reports.
+// addNodes stores one problem report for each node that has not already reported as a broker. It
+// prefers a node's own report to another node's report about it.
 func (c *collector) addNodes(nodes []health.Node) {
 	rank := func(n health.Node) int {
 		switch {

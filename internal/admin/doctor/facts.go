@@ -153,7 +153,7 @@ type clockOffset struct{ atLeast, atMost time.Duration }
 
 type fileUse struct{ open, limit float64 }
 
-// topic returns nil for a topic that the metadata did not have.
+// topic returns the named topic, or nil if the metadata did not list it.
 func (f *facts) topic(name string) *topic {
 	i, found := slices.BinarySearchFunc(f.Topics, name, func(t *topic, name string) int { return cmp.Compare(t.Name, name) })
 	if !found {

@@ -17,7 +17,7 @@ type Options struct {
 	Seeds []string
 	// Connect returns a client of one address, with the user's login. It must not connect before the first request.
 	Connect func(address string, options ...kgo.Opt) (*kgo.Client, error)
-	// TLS returns the client settings for HTTPS listeners and for CheckCertificates.
+	// TLS returns the TLS settings for connections to HTTPS listeners, and for CheckCertificates.
 	TLS func() (*tls.Client, error)
 	// Explain says in one line, without a full stop, why a request failed.
 	Explain func(error) string
@@ -46,7 +46,8 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	return r, nil
 }
 
-// NoBrokerError says for each bootstrap address why it did not answer. Its lines have text from the cluster, which is not escaped.
+// NoBrokerError reports that no bootstrap address responded. Lines gives the reason for each
+// address, and may contain unescaped text from the cluster.
 type NoBrokerError struct{ Lines []string }
 
 func (e *NoBrokerError) Error() string { return "no broker answered:\n" + strings.Join(e.Lines, "\n") }

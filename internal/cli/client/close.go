@@ -52,7 +52,8 @@ func Closing(cl *kgo.Client) (_ context.Context, stop func()) {
 	return WithGrace(ended, cl)
 }
 
-// EndWith makes every call of a client fail when ctx has ended. It is for a tool that has nothing to clean up.
+// EndWith makes every call of a client fail once ctx has ended. Unlike WithGrace, it leaves no time
+// for final requests.
 func EndWith(ctx context.Context, cl *kgo.Client) (stop func()) {
 	// The delay gives calls time to notice the end of ctx themselves, which yields more specific
 	// errors.

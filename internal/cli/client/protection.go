@@ -136,7 +136,8 @@ func checkInterceptors(props map[string]string) error {
 	return nil
 }
 
-// checkSerializers refuses serializers that encrypt. Kafka's tools replace every serializer, and would write the records as plain text.
+// checkSerializers rejects serializer classes that encrypt. Like Kafka's tools, these tools ignore
+// the configured serializers, so the records would be sent unencrypted.
 func checkSerializers(props map[string]string) error {
 	for _, key := range []string{"key.serializer", "value.serializer"} {
 		class := strings.TrimSpace(props[key])

@@ -58,8 +58,9 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 	return s, nil
 }
 
-// awaitTimeout returns an error when one call has taken too long, or nil when the Sender has ended. It polls, because a timer for
-// each record would slow a performance test down.
+// awaitTimeout returns an error when one blocking call of the Sender has taken too long, or nil
+// when the Sender has ended. It polls, because a timer for each record would slow down the
+// performance tools.
 func (s *Sender) awaitTimeout() error {
 	// The margin lets the client library's own timeout fire first, which fails only the late
 	// records.

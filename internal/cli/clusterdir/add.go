@@ -73,7 +73,8 @@ type draft struct {
 func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
 	for _, model := range c.Brokers() {
 		d := draft{c.NewNode(id), model}
-		// Keep the model's permissions, because the operator may have put a password into the file.
+		// Keep the permissions of the file being copied, because the operator may have put a
+		// password into it.
 		d.mode = model.mode
 		d.setText(model.text)
 		if former := c.FormerDir(model); former != "" {
@@ -97,14 +98,14 @@ func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
 	return drafts
 }
 
-// renamed replaces the model broker's name, host and id in value with the new broker's. It keeps
-// the leading components that are the same for all brokers: given /disk-1/kafka-1 and
-// /disk-1/kafka-2, only the last number changes.
+// renamed adapts a value copied from an existing broker, by replacing that broker's name, host and
+// id with the new broker's. It keeps the leading components that are the same for all brokers:
+// given /disk-1/kafka-1 and /disk-1/kafka-2, only the last number changes.
 func (d draft) renamed(key string, drafts []draft, value, host string) string {
 	separators := regexp.MustCompile(`[^/\\,;:@"= ]+`)
 	own := separators.FindAllString(d.model.props[key], -1)
-	// Count the components from the end, because a relocation may have changed the start of the
-	// path.
+	// Count the components from the end, because the start of the path may have changed when the
+	// cluster's directory was moved.
 	fromEnd := len(separators.FindAllString(value, -1)) + 1
 	return separators.ReplaceAllStringFunc(value, func(part string) string {
 		fromEnd--
@@ -161,9 +162,9 @@ func (d draft) separateFiles(neighbours []*Node) {
 	})
 }
 
-// portsFor maps each port of the model broker to a port for the new broker. For each listener it
-// starts at the port that the cluster's first broker uses (or at a.Port), and skips the ports of
-// other nodes on the same machine.
+// portsFor maps each port of model, the broker being copied, to a port for the new broker. For each
+// listener it starts at the port that the cluster's first broker uses (or at a.Port), and skips the
+// ports of other nodes on the same machine.
 func (c *Cluster) portsFor(a Addition, model *Node, neighbours []*Node) map[int]int {
 	keys := append([]string{"listeners"}, httpKeys...)
 	taken := map[int]bool{}

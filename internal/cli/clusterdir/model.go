@@ -91,13 +91,13 @@ func (d draft) keepsLongest(drafts []draft) bool {
 	})
 }
 
-// choose selects the draft for a new broker. It takes one whole file, because a mix of several
-// files would be an untested configuration.
+// choose selects a new broker's properties file among drafts, each copied from one existing broker.
+// It takes one whole file, because a mix of several files would be an untested configuration.
 //
-// Unless like names a broker, the draft must retain records at least as long as every other broker
-// does, because a leader's retention deletes records from all replicas. Among such drafts, choose
-// takes the draft that differs least from the others. Notes and errors omit values, which may be
-// passwords.
+// If the argument like is a broker id, that broker's draft is used. Otherwise the draft must retain
+// records at least as long as every other broker does, because a leader's retention deletes records
+// from all replicas. Among such drafts, choose takes the draft that differs least from the others.
+// Notes and errors omit values, which may be passwords.
 func choose(drafts []draft, like int) (chosen draft, notes []string, err error) {
 	candidates := slices.DeleteFunc(slices.Clone(drafts), func(d draft) bool {
 		return d.model.ID != like && (like != 0 || !d.keepsLongest(drafts))

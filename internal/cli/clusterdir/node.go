@@ -76,7 +76,7 @@ func (n *Node) setText(text string) {
 	n.props, _ = properties.Parse(n.Text())
 }
 
-// Get returns a setting, or "".
+// Get returns the value of a property without surrounding white space, or "" if it is not set.
 func (n *Node) Get(key string) string { return strings.TrimSpace(n.props[key]) }
 
 // Dirs returns the directories with the node's data.

@@ -13,9 +13,10 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// FollowsComment marks a file whose data paths are corrected when its directory is copied. Earlier
-// releases did not write the mark, and ran a copied file on the original's data. The data in an
-// unmarked copy may therefore be years out of date.
+// FollowsComment is written into each properties file whose data paths gregor corrects after its
+// directory is copied. Earlier releases wrote no such comment and made no correction, so a node
+// started from a copy kept using the original's data. The data in a copy without this comment may
+// therefore be years out of date.
 const FollowsComment = "If this folder is copied or renamed, gregor corrects the paths in this file."
 
 func (n *Node) isOfEarlierRelease() bool {
@@ -53,7 +54,8 @@ func (c *Cluster) isUsedByOriginal(former, dir string) bool {
 		return false
 	}
 	return slices.ContainsFunc(original.Nodes, func(other *Node) bool {
-		// The files in former may have moved too, for example if two directories swapped names.
+		// The original cluster's files may have moved too, for example if two directories swapped
+		// names.
 		original.Relocate(other)
 		return slices.ContainsFunc(other.Dirs(), func(taken string) bool { return tool.SameFile(taken, dir) })
 	})

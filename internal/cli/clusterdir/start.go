@@ -96,7 +96,8 @@ func setsAny(overrides []string, keys ...string) bool {
 	})
 }
 
-// RelocationCommand returns the command that corrects the paths.
+// RelocationCommand returns the command line that corrects the paths in the node files after their
+// directory was copied or renamed.
 func (c *Cluster) RelocationCommand() string {
 	if c.Kind == Plain {
 		return c.upCommand(c.Dir)
@@ -111,7 +112,8 @@ func (c *Cluster) upCommand(data string, options ...string) string {
 	return tool.ProgramPath() + " " + words.Command(append([]string{"up", "--data", tool.FromHere(data)}, options...)...)
 }
 
-// RelocationText returns the message that informs the user of a relocation.
+// RelocationText returns the message that tells the user that the paths in the node's file were
+// corrected.
 func (n *Node) RelocationText(former string) string {
 	return fmt.Sprintf("Corrected the paths in %s, which was in %s. The node keeps its data in %s.",
 		tool.FromHere(n.File), former, strings.Join(n.Dirs(), " and "))

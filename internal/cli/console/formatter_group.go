@@ -160,8 +160,8 @@ func groupValue(value []byte) (any, error) {
 	}, nil
 }
 
-// orderedJSON is a JSON object that keeps the order of its fields. It omits the fields whose has is
-// false.
+// orderedJSON is a JSON object that keeps the order of its fields. A field is omitted unless its
+// has flag is set.
 type orderedJSON []struct {
 	name  string
 	value any

@@ -32,7 +32,8 @@ func (w *bomWarner) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// bomRemover is for input that is known to be text. It drops a byte-order mark, and turns UTF-16 into UTF-8.
+// bomRemover is a reader that drops a byte-order mark, and converts UTF-16 to UTF-8. Use it only
+// for input that is known to be text.
 type bomRemover struct {
 	in, text io.Reader
 }

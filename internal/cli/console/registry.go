@@ -46,7 +46,8 @@ func typeOfClass(pattern, class string) schema.Type {
 	return ""
 }
 
-// ProducerCommand returns the console producer with another default for --line-reader.
+// ProducerCommand returns a console producer whose default --line-reader encodes records in format
+// f.
 func (f Format) ProducerCommand() tool.Command {
 	c := f.command("producer", "Encode each line of JSON with "+f.title+", and send it to a topic.")
 	c.Build = func(flags *tool.Flags) tool.Action {
@@ -62,7 +63,7 @@ func (f Format) ProducerCommand() tool.Command {
 	return c
 }
 
-// ConsumerCommand returns the console consumer with another default for --formatter.
+// ConsumerCommand returns a console consumer whose default --formatter decodes records in format f.
 func (f Format) ConsumerCommand() tool.Command {
 	c := f.command("consumer", "Print records that were encoded with "+f.title+" as JSON.")
 	c.Build = func(flags *tool.Flags) tool.Action {

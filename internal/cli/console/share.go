@@ -50,7 +50,8 @@ type shareConsumer struct {
 	printed kgo.AckStatus
 }
 
-// printAndAcknowledge acknowledges records only after they are written. It releases all others, so that none is lost.
+// printAndAcknowledge prints the fetched records, and acknowledges each only after its output is
+// written. It releases the remaining records for redelivery, so that none is lost.
 func (s *shareConsumer) printAndAcknowledge(fetches kgo.Fetches, out *bufio.Writer) error {
 	defer s.client.MarkAcks(kgo.AckRelease)
 	if err := s.checkErrors(fetches); err != nil {

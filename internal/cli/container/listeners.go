@@ -50,8 +50,8 @@ func (s *Settings) isController(l listener) bool {
 	return slices.Contains(splitList(strings.ToUpper(s.Properties["controller.listener.names"])), l.name)
 }
 
-// deriveListeners derives listeners from advertised.listeners if only the latter is set, and by a
-// variable. The node then binds the same ports on all interfaces.
+// deriveListeners sets listeners if it is unset and an environment variable sets
+// advertised.listeners. The node then binds the advertised ports on all interfaces.
 func (s *Settings) deriveListeners() {
 	if variable := s.variables["advertised.listeners"]; variable != "" && s.Properties["listeners"] == "" {
 		host := regexp.MustCompile(`://[^,]*:`)

@@ -9,8 +9,9 @@ import (
 	"syscall"
 )
 
-// LinkMounted makes the mounted files visible in Kafka's configuration directory, where Apache Kafka's image copies them. It replaces
-// only the image's links to samples, and does nothing in a read-only container.
+// LinkMounted links the mounted files into Kafka's configuration directory, to which Apache Kafka's
+// image would copy them. The only existing entries that it replaces are the image's links to sample
+// files. It does nothing in a read-only container.
 func LinkMounted(root string) error {
 	entries, err := os.ReadDir(filepath.Join(root, mountedDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -30,7 +30,8 @@ func (f *applicationReset) run(ctx context.Context, io tool.IO) error {
 	return errors.New("ERROR: " + tool.Explain(err))
 }
 
-// reset plans all changes before it makes the first, so that a wrong option does not leave half a reset.
+// reset resets the application's offsets and deletes its internal topics. It plans all changes
+// before making any, so that an invalid option cannot leave the application partly reset.
 func (f *applicationReset) reset(ctx context.Context, c *groupsClient) error {
 	members, err := c.applicationMembers(ctx, f.id.Value())
 	if err != nil {
@@ -126,8 +127,9 @@ func (f *applicationReset) withoutTopicsOfOthers(ctx context.Context, c *groupsC
 	return own, nil
 }
 
-// couldHaveCreated reports whether Kafka Streams gives such a name to a topic of this application. It always puts the name of a
-// store or an operation between the id and the suffix.
+// couldHaveCreated reports whether topic is named like an internal topic of the given Kafka Streams
+// application. Such a name always has a store or operation name between the application id and the
+// suffix.
 func couldHaveCreated(application, topic string) bool {
 	rest, ok := strings.CutPrefix(topic, application+"-")
 	return ok && (internalSuffix.MatchString(rest) || strings.HasPrefix(rest, "KTABLE-FK-JOIN-"))

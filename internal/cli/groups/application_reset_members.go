@@ -20,7 +20,8 @@ type applicationMembers struct {
 	list           []groupMember
 }
 
-// applicationMembers finds the members in a group of either protocol. A group that does not exist has none.
+// applicationMembers returns the members of an application's group, which may be a consumer group
+// or a streams group. A nonexistent group has no members.
 func (c *groupsClient) applicationMembers(ctx context.Context, group string) (applicationMembers, error) {
 	members := applicationMembers{group: group}
 	described, err := c.describeGroups(ctx, []string{group})

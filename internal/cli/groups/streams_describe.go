@@ -38,7 +38,7 @@ func (f *streamsTool) runDescribe(ctx context.Context, c *groupsClient) error {
 			printGroupError(c.io, "Streams group '"+tool.Cell(name)+"' does not exist.")
 		case f.state.Seen():
 			g.printState(c.io, f.verbose.Seen())
-		case len(g.Members) == 0: // Kafka's tool prints nothing
+		case len(g.Members) == 0: // Kafka's tool prints nothing for a group without members.
 			fmt.Fprintf(c.io.Err, "Streams group '%s' has no active members. --describe --output json shows its offsets.\n", tool.Cell(name))
 		case f.members.Seen():
 			g.printMembers(c.io, f.verbose.Seen())
@@ -96,7 +96,7 @@ func (g streamsGroup) printOffsets(io tool.IO, verbose bool) {
 	t := newTable(growing("GROUP", 15), growing("TOPIC", 15), fixed("PARTITION", 10), fixed("CURRENT-OFFSET", 15).when(verbose),
 		fixed("LEADER-EPOCH", 15).when(verbose), fixed("LOG-END-OFFSET", 15).when(verbose), lag)
 	for _, o := range g.Offsets {
-		if o.MemberID != "-" { // Kafka shows only what an active task reads
+		if o.MemberID != "-" { // Kafka's tool shows only partitions that an active task reads.
 			t.add(g.Group, o.Topic, o.Partition, dash(o.Committed), dash(o.LeaderEpoch), dash(o.End), dash(o.Lag))
 		}
 	}

@@ -96,8 +96,8 @@ func (r *replay) readLog(ctx context.Context, dir string, offset int64) error {
 	return nil
 }
 
-// listLog returns the files of a metadata log, the oldest first. It leaves out the snapshot of offset 0, whose records the first
-// controller appends to the log.
+// listLog returns the files of a metadata log, oldest first. It omits the bootstrap snapshot at
+// offset 0, because the first active controller also appends its records to the log.
 func listLog(dir string) (snapshots, segments []logFile, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {

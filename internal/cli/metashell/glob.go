@@ -36,8 +36,8 @@ func (s *shell) resolve(target string) []match {
 	return matches
 }
 
-// compileGlob translates *, ? and {a,b}. A backslash takes the meaning from the next character. The result is nil for an invalid
-// pattern, which then only matches itself.
+// compileGlob converts a glob with *, ? and {a,b} to a regular expression. A backslash escapes the
+// next character. It returns nil for an invalid glob, which the caller then matches literally.
 func compileGlob(glob string) *regexp.Regexp {
 	var expression strings.Builder
 	var escaped, inGroup bool

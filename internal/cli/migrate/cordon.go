@@ -8,9 +8,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// cordon keeps new partitions off the leaving brokers, once their successors are serving. It first
-// uncordons the successors, because in a rollback an earlier run has cordoned them. If a broker
-// cannot be cordoned, the migration continues, and moves any new partitions away later.
+// cordon keeps new partitions off the brokers being replaced, once their replacements are serving.
+// It first uncordons the replacements, because in a rollback an earlier run has cordoned them. If a
+// broker cannot be cordoned, the migration continues, and moves any new partitions away later.
 func (g *guide) cordon(ctx context.Context, c *cluster) {
 	ready := true
 	for _, r := range g.replace {

@@ -146,8 +146,8 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 			case peer.HasGregorTag(resp):
 				m.Program = gregor
 			case request.Supports(resp, kmsg.DescribeQuorum, 2) && request.Supports(resp, kmsg.CreateDelegationToken, 0):
-				// This is Kafka 3.9 or later. gregor's first release also lacked the tag, but did
-				// not support delegation tokens.
+				// This is Apache Kafka 3.9 or later. gregor's first release did not identify itself
+				// in ApiVersions either, but did not support delegation tokens.
 				m.Program = apache
 			case request.Supports(resp, kmsg.DescribeQuorum, 0):
 				m.Program = tooOld
@@ -173,7 +173,7 @@ func (c *cluster) readFeatures(ctx context.Context, a address) error {
 	return nil
 }
 
-// add returns a node, and adds it if it is new.
+// add returns the node with the given id, first adding it to the cluster if it is unknown.
 func (c *cluster) add(id int32) *member {
 	m := c.node(id)
 	if m.Address == "" {

@@ -91,7 +91,8 @@ func (g *guide) execute(ctx context.Context, goal plan.Goal, c *cluster) error {
 	return err
 }
 
-// hasMovesToTurnBack reports whether replicas are on their way to a broker that leaves, as after a migration in the other direction.
+// hasMovesToTurnBack reports whether a reassignment is adding a replica to a broker that is being
+// replaced. That happens when an interrupted migration is reversed.
 func (g goal) hasMovesToTurnBack(c *cluster) bool {
 	return slices.ContainsFunc(c.partitions, func(p partition) bool { return slices.ContainsFunc(p.adding, g.leaves) })
 }

@@ -139,7 +139,8 @@ func (g *guide) say(line string) {
 	g.said = line
 }
 
-// work does this tool's part of a step, and returns what the step waits for.
+// work performs the automatic part of a migration step. It returns a description of the condition
+// that the step still waits for, or "" if the step is done.
 func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 	what := g.awaits(s, c)
 	var err error

@@ -103,7 +103,8 @@ func (p *sharePerf) close() {
 	closing.Wait()
 }
 
-// consumeAll returns when the members have enough records, when one has failed, or when all have timed out.
+// consumeAll runs all consumers. It returns when they have consumed the requested number of
+// records, when any consumer fails, or when all have timed out.
 func (p *sharePerf) consumeAll(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

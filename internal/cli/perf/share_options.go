@@ -91,8 +91,9 @@ func (f *sharePerfFlags) properties() (map[string]string, error) {
 	props["group.id"] = f.group.Value()
 	props["fetch.max.bytes"] = f.fetchSize.Value()
 	props["client.id"] = cmp.Or(props["client.id"], "perf-share-consumer-client")
-	// The client library may send a fetch before the acknowledgements of the last one. If the partition is at its limit of locked
-	// records, that fetch waits for its whole time. With Java's 500 ms the test would mostly measure these waits.
+	// franz-go may send a fetch before it has acknowledged the records of the previous fetch. If
+	// the partition is at its limit of locked records, the new fetch waits for the full
+	// fetch.max.wait.ms. With Java's default of 500 ms the test would mostly measure these waits.
 	props["fetch.max.wait.ms"] = cmp.Or(props["fetch.max.wait.ms"], "10")
 	return props, nil
 }

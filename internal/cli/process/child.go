@@ -10,8 +10,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// endWithInputEnv makes a process of this program shut down when its standard input is closed. So a child never outlives
-// its parent. A parent also ends its children this way, because it works on every system.
+// endWithInputEnv is the environment variable that makes a gregor process shut down when its
+// standard input is closed, so that a child never outlives its parent. A parent also stops its
+// children this way, because it works on every operating system.
 const endWithInputEnv = "GREGOR_END_WITH_INPUT"
 
 // Child is a child process that exits when its parent does.

@@ -2,7 +2,8 @@ package process
 
 import "os"
 
-// readyEnv names the file descriptor on which a server in the background reports that it is ready.
+// readyEnv is the environment variable that holds the file descriptor on which a background server
+// reports that it is ready.
 const readyEnv = "GREGOR_READY_FD"
 
 // notifyParent notifies the parent's StartDaemon, if any, that this server is ready.

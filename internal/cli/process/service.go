@@ -28,7 +28,7 @@ type Service struct {
 func StartService(ctx context.Context, tune func()) *Service {
 	tune()
 	s := &Service{socket: os.Getenv("NOTIFY_SOCKET"), stopping: make(chan struct{}), asked: ctx.Done()}
-	s.restore = tool.SurvivePipe() // the reader of the log may end first
+	s.restore = tool.SurvivePipe() // Keep running if the process that reads the log exits.
 	s.starting.Store(true)
 	s.notify("STATUS=starting")
 	s.unwatch = context.AfterFunc(ctx, func() {

@@ -118,8 +118,8 @@ func (c *reassigner) candidates(up []kmsg.DescribeClusterResponseBroker, wanted 
 	return found, nil
 }
 
-// proposeAssignment places each topic anew, as the controller would place it. A topic keeps the number of replicas
-// that its first partition has.
+// proposeAssignment computes a new replica placement for each topic, with the controller's
+// algorithm. Each topic keeps the replication factor of its first partition.
 func proposeAssignment(current assignment, brokers []placement.Broker, random func(n int) int) (assignment, error) {
 	proposed := assignment{}
 	var failed error

@@ -40,7 +40,8 @@ func (c *Cluster) adminCommand(script string, args ...string) string {
 	return script + " " + words.Command(append(login, args...)...)
 }
 
-// printStart prints the commands that start a node. Without format.args the cluster exists, and a new broker gets the id from its controllers.
+// printStart prints the commands that start a node. If format.args has been deleted, the cluster
+// already exists, so a new broker needs no formatting: it gets the cluster id from the controllers.
 func (c *Cluster) printStart(n *clusterdir.Node, io tool.IO) {
 	path := tool.FromHere
 	if isRemote(n) { // Relative paths would be wrong on another machine.

@@ -5,8 +5,8 @@ import (
 	"gregor/internal/node"
 )
 
-// Check returns the warnings and the error that kafka-server-start would have for a properties file, in this environment. It starts
-// nothing.
+// Check validates a properties file as kafka-server-start would in the current environment, without
+// starting a node.
 func Check(file string) ([]config.Warning, error) {
 	props, err := Properties(file, nil)
 	if err != nil {

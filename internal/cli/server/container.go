@@ -59,7 +59,8 @@ func containerBroker(ctx context.Context, io tool.IO) (*broker, error) {
 	return b, b.prepareCluster(ctx, s, io)
 }
 
-// prepareCluster formats empty directories, and creates the SCRAM users of the variables.
+// prepareCluster formats empty log directories, and creates the SCRAM users that the environment
+// variables define.
 func (b *broker) prepareCluster(ctx context.Context, s *container.Settings, io tool.IO) error {
 	var users []*metadata.UserScramCredentialRecord
 	for _, u := range s.ScramUsers {

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// firstLevels reads --release-version and --feature. It returns the level of metadata.version, and those of the other features that
-// were named.
+// firstLevels returns a new cluster's feature levels from --release-version and --feature: the
+// level of metadata.version, and the levels of any other features that the user named.
 func firstLevels(f options) (metadataVersion int16, features map[string]int16, err error) {
 	features = map[string]int16{}
 	for _, text := range f.features {

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Command returns the command kafka-storage. Its flags follow a subcommand, as Kafka's do (argparse4j, not joptsimple).
+// Command returns the command kafka-storage. As in Kafka's tool, the options come after a
+// subcommand.
 func Command() tool.Command {
 	return tool.Command{
 		Name: "storage", Script: "kafka-storage", Summary: "Format log directories, or show what they contain.",

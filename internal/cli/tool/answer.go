@@ -47,7 +47,7 @@ func TooOld(err error) bool {
 	return errors.Is(err, kerr.UnsupportedVersion) || strings.Contains(err.Error(), "broker is too old") || strings.Contains(err.Error(), "unknown request key")
 }
 
-// RequestTimeoutMs is how long the controller may take over one request.
+// RequestTimeoutMs is the timeout that tools set in requests that the controller handles.
 const RequestTimeoutMs = 30_000
 
 func IsBrokerAnswer(err error) bool {

@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// dryRunOption is the name of the option that promises to change nothing. A tool that declares it gets IO.DryRun.
+// dryRunOption is the name of the option --dry-run. If a tool declares this option and the user
+// gives it, IO.DryRun is set.
 const dryRunOption = "dry-run"
 
-// isDryRun reports whether the tool has the option, and it was given.
+// isDryRun reports whether the tool declares --dry-run, and the user gave it.
 func (f *Flags) isDryRun() bool {
 	option := f.byName[dryRunOption]
 	return option != nil && option.Seen()

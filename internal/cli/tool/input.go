@@ -5,7 +5,8 @@ import (
 	"io"
 )
 
-// Input returns standard input as a reader that fails with the error of ctx when that ends, also in the middle of a read.
+// Input returns standard input as a reader that fails with ctx.Err() once ctx ends, even during a
+// blocked read.
 func (i IO) Input(ctx context.Context) io.Reader { return interruptibleReader{ctx, i.In} }
 
 type interruptibleReader struct {

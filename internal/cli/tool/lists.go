@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Plural returns "s" unless there is exactly one.
+// Plural returns the plural suffix "s", or "" if n is 1.
 func Plural(n int) string {
 	if n == 1 {
 		return ""

@@ -21,7 +21,8 @@ type Case struct {
 	Changes string // the expected notes from the Answer function, joined by "; "
 }
 
-// Answer fills in a response, and notes what the request would change.
+// Answer fills in a fake broker's response to req. It calls note to record any change that the
+// request would make.
 type Answer func(req kmsg.Request, resp kmsg.Response, note func(format string, args ...any))
 
 // RunCases runs each case with a Broker of its own.

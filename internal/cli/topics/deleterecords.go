@@ -89,7 +89,8 @@ func parseDeletions(file input.Object) (kadm.Offsets, error) {
 	return offsets, nil
 }
 
-// deletion is one line of the answer. It is also the format of --output json.
+// deletion is the result of deleting records in one partition. It is also the format of --output
+// json.
 type deletion struct {
 	Topic        string `json:"topic"`
 	Partition    int32  `json:"partition"`

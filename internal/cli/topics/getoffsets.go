@@ -195,7 +195,7 @@ func (f *offsetsFlags) list(ctx context.Context, io tool.IO) error {
 	return f.print(ctx, cl, request.NewListOffsets(at, partitions...), io)
 }
 
-// foundOffset is one line of the answer. It is also the format of --output json.
+// foundOffset is the offset found for one partition. It is also the format of --output json.
 type foundOffset struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`

@@ -120,9 +120,9 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	return t.draw(ctx, "")
 }
 
-// showController prints the znode /controller once it names the successor of the broker gone. Each
-// attempt queries the brokers again, because a broker reports itself as controller until it learns
-// the election's result, and another election may follow.
+// showController prints the znode /controller once it names a new controller. gone is the id of the
+// previous controller. Each attempt queries the brokers again, because a broker reports itself as
+// controller until it learns the election's result, and another election may follow.
 func (t *tutorial) showController(ctx context.Context, gone int32) error {
 	return t.showZnode(ctx, "get", "/controller", func(ctx context.Context) (string, error) {
 		f, err := askFacts(ctx, t.client, topicName, "")

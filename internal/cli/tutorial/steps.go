@@ -120,7 +120,7 @@ func (t *tutorial) startBroker(id int) (err error) {
 	return err
 }
 
-// startServers starts the coordinator and all brokers, and waits until they serve.
+// startServers starts ZooKeeper and all brokers, and waits until they accept requests.
 func (t *tutorial) startServers(ctx context.Context) error {
 	if err := t.startCoordinator(ctx); err != nil {
 		return err
@@ -286,7 +286,7 @@ func (t *tutorial) consumeAsGroup(ctx context.Context) error {
 	return t.awaitShared(ctx)
 }
 
-// awaitShared waits until the consumers that run share the partitions.
+// awaitShared waits until the topic's partitions are divided evenly among the running consumers.
 func (t *tutorial) awaitShared(ctx context.Context) error {
 	return t.awaitFacts(ctx, topicName, groupName, func(f clusterFacts) error {
 		if err := f.shared(len(t.consumers)); err != nil {
@@ -387,7 +387,7 @@ func (t *tutorial) partitionOf(ctx context.Context) (map[string]int32, error) {
 	return where, nil
 }
 
-// awaitFacts polls the state of a topic and a group until hold returns nil.
+// awaitFacts polls the state of a topic and a group until the callback hold returns nil.
 func (t *tutorial) awaitFacts(ctx context.Context, topic, group string, hold func(clusterFacts) error) error {
 	return t.until(ctx, func(ctx context.Context) error {
 		f, err := askFacts(ctx, t.client, topic, group)

@@ -191,7 +191,8 @@ func (t *tutorial) mustRun(ctx context.Context, script string, args ...string) (
 	return o, err
 }
 
-// until polls holds until it returns nil. After outcomeTimeout it returns the last error.
+// until calls the function holds repeatedly until it returns nil. After outcomeTimeout it returns
+// the last error.
 func (t *tutorial) until(ctx context.Context, holds func(context.Context) error) error {
 	return t.untilWithin(ctx, outcomeTimeout, holds)
 }

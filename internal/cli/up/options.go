@@ -39,8 +39,8 @@ func newOptions() *options {
 	return f
 }
 
-// commandWith returns the command that the user has typed, with other values of some options. changes are pairs of a name and a
-// value, which is "" for a switch.
+// commandWith returns the user's command line with some options replaced, for use in advice.
+// changes alternates option names and values; the value of a switch is "".
 func (f *options) commandWith(changes ...string) string {
 	changed := map[string]string{}
 	for pair := range slices.Chunk(changes, 2) {

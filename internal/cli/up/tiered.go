@@ -15,7 +15,7 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// store returns the directory that stands in for a bucket.
+// store returns the local directory that serves as the object store for --tiered.
 func (s *start) store() string { return s.dir + clusterdir.StoreSuffix }
 
 // formerDir returns the path of the data directory at its last start, as recorded by the first

@@ -30,8 +30,8 @@ type storeNote struct {
 
 func noteFile(store string) string { return filepath.Join(store, "gregor", "up.json") }
 
-// readNote reads a store's note. If the note is missing or invalid it returns the zero value, so
-// that up neither rejects nor claims the store.
+// readNote reads gregor/up.json from a tiered store. If the file is missing or invalid it returns
+// the zero value, so that up neither rejects the store nor claims ownership of it.
 func readNote(store string) (note storeNote) {
 	text, _ := os.ReadFile(noteFile(store))
 	_ = json.Unmarshal(text, &note)
@@ -51,10 +51,10 @@ func (n storeNote) write(store string) error {
 	return err
 }
 
-// checkLeftover returns an error if the data has just been moved next to a store that other data
-// left behind. The note in such a store names the current path, whereas a store that moved with the
-// data would name the former path. The note is updated only after a successful start, by which time
-// the brokers have recorded the new path too.
+// checkLeftover returns an error if the data directory was just moved next to a tiered store that
+// another cluster left behind. In such a store, up.json names the data directory's current path,
+// whereas in a store that moved with the data it would name the former path. up.json is updated
+// only after a successful start, by which time the brokers have recorded the new path too.
 func (s *start) checkLeftover() error {
 	former := s.formerDir()
 	if former == "" || tool.SameFile(former, s.dir) || !tool.SameFile(readNote(s.store()).Data, s.dir) {
@@ -65,10 +65,11 @@ func (s *start) checkLeftover() error {
 		former, s.store(), s.dir, former+clusterdir.StoreSuffix, noteFile(s.store()))
 }
 
-// adoptStore updates the store's note once the brokers are serving. If the store is an unclaimed
-// copy, it runs `gregor tiered claim` in the background until stop is called. connect contains the
-// tool's connection options. Forcing the claim is safe: no other cluster writes to the copy, and
-// any segments that the claim gives up remain in the original store.
+// adoptStore updates up.json in the tiered store once the brokers are serving. If the store is a
+// copy that this cluster does not own yet, adoptStore runs `gregor tiered claim` in the background
+// until stop is called. connect contains that tool's connection options. Forcing the claim is safe:
+// no other cluster writes to the copy, and any segments that the claim gives up remain in the
+// original store.
 func (s *start) adoptStore(ctx context.Context, connect []string, say func(string)) (stop func()) {
 	if !s.tiered.Seen() {
 		return func() {}

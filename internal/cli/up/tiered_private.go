@@ -7,9 +7,9 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// createPrivateStore creates the tiered store if necessary, and marks it so that copied log
-// directories may own it. That is safe because each copy of the data has its own store. The mark is
-// rewritten at every start, so it needs no sync.
+// createPrivateStore creates the tiered store if necessary, with a marker file that lets a cluster
+// own the store even if its log directories are copies. That is safe because each copy of the data
+// has its own store. The marker is rewritten at every start, so it needs no sync.
 func createPrivateStore(dir string) error {
 	mark := filepath.Join(dir, filepath.FromSlash(owner.AnyDirectoriesName))
 	if _, err := os.Readlink(dir); err == nil {

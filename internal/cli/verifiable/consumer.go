@@ -96,7 +96,8 @@ func (c *consumer) configure(props map[string]string) (opts []kgo.Opt, err error
 	return opts, nil
 }
 
-// consume polls until ctx ends. Commits use grace, so that the records of the last poll are committed after Ctrl-C.
+// consume polls until ctx ends. Commits use the longer-lived context grace, so that the records of
+// the last poll are committed even after Ctrl-C.
 func (c *consumer) consume(ctx, grace context.Context, cl *kgo.Client) error {
 	if err := client.CheckAccess(ctx, cl, c.io.Err); err != nil {
 		return err

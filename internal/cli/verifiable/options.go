@@ -25,7 +25,8 @@ func newOptions(flags *tool.Flags, role string) options {
 	return f
 }
 
-// readConfig checks the common options and the required ones, and returns the settings of the file.
+// readConfig validates the common options, checks that the required options are given, and returns
+// the settings from the client's properties file.
 func (f *options) readConfig(io tool.IO, required ...*tool.Flag) (map[string]string, error) {
 	// Unlike Kafka's other tools, these two exit successfully when run without arguments.
 	if len(f.Given)+len(f.Rest) == 0 {

@@ -10,14 +10,15 @@ import (
 	"gregor/internal/metadata"
 )
 
-// abandonedIntervals is the number of intervals (balance.auto.interval.ms) for which the marks of a
-// run must stay unchanged before the run counts as abandoned. By default this is longer than a run
-// waits for a broker. A wrong guess is harmless: a live run makes the cleanup fail with
-// run.ErrBusy.
+// abandonedIntervals is the number of intervals (balance.auto.interval.ms) after which a balancing
+// run counts as abandoned if the state that it stores in the cluster has not changed. By default
+// this is longer than a run waits for a broker. A wrong guess is harmless: a live run makes the
+// cleanup fail with run.ErrBusy.
 const abandonedIntervals = 10
 
-// watchMarks starts awaitAbandoned if image contains marks of a run, so that the throttles of an
-// interrupted command are removed even while automatic balancing is off. The caller holds b.mu.
+// watchMarks starts awaitAbandoned if image contains marks, the settings in which a balancing run
+// stores its state. This ensures that the throttles of an interrupted command are removed even
+// while automatic balancing is off. The caller holds b.mu.
 func (b *Balancer) watchMarks(image *metadata.Image) {
 	b.marked = nil
 	if b.ctx.Err() != nil || leftovers(image) == nil {
@@ -30,8 +31,8 @@ func (b *Balancer) watchMarks(image *metadata.Image) {
 	}
 }
 
-// markedImage returns the newest image if that image contains marks of a run. Otherwise it returns
-// nil, and awaitAbandoned must exit.
+// markedImage returns the newest metadata image if it contains the stored state of a balancing run.
+// Otherwise it returns nil, and awaitAbandoned must exit.
 func (b *Balancer) markedImage() *metadata.Image {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -45,8 +45,8 @@ type Balancer struct {
 	policy  *policy.Policy // policy is nil while automatic balancing is off.
 	running bool           // running is set while the work goroutine runs.
 
-	// marked is the newest image if automatic balancing is off and the image contains marks of a
-	// run. Otherwise marked is nil.
+	// marked is the newest image if automatic balancing is off and the image contains the stored
+	// state of a balancing run (see run.IsMark). Otherwise marked is nil.
 	marked   *metadata.Image
 	watching bool // watching is set while the awaitAbandoned goroutine runs.
 }
@@ -60,7 +60,7 @@ func New(o Options) *Balancer {
 }
 
 // Close stops the current action and waits for the Balancer's goroutines. Reassignments in progress
-// continue, and the next responsible broker removes their throttles.
+// continue, and the broker that takes over automatic balancing removes their throttles.
 func (b *Balancer) Close() {
 	b.mu.Lock()
 	// Cancel under the lock, so that Publish cannot start a goroutine after Wait has begun.
@@ -134,7 +134,8 @@ type worker struct {
 	// balancing.
 	checked map[int32]int64
 
-	// leftovers describes the marks of runs that the last survey found. See func leftovers.
+	// leftovers describes the state that balancing runs had left in the cluster's settings at the
+	// last survey. See func leftovers.
 	leftovers []string
 	// cleanedUp is the value of leftovers at the last successful cleanup. No further cleanup starts
 	// while the two are equal.
@@ -198,8 +199,9 @@ func (w *worker) step() {
 	w.setBlocked(d.Blocked)
 	if d.Action != policy.None {
 		w.act(d)
-		// Store the counts now. The replaced broker may be back and have become responsible, in
-		// which case this worker would not store them in its next step.
+		// Store how often each dead broker was replaced now, rather than in the next step. The
+		// replaced broker may be back and have taken over automatic balancing, in which case this
+		// worker would never store the counts.
 		w.storeReplacements()
 		w.surveyed = time.Time{}
 		return

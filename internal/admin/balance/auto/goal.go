@@ -18,8 +18,8 @@ type goal struct {
 	left error // left explains why part of the work is omitted, or is nil.
 }
 
-// prepare returns the goal for a decision. For a Fill it also stores the state Filling in the
-// settings of the brokers to fill.
+// prepare returns the planner goal for a decision. If the decision is to move replicas to new
+// brokers, prepare also sets balance.auto.state=filling on those brokers.
 func (w *worker) prepare(d policy.Decision) (goal, error) {
 	var image *metadata.Image
 	w.withPolicy(func(_ *policy.Policy, current *metadata.Image) { image = current })

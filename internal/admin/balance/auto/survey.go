@@ -45,10 +45,10 @@ func (w *worker) takeSurvey(image *metadata.Image) {
 	w.surveyed = time.Now()
 }
 
-// leftovers returns the names of the marks that runs have left, followed by the ids of the running
-// brokers. It returns nil if there are no marks. The ids make the result change when a broker
-// returns, which triggers another cleanup of the marks that had to be kept while the broker was
-// down.
+// leftovers returns the names of the settings in which balancing runs have stored their state,
+// followed by the ids of the running brokers. It returns nil if there are no such settings. The ids
+// make the result change when a broker returns, which triggers another cleanup of the state that
+// had to be kept while the broker was down.
 func leftovers(image *metadata.Image) (found []string) {
 	for name := range image.Config(metadata.BrokerConfig, "") {
 		if run.IsMark(name) {
@@ -122,9 +122,9 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 
 var errTurnedOffThere = errors.New("it does not have " + EnableKey + "=true; set that for the whole cluster with kafka-configs --entity-default")
 
-// checkResponsible reports a health problem if the responsible broker id has automatic balancing
-// off, or does not support it. Otherwise enabling it on only some brokers would silently have no
-// effect.
+// checkResponsible reports a health problem if broker id, which should run automatic balancing for
+// the cluster, has it turned off or does not support it. Otherwise enabling it on only some brokers
+// would silently have no effect.
 func (w *worker) checkResponsible(id int32) {
 	if id < 0 {
 		w.setBlocked(nil)

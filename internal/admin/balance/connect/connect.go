@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxOthers is the number of discovered brokers that anyBroker tries after its usual broker
-	// fails.
+	// maxOthers is the number of other brokers that anyBroker tries after a request to its current
+	// broker fails.
 	maxOthers = 8
 	// refreshTimeout limits the metadata request that refreshes broker addresses after a failure.
 	refreshTimeout = 3 * time.Second
@@ -139,7 +139,7 @@ func firstToAnswer(ctx context.Context, brokers []*kgo.Broker) (*kgo.Broker, err
 	return nil, err
 }
 
-// ask sends a request to a broker. If the broker responds, it becomes the usual broker.
+// ask sends a request to a broker. If the broker responds, later requests try it first.
 func (a *anyBroker) ask(ctx context.Context, broker *kgo.Broker, req kmsg.Request) (kmsg.Response, error) {
 	resp, err := broker.Request(ctx, req)
 	if err != nil {

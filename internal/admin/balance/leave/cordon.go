@@ -94,7 +94,8 @@ func markOf(dir string) string {
 	return fmt.Sprintf("%s%08x", config.CordonMarkPrefix, crc32.ChecksumIEEE([]byte(dir)))
 }
 
-// cordoning returns the edits that cordon and mark dirs, or nil if dirs are already cordoned.
+// cordoning returns the config edits that cordon dirs and record that a decommission set the
+// cordon. It returns nil if dirs are already cordoned.
 func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 	next := s.cordoned()
 	onlyOurs := len(s.marked(next)) == len(next)
@@ -116,7 +117,8 @@ func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 	return append(changes, s.cordonOf(next))
 }
 
-// uncordoning returns the changes that uncordon dirs; none if they are neither cordoned nor marked.
+// uncordoning returns the config edits that uncordon dirs and delete the settings that attribute
+// their cordon to a decommission. It returns nil if there is nothing to change.
 func (s settings) uncordoning(dirs []string) (changes []request.ConfigEdit) {
 	for _, dir := range dirs {
 		if s.isMarked(dir) {
@@ -130,15 +132,16 @@ func (s settings) uncordoning(dirs []string) (changes []request.ConfigEdit) {
 	return append(changes, s.cordonOf(next))
 }
 
-// forgetting returns the edits that remove the cordon and mark of a directory that is no longer in
-// log.dirs. It returns nil if the directory has neither.
+// forgetting returns the config edits that remove all traces of the cordon of a directory that is
+// no longer in log.dirs. It returns nil if there are none.
 func (s settings) forgetting(dir string) []request.ConfigEdit {
 	entries := entriesFor(s.cordoned(), dir)
 	if len(entries) == 0 {
 		return s.uncordoning([]string{dir})
 	}
-	// Delete the mark even if it is not visible. Apache Kafka hides it while the invalid cordon
-	// keeps the dynamic settings from being applied.
+	// Delete the setting that attributes the cordon to a decommission, even if that setting is not
+	// visible. Apache Kafka hides it while the invalid cordon keeps the dynamic settings from being
+	// applied.
 	unmark := request.DeleteConfig(markOf(entries[0]))
 	return []request.ConfigEdit{unmark, s.cordonOf(s.cordoned())}
 }
@@ -197,20 +200,21 @@ func CanCordon(features map[string]int16) bool {
 }
 
 // Cordon keeps new replicas away from a running broker. The requestor must be connected to that
-// broker. Unlike Execute, Cordon sets no marks, so a later ForgetCordon leaves no setting behind.
+// broker. Unlike Execute, Cordon sets only cordoned.log.dirs, so a later ForgetCordon leaves no
+// setting behind.
 func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 	return alter(ctx, broker, id, []request.ConfigEdit{setCordon(allDirs)})
 }
 
 // ForgetCordon deletes the cordon of a stopped broker, so that a later broker with the same id is
 // not cordoned. A controller always accepts the request. A gregor broker accepts it only if Execute
-// set the whole cordon, and also deletes the marks.
+// set the whole cordon, and then also deletes the settings in which Execute recorded that.
 func ForgetCordon(ctx context.Context, to kmsg.Requestor, id int32) error {
 	return alter(ctx, to, id, []request.ConfigEdit{request.DeleteConfig(config.CordonKey)})
 }
 
-// forgetCordon calls ForgetCordon on each running broker in turn, until a broker accepts or finally
-// refuses the request.
+// forgetCordon calls ForgetCordon on each running broker in turn, until a broker accepts the
+// request or returns a permanent error.
 func (m *members) forgetCordon(ctx context.Context, client run.Client, id int32) error {
 	var errs []error
 	for _, other := range m.ids(func(n member) bool { return n.serves }) {

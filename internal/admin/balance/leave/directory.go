@@ -46,7 +46,7 @@ func entriesFor(entries []string, dir string) []string {
 	return []string{slices.MaxFunc(fitting, byLength)}
 }
 
-// findDirectory returns the directory of a task; nil if it has left log.dirs.
+// findDirectory returns the directory that t decommissions, or nil if it is no longer in log.dirs.
 func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, error) {
 	entries := entriesFor(s.logDirs(), config.DecodeDir(t.LogDir))
 	if len(entries) == 0 {

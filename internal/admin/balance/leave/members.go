@@ -122,7 +122,8 @@ func (m *members) offers(key kmsg.Key) bool {
 // hasQuorum is false if the metadata is in ZooKeeper.
 func (m *members) hasQuorum() bool { return m.offers(kmsg.DescribeQuorum) }
 
-// listsFenced reports whether brokers that are down are among the members (KIP-1073).
+// listsFenced reports whether the cluster's DescribeCluster responses can include fenced brokers
+// (KIP-1073).
 func (m *members) listsFenced() bool { return m.offered[kmsg.DescribeCluster] >= 2 }
 
 // fetches reports whether a node has fetched the metadata log within the last silenceMs.

@@ -109,7 +109,8 @@ func isOpen(b plan.Broker) bool {
 	return len(b.Dirs) == 0 || slices.ContainsFunc(b.Dirs, func(d plan.Dir) bool { return !d.Cordoned && !d.Offline })
 }
 
-// staying returns the running brokers that do not leave, and take new replicas.
+// staying returns the running brokers that are not being decommissioned and can accept new
+// replicas.
 func (p *Preview) staying(nodes []int32) (ids []int32) {
 	for _, b := range p.Cluster.Brokers {
 		if isOpen(b) && !b.Down && !slices.Contains(nodes, b.ID) {

@@ -66,8 +66,8 @@ func (m *members) checkQuorum(nodes []int32) error {
 		return refuse("Without %s the quorum would have no majority: of the %s that would stay, it lacks %s. "+
 			"Start what is down, or decommission that first.", named("node", leaving), words.Count(len(staying), "voter"), named("node", down))
 	}
-	// The first change writes all remaining voters to the metadata log, so their directory ids must
-	// be known.
+	// The first change of the voter set writes all remaining voters to the metadata log, so their
+	// directory ids must be known.
 	for _, id := range m.voters() {
 		if id != leaving[0] && m.nodes[id].directory.IsZero() {
 			return refuse("The voters cannot be changed while the active controller has not heard from voter %d. Start it, or first decommission it alone.", id)

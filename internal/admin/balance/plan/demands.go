@@ -238,8 +238,8 @@ func (m *model) regainRacks(p int32, targets *ranking) {
 	}
 }
 
-// bestPlace returns the best step that moves a replica to any broker. It accepts a worse rack
-// spread only if no broker in a better rack can take the replica.
+// bestPlace returns the best move of replica r to any broker. It spreads the partition less evenly
+// over the racks only if no broker in a better rack can take the replica.
 func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
 	for rackChange := m.bestRackChange(r); rackChange <= int(m.partitionOf(r).slots); rackChange++ {
 		best := m.bestPlaceWith(rackChange, r, targets, demanded)
@@ -250,8 +250,8 @@ func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
 	return choice{}
 }
 
-// bestPlaceWith returns the best step among the first few ranked brokers that would change the rack
-// spread by exactly rackChange.
+// bestPlaceWith returns the best move of replica r that changes its partition's number of same-rack
+// replica pairs by exactly rackChange. It compares only the first few suitable brokers in targets.
 func (m *model) bestPlaceWith(rackChange int, r int32, targets *ranking, demanded bool) choice {
 	var best choice
 	compared := 0
@@ -280,7 +280,7 @@ func (m *model) bestPlaceWith(rackChange int, r int32, targets *ranking, demande
 	return best
 }
 
-// takeAndRank takes a step, and keeps a ranking of brokers sorted.
+// takeAndRank applies the replica move s to the model, and updates the ranking of the brokers.
 func (m *model) takeAndRank(s step, brokers *ranking) {
 	from := m.diskOf(s.replica)
 	m.take(s)

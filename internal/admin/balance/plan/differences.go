@@ -28,8 +28,8 @@ type Harm struct {
 	Remedy string // Remedy is a sentence that tells the operator what to change.
 }
 
-// Between returns the harm of moving a replica from one broker to another, or nil if no harm is
-// known.
+// Between returns the setting that makes it unsafe to move a replica from one broker to another, or
+// nil if no such setting is known.
 func (d *Differences) Between(from, to int32) *Harm {
 	if d == nil || from == to {
 		return nil
@@ -51,12 +51,13 @@ func (m *model) differencesOf(p int32) *Differences {
 	return m.topics[m.partitions[p].topic].differences
 }
 
-// harmOn compares b with the brokers that hold partition p. If b would retain the records worse
-// than one of these brokers, harmOn returns the harm and that broker's id.
+// harmOn compares the retention settings of b with those of the brokers that hold partition p. If a
+// setting makes a move from one of these brokers to b unsafe, such as a shorter retention, harmOn
+// returns the setting and that broker's id.
 //
-// A single worse replica can lose records: it may become leader after any failure, and the
-// followers then delete the records that it has deleted. The exception is a partition that must
-// replace a failed replica. Its new replica need not match the followers that stay, because
+// A single replica with such a setting can lose records: it may become leader after any failure,
+// and the followers then delete the records that it has deleted. The exception is a partition that
+// must replace a failed replica. Its new replica need not match the followers that stay, because
 // matching the leader loses no record.
 func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	d := m.differencesOf(p)
@@ -97,8 +98,8 @@ func (m *model) isBarred(p int32, b *broker) bool {
 	return harm != nil && (m.partitions[p].factor < m.partitions[p].slots || indexOfBroker(m.given(p).Replicas, b.id) < 0)
 }
 
-// leadsWorse reports whether the settings of b would retain the records of p worse than the current
-// leader's settings.
+// leadsWorse reports whether b's settings make it a less safe leader of p than the current leader,
+// for example because b has a shorter retention.
 func (m *model) leadsWorse(p int32, b *broker) bool {
 	d := m.differencesOf(p)
 	return d != nil && d.Between(m.given(p).Leader, b.id) != nil
@@ -222,7 +223,8 @@ func (m *model) notesOnDifferences(brokers []*broker) (notes []string) {
 	return notes
 }
 
-// whatIsWithheld returns Plan.Withheld.
+// whatIsWithheld explains which broker settings prevent part of the goal, or returns "". The result
+// becomes Plan.Withheld.
 func (m *model) whatIsWithheld() string {
 	if m.withheld != "" || len(m.goal.Fill) == 0 {
 		return m.withheld

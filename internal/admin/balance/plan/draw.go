@@ -56,7 +56,8 @@ func (b *bin) movableCount() int {
 	return n
 }
 
-// movableAt returns the i-th movable replica of a bin, counting across all its disks.
+// movableAt returns the i-th movable replica of a broker or disk. For a broker it counts across all
+// disks.
 func (b *bin) movableAt(i int) int32 {
 	for _, d := range b.disks {
 		if i < len(d.movable) {
@@ -67,7 +68,8 @@ func (b *bin) movableAt(i int) int32 {
 	return none
 }
 
-// sample returns up to n allowed steps from one bin to another. It examines at most 32*n replicas.
+// sample returns up to n allowed replica moves from one broker or disk to another. It examines at
+// most 32*n replicas.
 func (m *model) sample(from, to *bin, n int) []step {
 	steps := make([]step, 0, n+3)
 	tries := 32 * n
@@ -84,8 +86,8 @@ func (m *model) sample(from, to *bin, n int) []step {
 	return steps
 }
 
-// closest returns the allowed step between two bins whose replica size is closest to wanted, and
-// within [least, most].
+// closest returns the allowed move between two brokers or disks whose replica size is closest to
+// wanted, and within [least, most].
 func (m *model) closest(from, to *bin, wanted, least, most float64) (step, bool) {
 	var best step
 	distance := math.Inf(1)

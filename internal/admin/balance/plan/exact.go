@@ -12,9 +12,9 @@ const (
 	maxExactReplicas = 32
 	maxExactDisks    = 8
 	maxExactTries    = 100_000
-	// minExactSaving is the fraction of the price that a placement must save to replace the current
-	// placement. Smaller savings are ignored, because this search does not price the spread of
-	// topics.
+	// minExactSaving is the fraction of the copying cost that a placement must save to replace the
+	// current placement. Smaller savings are ignored, because the exhaustive search omits the cost
+	// of spreading a topic unevenly.
 	minExactSaving = 0.05
 )
 
@@ -23,8 +23,8 @@ type exactSearch struct {
 	*model
 	countsAsCopy func(p int32, d *disk) bool
 	choices      []placements // choices has one entry per partition, largest first.
-	allowed      score        // how badly a placement may break each rule
-	limit        float64      // limit is the price that a new placement must beat.
+	allowed      score        // allowed is the largest acceptable violation of each balancing rule.
+	limit        float64      // limit is the copying cost that a new placement must beat.
 	path         []placement
 	best         []placement
 	tries        int
@@ -43,9 +43,10 @@ type placement struct {
 	price float64
 }
 
-// searchExactly replaces the result of the round with the cheapest placement that satisfies all
-// rules. Failing that, it takes the cheapest placement that is no worse in any rule. countsAsCopy reports
-// whether a replica of p on d counts towards the price.
+// searchExactly searches exhaustively for the placement of replicas that satisfies all balancing
+// rules with the least copying, and applies it to the model. Failing that, it applies the cheapest
+// placement that is no worse than the current one in any rule. countsAsCopy reports whether a
+// replica of p on d counts towards the cost.
 func (m *model) searchExactly(countsAsCopy func(p int32, d *disk) bool) {
 	if !m.goal.Even || len(m.openDisks) > maxExactDisks || len(m.partitions) > 100*maxExactReplicas {
 		return

@@ -16,13 +16,15 @@ type leaderSearch struct {
 	*model
 	counts   []int        // counts is the number of preferred leaderships per broker.
 	inTopic  [][]int32    // inTopic is like counts, but per topic. Small topics have nil.
-	possible [][]handover // possible lists the handovers that each broker can make.
-	position []int32      // position maps a replica to its handover's index in possible.
-	settled  []bool       // settled marks brokers from which no chain reaches a taker.
-	reached  []handover   // reached holds the handover by which the search reached each broker.
-	visited  []bool
-	queue    []int32
-	scanned  int // scanned counts the handovers examined since listPartitions.
+	possible [][]handover // possible lists the leadership transfers that each broker can make.
+	position []int32      // position maps a replica to the index of its entry in possible.
+	// settled marks the brokers from which no chain of leadership transfers reaches a broker that
+	// leads too few partitions.
+	settled []bool
+	reached []handover // reached holds the handover by which the search reached each broker.
+	visited []bool
+	queue   []int32
+	scanned int // scanned counts the handovers examined since listPartitions.
 }
 
 // handover makes a replica the preferred leader of its partition. It duplicates the replica's
@@ -81,8 +83,8 @@ func (l *leaderSearch) count(p int32, change int) {
 	}
 }
 
-// listPartitions lists the possible handovers of the included partitions. A broker that is down
-// keeps its preferred leaderships for its return.
+// listPartitions fills l.possible with the possible changes of preferred leader for the partitions
+// that satisfy include. A broker that is down keeps its preferred leaderships for its return.
 func (l *leaderSearch) listPartitions(include func(p int32) bool) {
 	l.scanned = 0
 	l.possible = make([][]handover, len(l.brokers))

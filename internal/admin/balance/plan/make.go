@@ -3,7 +3,8 @@ package plan
 const (
 	// maxRounds limits the rounds of a search. Nearly every search ends after one or two.
 	maxRounds = 8
-	// maxRepairs limits how often a round repairs and refines in turn.
+	// maxRepairs limits how often one round of the search alternates between model.repair and
+	// model.refine.
 	maxRepairs = 4
 	// maxWork limits the steps that a search considers, and so its time, to a few seconds.
 	maxWork = 10_000_000
@@ -27,7 +28,7 @@ func (m *model) solve() (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.work = 0 // Demanded moves do not count towards the work limit.
+	m.work = 0 // Mandatory moves do not count towards the work limit.
 	if m.goal.Even || m.goal.Relieve || len(m.goal.Fill) > 0 {
 		m.search()
 	} else {
@@ -57,9 +58,9 @@ func (m *model) search() {
 			return
 		}
 		if round > 0 {
-			// Several rounds may have taken a detour, so look for a cheaper placement relative to
-			// the original cluster. Use the first round's bands, because each later round narrowed
-			// the bands around its own result.
+			// Several rounds together may copy more than necessary, so look for a cheaper placement
+			// relative to the original cluster. Use the first round's acceptable size range for
+			// each broker, because each later round narrowed the ranges around its own result.
 			m.setByteBands(firstBands)
 			m.searchExactly(m.isNewToPlan)
 		}
@@ -105,8 +106,9 @@ func (m *model) improve() {
 	m.searchExactly(m.needsCopy)
 }
 
-// wasWorthwhile reports whether the round has achieved enough. Sizes change all the time, so a small gain in bytes is not enough:
-// otherwise a cluster whose bytes cannot be made even would get a new plan every minute.
+// wasWorthwhile reports whether the current search round has improved the balance enough to keep
+// its moves. Partition sizes change all the time, so a small gain in bytes is not enough: otherwise
+// a cluster whose bytes cannot be evened out would get a new plan every minute.
 func (m *model) wasWorthwhile(before score) bool {
 	if m.hasDemandedMoves {
 		return true

@@ -23,8 +23,9 @@ type model struct {
 	brokers []*broker
 	byID    map[int32]*broker
 	open    []*broker   // open lists the brokers that may receive replicas.
-	racks   [][]*broker // the open brokers of each rack; a rack may have none
-	// hasFixedTotal is true for each rack whose replica count is fully determined by the rack rule.
+	racks   [][]*broker // racks lists, per rack, the brokers that may receive replicas, if any.
+	// hasFixedTotal is true for each rack whose replica count cannot change without spreading some
+	// partition less evenly over the racks.
 	hasFixedTotal []bool
 	disks         []*disk
 	openDisks     []*disk
@@ -33,14 +34,15 @@ type model struct {
 	partitions    []partition
 	replicas      []replica // replicas is grouped by topic, and then by partition.
 
-	// negligibleBytes is the size below which a gain is ignored: 5 % of the average replica. Even
-	// one such gain per replica would stay within a broker's byteMargin.
+	// negligibleBytes is the size below which an improvement in balance is ignored: 5 % of the
+	// average replica. Even if that much is ignored for every replica, a broker stays within its
+	// tolerance (byteMargin).
 	negligibleBytes float64
 
-	hasDemandedMoves bool   // this round includes moves that the goal demands
+	hasDemandedMoves bool   // hasDemandedMoves is set if this search round includes mandatory moves.
 	draws            uint64 // draws counts the pseudo-random numbers used in this round.
-	neededSteps      int    // neededSteps estimates the steps that this round needs.
-	work             int    // the number of steps that were considered
+	neededSteps      int    // neededSteps estimates the replica moves that this search round needs.
+	work             int    // work counts the candidate moves that the search has considered.
 	isCutShort       bool   // the search has ended at one of its limits
 	withheld         string // withheld is the reason for the first partition skipped under Goal.Partial.
 }
@@ -103,9 +105,11 @@ type replica struct {
 	partition int32
 	disk      int32 // disk is none if the replica is dropped or not yet placed.
 	broker    int32 // broker is the index of the disk's broker.
-	home      int32 // home is the disk at the start of the round, or none for a new replica.
-	position  int32 // position is the replica's index in disk.movable.
-	tie       tie
+	// home is the replica's disk at the start of the current search round, or none for a new
+	// replica.
+	home     int32
+	position int32 // position is the replica's index in disk.movable.
+	tie      tie
 }
 
 // tie restricts where a replica may move.

@@ -140,8 +140,8 @@ func (m *model) givenOn(p int32, d *disk) (Replica, bool) {
 	return given[i], true
 }
 
-// isNewToPlan is like needsCopy, but compares with the input cluster instead of the start of the
-// round.
+// isNewToPlan reports whether disk d has no replica of p in the input cluster. By contrast,
+// needsCopy compares with the start of the current search round.
 func (m *model) isNewToPlan(p int32, d *disk) bool {
 	_, wasThere := m.givenOn(p, d)
 	return !wasThere

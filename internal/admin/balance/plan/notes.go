@@ -37,8 +37,8 @@ func (m *model) hasDemands() bool {
 	return m.goal.ReplicationFactor > 0 || len(m.goal.Empty) > 0 || len(m.goal.EmptyDirs) > 0
 }
 
-// noteOnPartitions formats sentence with a description of the selected topics' partitions that
-// satisfy holds. It returns "" if there are none.
+// noteOnPartitions returns a note about the partitions, in the goal's topics, for which holds
+// returns true. sentence is the format string. It returns "" if no partition matches.
 func (m *model) noteOnPartitions(sentence string, holds func(p int32) bool) string {
 	n := 0
 	var first int32
@@ -59,8 +59,8 @@ func (m *model) noteOnPartitions(sentence string, holds func(p int32) bool) stri
 	return fmt.Sprintf(sentence, fmt.Sprintf("%d partitions, such as %s", n, m.nameOf(first)))
 }
 
-// noteOnBrokers formats sentence with the brokers that satisfy holds. It returns "" if there are
-// none.
+// noteOnBrokers returns a note about the brokers for which holds returns true. sentence is the
+// format string. It returns "" if no broker matches.
 func (m *model) noteOnBrokers(sentence string, holds func(b *broker) bool) string {
 	var ids []int32
 	for _, b := range m.brokers {
@@ -126,7 +126,8 @@ func (m *model) noteOnFullDisks() string {
 	})
 }
 
-// extremes returns the open brokers with the lowest and the highest value of a measure.
+// extremes returns the brokers with the lowest and the highest value of a measure, among the
+// brokers that may receive replicas.
 func (m *model) extremes(of func(b *broker) float64) (least, most *broker) {
 	for _, b := range m.open {
 		if least == nil || of(b) < of(least) {

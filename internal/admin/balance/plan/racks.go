@@ -116,7 +116,7 @@ func (m *model) isBadlySpread(r int32) bool {
 	return m.othersInRack(r, from.broker.rack) > 0 && m.bestRackChange(r) < 0
 }
 
-// spreadOverRacks moves replicas out of racks that have too many of a partition.
+// spreadOverRacks moves replicas out of racks that hold too many replicas of the same partition.
 func (m *model) spreadOverRacks() {
 	if len(m.racks) < 2 {
 		return

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// measure selects the quantity of a bin to even out, such as its replica count or bytes.
+// measure selects the quantity of a broker or disk to even out, such as its replica count or bytes.
 type measure func(*bin) gauge
 
 func countOf(b *bin) gauge { return b.count }
 func bytesOf(b *bin) gauge { return b.bytes }
 
-// ranking keeps bins sorted by their distance from the acceptable range, from most underloaded to
-// most overloaded.
+// ranking keeps brokers or disks sorted by their distance from the acceptable load, from most
+// underloaded to most overloaded.
 type ranking struct {
 	measure measure
 	entries []rank
@@ -45,7 +45,8 @@ func (r *ranking) rankOf(b *bin) rank {
 	return rank{b, g.outside(0), g.surplus()}
 }
 
-// update moves a bin whose gauge has changed to its new rank. It searches from both ends, where the bins that change usually are.
+// update re-sorts a broker or disk whose load has changed. It searches for b from both ends of the
+// ranking, because the most and least loaded entries change most often.
 func (r *ranking) update(b *bin) {
 	last := len(r.entries) - 1
 	for i := 0; i <= last-i; i++ {
@@ -72,7 +73,8 @@ func (r *ranking) reinsert(i int) {
 	r.entries[position] = entry
 }
 
-// partners selects which bins may exchange replicas with an overloaded or underloaded bin.
+// partners selects which brokers or disks may exchange replicas with an overloaded or underloaded
+// one.
 type partners bool
 
 const (
@@ -81,10 +83,10 @@ const (
 	anyPartner   partners = true
 )
 
-// evenOut repeatedly picks the bin that is furthest from its band, and calls transfer with each
-// partner, starting at the opposite end of the ranking, until a transfer succeeds. A bin without
-// any successful transfer is dropped from the ranking. evenOut reports whether it changed the
-// model.
+// evenOut evens out the load of bins (brokers or disks). It repeatedly picks the bin that is
+// furthest from its acceptable load, and calls transfer with each possible partner, starting at the
+// opposite extreme, until a transfer succeeds. A bin for which no transfer succeeds is not tried
+// again. evenOut reports whether it changed the model.
 func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer func(from, to *bin) bool) bool {
 	r := newRanking(bins, measure)
 	m.work += len(bins)
@@ -140,7 +142,8 @@ func (m *model) mayTransfer(from, to *broker) bool {
 	return m.receives(to)
 }
 
-// evenOutBrokers evens out the open brokers. It begins within each rack, where the rule of racks never forbids a step.
+// evenOutBrokers evens out the load of the brokers that may receive replicas. It begins within each
+// rack, because such moves never worsen a partition's spread over racks.
 func (m *model) evenOutBrokers(measure measure, with partners, transfer func(from, to *bin) bool) bool {
 	changed := false
 	if len(m.racks) > 1 {

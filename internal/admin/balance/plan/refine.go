@@ -10,9 +10,9 @@ const triesPerPartition = 400
 // from many candidates.
 func (m *model) maxTries() int { return 150 * m.sampleSize() * m.sampleSize() }
 
-// refine is a local search that improves the round's copies without adding any. It tries small
-// random variations: redirecting or dropping a copy, copying another replica instead, swapping the
-// destinations of two copies, or merging two copies into one.
+// refine is a local search that improves the replica copies planned in this round, without adding
+// any. It tries small random variations: redirecting or dropping a copy, copying another replica
+// instead, swapping the destinations of two copies, or merging two copies into one.
 //
 // refine also keeps variations that leave the score unchanged, because they often lead to better
 // variations.
@@ -60,7 +60,7 @@ func (m *model) refine() {
 	m.work = work
 }
 
-// hasChanged reports whether a partition has other disks than at the beginning of the round.
+// hasChanged reports whether the current search round has changed which disks hold partition p.
 func (m *model) hasChanged(p int32) bool {
 	if m.vacantHome(p) != nil {
 		return true

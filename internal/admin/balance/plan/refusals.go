@@ -159,7 +159,8 @@ func (m *model) hasLostRacks(p int32) bool {
 	return now < min(before, int(m.partitions[p].factor))
 }
 
-// checkRacks returns a refusal if placing the replica moved has left its partition in fewer racks.
+// checkRacks returns a refusal if partition p now spans fewer racks than before. moved is the
+// replica that was just placed.
 func (m *model) checkRacks(p int32, moved int32) error {
 	if !m.hasLostRacks(p) {
 		return nil

@@ -32,7 +32,8 @@ func (m *model) evenCounts() bool {
 // to the acceptable ranges.
 func evensCounts(from, to gauge) bool { return from.penaltyChange(-1)+to.penaltyChange(+1) < 0 }
 
-// transferReplica moves one replica from a bin with too many to one with too few.
+// transferReplica moves one replica from a broker or disk with too many replicas to one with too
+// few.
 func (m *model) transferReplica(from, to *bin) bool {
 	return evensCounts(from.count, to.count) && m.takeBestSized(from, to, m.sample(from, to, m.sampleSize()))
 }
@@ -49,8 +50,8 @@ func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 			// larger replicas.
 			wanted = d.bytes.surplus() / d.count.surplus()
 		}
-		// Ignore the byte rules here. They would always favour the largest replica, and the bins
-		// would overshoot their shares.
+		// Ignore the effect on the byte balance here. It would always favour the largest replica,
+		// and the brokers or disks would overshoot their target sizes.
 		change := m.effect(s)
 		change.broken[ruleBytes] = 0
 		change.broken[ruleDiskBytes] = 0
@@ -61,8 +62,8 @@ func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 	return best.found && m.takeIfBetter(best.step)
 }
 
-// wantedSize returns the smallest average replica size with which evening out the counts of two
-// bins also evens out their bytes.
+// wantedSize returns the smallest average size that the replicas moved between two brokers or disks
+// must have, so that evening out the replica counts also evens out the bytes.
 func wantedSize(from, to *bin) float64 {
 	toShed := (from.bytes.value - from.bytes.high) / max(from.count.outside(0), 1)
 	toGain := (to.bytes.low - to.bytes.value) / max(-to.count.outside(0), 1)
@@ -252,8 +253,9 @@ func (m *model) spreadTopic(t *topic, with partners, transfer func(from, to *bin
 	})
 }
 
-// exchangeForTopic takes the most cost-effective of steps, which spread a topic. It may also move a
-// replica in the opposite direction, so that no more important rule is violated.
+// exchangeForTopic applies the most cost-effective of the given moves, each of which spreads a
+// topic more evenly. It may also move a replica in the opposite direction, to avoid violating a
+// balancing rule of higher priority.
 func (m *model) exchangeForTopic(from, to *bin, steps []step) bool {
 	offers := m.offers(steps)
 	slices.SortStableFunc(offers, func(a, b offer) int { return cmp.Compare(a.price, b.price) })

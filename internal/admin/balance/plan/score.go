@@ -25,7 +25,8 @@ const (
 	maxPricePerByte = 10
 )
 
-// score says how far a model is from the rules, or how a step changes that. Lower is better.
+// score measures how far a model is from being balanced, or how a replica move changes that
+// distance. Lower is better.
 type score struct {
 	broken     [rules]float64 // how badly each rule is broken
 	price      float64        // price is the bytes to copy, plus a small penalty for uneven topics.
@@ -47,8 +48,8 @@ func (s *score) compare(other *score) int {
 	return cmp.Or(slices.Compare(s.broken[:], other.broken[:]), cmp.Compare(s.price, other.price))
 }
 
-// decidingRule returns the most important rule that a step affects. If there is none, it returns
-// the constant rules.
+// decidingRule returns the most important balancing rule that a move affects. If the move affects
+// no rule, it returns the number of rules.
 func (s *score) decidingRule() int {
 	for rule, change := range s.broken {
 		if change != 0 {
@@ -58,7 +59,7 @@ func (s *score) decidingRule() int {
 	return rules
 }
 
-// isGain reports whether a step brings the model nearer to the rules.
+// isGain reports whether a move with this score change makes the model more balanced.
 func (s *score) isGain() bool {
 	rule := s.decidingRule()
 	return rule < rules && s.broken[rule] < 0
@@ -73,7 +74,8 @@ type gauge struct {
 	low, high float64
 }
 
-// outside returns how far the gauge would be above its band (positive) or below it (negative) after a change.
+// outside returns how far the value would be above its acceptable range (positive) or below it
+// (negative) after adding change.
 func (g *gauge) outside(change float64) float64 {
 	value := g.value + change
 	switch {
@@ -85,8 +87,9 @@ func (g *gauge) outside(change float64) float64 {
 	return 0
 }
 
-// penalty is the square of the distance from the band. With squares two small distances are better than a large one, so the search
-// evens out what it can even if the bands cannot be reached.
+// penalty returns the squared distance from the acceptable range after adding change. Squaring
+// makes two small distances better than one large distance, so the search evens out the load even
+// if the ranges cannot be reached.
 func (g *gauge) penalty(change float64) float64 {
 	distance := g.outside(change)
 	// The conversion prevents a fused multiply-add, which would make plans differ between
@@ -102,12 +105,12 @@ func (g *gauge) distanceChange(change float64) float64 {
 
 func (g *gauge) surplus() float64 { return g.value - g.share }
 
-// gainedMuch reports whether this round has moved a byte gauge towards its band by at least
-// byteMargin, which exceeds the usual fluctuation of sizes.
+// gainedMuch reports whether the current search round has moved a size towards its acceptable range
+// by at least byteMargin, which exceeds the usual fluctuation of sizes.
 func (g *gauge) gainedMuch() bool { return g.distanceChange(g.start-g.value) >= byteMargin(g.share) }
 
-// isNearEnough reports whether a byte gauge is inside its band, or has improved significantly in
-// this round and is now well within the tolerance.
+// isNearEnough reports whether a size is inside its acceptable range, or has improved significantly
+// in the current search round and is now well within the tolerance.
 func (g *gauge) isNearEnough() bool {
 	return g.outside(0) == 0 || g.gainedMuch() && math.Abs(g.surplus()) <= 1.6*byteMargin(g.share)
 }
@@ -137,7 +140,7 @@ func (m *model) imbalance() score {
 	return s
 }
 
-// choice is the best step so far.
+// choice is the best candidate move found so far, with its score.
 type choice struct {
 	step  step
 	score score

@@ -15,8 +15,9 @@ func (g *gauge) setCountShare(share float64) {
 	g.high = math.Ceil(share - roundingError)
 }
 
-// setByteShare sets the share and the band of a byte gauge. If the current value is tolerable, the
-// band is widened to include it, so the value need not improve but must not get worse.
+// setByteShare sets the ideal size of a broker or disk, and the acceptable range around it. If the
+// current size is tolerable, the range is widened to include it, so the size need not improve but
+// must not get worse.
 func (g *gauge) setByteShare(share float64) {
 	share = math.Round(share)
 	margin := math.Round(byteMargin(share))
@@ -49,7 +50,8 @@ func (b bounds) clamp(value float64) float64 { return min(max(value, b.least), b
 
 // census contains the totals from which the shares of brokers and disks are computed.
 type census struct {
-	total        amount    // total covers replicas on open brokers and unplaced replicas.
+	// total covers the unplaced replicas, and the replicas on brokers that may receive more.
+	total        amount
 	least, most  []amount  // least and most bound the load of each rack.
 	fixed        []amount  // fixed is each disk's load that balancing does not move.
 	largestOther []float64 // largestOther is the size of each disk's largest movable replica.
@@ -63,7 +65,8 @@ type layout struct {
 	fixedRacks [4]int32 // fixedRacks holds the racks of the first unmovable replicas.
 }
 
-// setShares sets the limits of the file systems, and the bands of all brokers, disks and topics.
+// setShares sets the usage limits of the file systems, and the acceptable load ranges of all
+// brokers, disks and topics.
 func (m *model) setShares() {
 	for _, f := range m.fileSystems {
 		f.setLimit(m.goal.Even || m.goal.Relieve)
@@ -195,9 +198,9 @@ func (m *model) rackBounds(l layout) []bounds {
 	return result
 }
 
-// boundsOf returns the range of replica counts and bytes that a bin can hold. The minimum size
-// includes the bin's largest replica. An oversized partition has to be stored somewhere, so its bin
-// gets a larger share, and the other bins divide the rest.
+// boundsOf returns the range of replica counts and bytes that a broker or disk can hold. The
+// minimum size includes its largest replica. An oversized partition has to be stored somewhere, so
+// its broker or disk gets a larger share, and the others divide the rest.
 func (c *census) boundsOf(b *bin) (count, bytes bounds) {
 	var fixed amount
 	largest := 0.0
@@ -251,7 +254,8 @@ func levelFor(total float64, sum func(level float64) float64) float64 {
 	return high
 }
 
-// setDiskShares divides a broker's expected load among its open disks.
+// setDiskShares divides a broker's expected load among those of its disks that may receive
+// replicas.
 func (c *census) setDiskShares(b *broker) {
 	disks := b.openDiskBins()
 	if len(disks) < 2 {

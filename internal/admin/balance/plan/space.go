@@ -8,7 +8,7 @@ import (
 
 // These are the limits on the usage of a file system, as fractions of its size.
 const (
-	relieved     = 0.80 // Relief aims at this usage, and balancing never exceeds it.
+	relieved     = 0.80 // Full disks are drained to this usage, and balancing never exceeds it.
 	nearlyFull   = 0.85 // Above this usage, Relieve and Even move replicas away.
 	demandedFull = 0.90 // Moves that the goal demands may reach this usage.
 	brieflyFull  = 0.95 // This usage is allowed while old and new copies coexist.
@@ -117,7 +117,8 @@ func (f *fileSystem) canReceive(bytes float64) bool {
 }
 
 // hasRoom reports whether f has space for a replica of the given size. from is the replica's
-// current disk, or nil for a new replica. Demanded moves have a higher limit.
+// current disk, or nil for a new replica. demanded is set for a mandatory move, which may fill f
+// further than other moves.
 func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
 	switch {
 	case f.total == 0:
@@ -134,8 +135,8 @@ func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
 	return f.used+bytes <= relieved*f.total
 }
 
-// capacity returns the number of bytes that a bin can hold within its space limit. It returns +Inf
-// if a file system is shared or of unknown size.
+// capacity returns the number of bytes that a broker or disk can hold within its space limit. It
+// returns +Inf if a file system is shared or of unknown size.
 func (b *bin) capacity() float64 {
 	bytes := b.bytes.value
 	var counted []*fileSystem

@@ -118,9 +118,9 @@ func (m *model) isAllowed(s step) bool {
 	return m.mayGoToBroker(s.replica, s.to.broker) && m.mayGoToDisk(s.replica, s.to, false)
 }
 
-// stepTo returns the step that moves a replica to the best disk of a bin. It prefers a disk that
-// already held the partition, and otherwise the least loaded disk. It returns false if no step is
-// allowed.
+// stepTo returns the step that moves a replica to the given disk, or to the best disk of the given
+// broker. It prefers a disk that already held the partition, and otherwise the least loaded disk.
+// It returns false if no move is allowed.
 func (m *model) stepTo(r int32, to *bin, demanded bool) (step, bool) {
 	if !m.mayGoToBroker(r, to.broker) {
 		return step{}, false
@@ -248,7 +248,7 @@ func (m *model) wouldOverfill(steps []step) bool {
 	return false
 }
 
-// takeIfBetter takes some steps if they are allowed and bring the model nearer to the rules.
+// takeIfBetter applies the given moves if they are allowed and make the model more balanced.
 func (m *model) takeIfBetter(steps ...step) bool {
 	change, allowed := m.effectOf(steps...)
 	if !allowed || !change.isGain() {

@@ -26,8 +26,8 @@ type topic struct {
 	// share of the topic.
 	unevenPrice float64
 
-	// keepsRule caches that topicPenalty returned 0. Any change to the replicas or the bands clears
-	// it.
+	// keepsRule caches that topicPenalty returned 0, which means that the topic is spread evenly
+	// enough. Any change to the replicas or to the acceptable ranges clears it.
 	keepsRule bool
 }
 
@@ -55,7 +55,7 @@ func (m *model) setTopicShares() {
 		}
 		t.unevenPrice = math.Round(bytes / float64(t.endPartition-t.firstPartition) / 8)
 		t.keepsRule = false
-		t.wasUneven = false // Make topicPenalty use the wider band of ruleGauge.
+		t.wasUneven = false // Make topicPenalty use the wider tolerance; see ruleGauge.
 		t.wasUneven = m.topicPenalty(t) > 0
 	}
 }
@@ -88,8 +88,8 @@ func (m *model) topicCount(t *topic, b *broker) int {
 	return n
 }
 
-// evenGauge returns a gauge for a broker's replica count in a topic. The band is the broker's
-// share, rounded down and up.
+// evenGauge returns a gauge for a broker's replica count in a topic. The acceptable range is the
+// broker's fair share, rounded down and up.
 func (t *topic) evenGauge(b *broker, count int) gauge {
 	g := gauge{value: float64(count)}
 	g.setCountShare(t.replicas * t.parts[b.index])
@@ -99,12 +99,12 @@ func (t *topic) evenGauge(b *broker, count int) gauge {
 	return g
 }
 
-// ruleGauge widens the band of an evenGauge to the tolerance of the topic rule, unless the topic
-// was already uneven.
+// ruleGauge widens the acceptable range of g, a result of evenGauge, so that a slightly uneven
+// topic causes no moves. The range stays narrow if the topic was already too uneven.
 //
 // The tolerance covers Kafka's own placement of a new topic. That placement is round-robin, and
-// each full round gives every broker factor replicas. The last round is incomplete, so brokers can
-// differ by up to factor replicas.
+// each full round gives every broker t.factor replicas. The last round is incomplete, so brokers
+// can differ by up to t.factor replicas.
 func (t *topic) ruleGauge(g gauge) gauge {
 	if !t.wasUneven {
 		factor := float64(t.factor)

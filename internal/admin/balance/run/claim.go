@@ -33,10 +33,12 @@ var errBehind = errors.New("the broker is behind the controller")
 type marker struct {
 	client Client
 	claim  claim
-	stamp  stamp    // stamp is the most recently sent stamp.
-	stale  []string // stale names the stamps that the next write must delete.
-	// off is set if the user may not write marks. The run then has no claim, and other processes
-	// cannot resume or cancel its moves.
+	// stamp is the numbered setting sent with the latest write. A broker that shows it has applied
+	// that write.
+	stamp stamp
+	stale []string // stale names the stamp settings of earlier writes, for the next write to delete.
+	// off is set if the user may not change cluster-wide settings. The run then stores no state, so
+	// it does not lock out other runs, and other processes cannot resume or cancel its moves.
 	off bool
 }
 
@@ -53,9 +55,10 @@ func (k *marker) read(ctx context.Context) (*marks, error) {
 	return parseMarks(found.shared), err
 }
 
-// write applies edits to the cluster-wide settings together with a new stamp, and waits until
-// AnyBroker shows the stamp. Brokers apply metadata in order, so that broker has then seen every
-// change committed before the call. Without edits, write serves as a read barrier.
+// write applies edits to the cluster-wide settings together with a new stamp (a uniquely numbered
+// setting), and waits until AnyBroker shows the stamp. Brokers apply metadata in order, so that
+// broker has then seen every change committed before the call. Without edits, write serves as a
+// read barrier.
 func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return sleep(ctx, time.Second)
@@ -80,7 +83,8 @@ func deleteMarks(names []string) (edits []request.ConfigEdit) {
 	return edits
 }
 
-// await waits until a broker shows marks that meet a condition.
+// await polls the run state stored in the cluster-wide settings, as one broker sees it, until isMet
+// returns true.
 func (k *marker) await(ctx context.Context, broker int32, timeout time.Duration, isMet func(*marks) bool) error {
 	return request.Retry(ctx, timeout, func() error {
 		found, err := k.client.brokerSettings(ctx, broker)
@@ -91,8 +95,9 @@ func (k *marker) await(ctx context.Context, broker int32, timeout time.Duration,
 	})
 }
 
-// acquire claims the cluster. seen contains the marks read before the call. acquire reports whether
-// it displaced a run that may still be alive.
+// acquire obtains the exclusive right to move replicas in the cluster. seen is the stored state of
+// all runs, read before the call. acquire reports whether it displaced a run that may still be
+// alive.
 func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err error) {
 	var edits []request.ConfigEdit
 	for _, other := range seen.claims {
@@ -121,8 +126,8 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 			return false, ErrBusy
 		}
 		if place == 0 || k.claim.role == cancelling || time.Now().After(deadline) {
-			// Delete the stamps of dead runs based on the fresh read, because a killed run's last
-			// write may have arrived after seen was read.
+			// Use the settings just read to find the stamps that dead runs have left. The argument
+			// seen may be outdated, because a killed run's last write can arrive late.
 			isAlive := func(s stamp) bool {
 				return slices.ContainsFunc(now.claims[place:], func(c claim) bool { return c.id == s.id })
 			}
@@ -135,7 +140,8 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 	}
 }
 
-// removeOldClaims removes the stamps and claims of earlier runs.
+// removeOldClaims deletes the settings with which earlier runs locked the cluster (claims) and
+// numbered their writes (stamps).
 func (k *marker) removeOldClaims(ctx context.Context, stamps []stamp, claims []claim) error {
 	var edits []request.ConfigEdit
 	for _, s := range stamps {
@@ -150,9 +156,9 @@ func (k *marker) removeOldClaims(ctx context.Context, stamps []stamp, claims []c
 	return request.Retry(ctx, retryTimeout, func() error { return k.write(ctx, edits...) })
 }
 
-// hold checks that this run still holds the cluster, deletes the claims of later runs, and returns
-// the current marks. It returns ErrBusy if another run has taken over, and ErrCancelled if the run
-// was cancelled.
+// hold checks that this run still has the exclusive right to move replicas, deletes the competing
+// claims of later runs, and returns the stored state of all runs. It returns ErrBusy if another run
+// has taken over, and ErrCancelled if the run was cancelled.
 func (k *marker) hold(ctx context.Context) (*marks, error) {
 	m, err := k.read(ctx)
 	if err != nil || k.off {
@@ -185,7 +191,8 @@ func (k *marker) hold(ctx context.Context) (*marks, error) {
 	return m, k.client.editBroker(ctx, allBrokers, refusals)
 }
 
-// release deletes the run's claim and stamps, and applies edits in the same request.
+// release unlocks the cluster by deleting the run's claim and stamp settings. It applies edits in
+// the same request.
 func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return nil

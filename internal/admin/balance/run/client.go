@@ -56,7 +56,8 @@ func answer(code int16, message *string, needs Denied) error {
 	return request.Answer(code, message)
 }
 
-// askEach calls ask for several brokers at once, and then use with each result, one at a time.
+// askEach calls ask concurrently for the brokers, and passes each result to the callback use. Calls
+// of use never overlap.
 func askEach[T any](brokers []int32, ask func(broker int32) (T, error), use func(broker int32, result T, err error)) {
 	var (
 		asking sync.WaitGroup

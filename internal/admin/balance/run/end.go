@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// detachTimeout limits the cleanup, and separately the release of the claim, after a run's context
-// has ended.
+// detachTimeout limits each of the two steps that follow the end of a run's context: removing
+// throttles, and unlocking the cluster.
 const detachTimeout = 2 * time.Second
 
 // Cancel cancels the moves that Execute has started in any process, and removes their throttles. A
@@ -41,8 +41,9 @@ func (r *runner) cancel(ctx context.Context) error {
 		return err
 	}
 	if len(found.claims) > 0 {
-		// The displaced run may be alive, and start more moves before it notices. So keep its
-		// marks, wait, and let r.end adopt and cancel the marked moves a second time.
+		// The run being cancelled may be alive, and start more moves before it notices. So keep its
+		// records of moves in the cluster, wait, and let r.end cancel the recorded moves a second
+		// time.
 		err = request.Retry(ctx, r.o.WaitTimeout, func() error { return r.takeBackAll(ctx) })
 		if err == nil {
 			err = sleep(ctx, r.o.Interval)
@@ -53,7 +54,7 @@ func (r *runner) cancel(ctx context.Context) error {
 }
 
 // end cancels the remaining moves and cleans up, unless ctx has ended or another run has taken
-// over. cause is the result of work. end returns the run's final error.
+// over. cause is the error that r.work returned. end returns the run's final error.
 func (r *runner) end(ctx context.Context, cause error) error {
 	r.queue = nil
 	r.awaited = nil
@@ -99,7 +100,7 @@ func (r *runner) detach(ctx context.Context) {
 		return
 	}
 	if err == nil {
-		_ = r.unthrottleEnded(brief, f) // On failure the marks remain, so the next run retries.
+		_ = r.unthrottleEnded(brief, f) // On failure the moves stay recorded, so the next run retries.
 	}
 	r.release(ctx)
 }
@@ -112,8 +113,8 @@ func (r *runner) release(ctx context.Context) {
 	_ = r.marker.release(brief)
 }
 
-// settleAll adopts all marked moves, and retires the moves that have ended. It returns ErrBusy if
-// another run now holds the cluster.
+// settleAll starts tracking all moves that any run has recorded in the cluster, and stops tracking
+// the moves that have ended. It returns ErrBusy if another run has taken over.
 func (r *runner) settleAll(ctx context.Context) (*facts, error) {
 	found, err := r.marker.read(ctx)
 	if err != nil {
@@ -238,7 +239,8 @@ func (r *runner) abandon(m *move, reason string) {
 	r.note("The move of %s cannot be taken back, because %s. It goes on by itself, without a throttle.", m.TopicPartition, reason)
 }
 
-// cleanUp removes the rates, the marks and the claim of a run that has no move left.
+// cleanUp removes the throttle rates and the stored state of a run that has no move left, and
+// unlocks the cluster.
 func (r *runner) cleanUp(ctx context.Context) error {
 	if r.marker.off {
 		return nil
@@ -284,8 +286,9 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	return err
 }
 
-// forgetUnregistered returns the edits that delete the rate marks of unregistered brokers. The
-// marks of brokers that are merely down are kept for the next run.
+// forgetUnregistered returns the edits that delete the records of throttle rates set on brokers
+// that are now unregistered. The records for brokers that are merely down are kept for the next
+// run.
 func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down []int32) ([]request.ConfigEdit, error) {
 	if len(down) == 0 {
 		return nil, nil

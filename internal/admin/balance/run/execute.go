@@ -26,11 +26,11 @@ type runner struct {
 	result  Result
 
 	queue       []*move          // queue holds the moves not yet started, in plan order.
-	running     []*move          // running holds the started and adopted moves.
+	running     []*move          // running holds the moves in progress, including those of earlier runs.
 	ended       []*move          // ended holds finished moves that may still have throttle entries.
-	unthrottled []*move          // unthrottled holds finished moves whose entries were removed.
+	unthrottled []*move          // unthrottled holds finished moves whose throttle entries were removed.
 	awaited     []*move          // awaited holds other tools' moves that the goal depends on.
-	marked      map[string]*move // marked maps mark names to their moves.
+	marked      map[string]*move // marked holds the moves recorded in cluster-wide settings, by setting name.
 
 	up        map[int32]bool
 	downSince map[int32]time.Time // downSince tracks brokers that went down after the last plan.
@@ -89,8 +89,9 @@ func (r *runner) execute(ctx context.Context) error {
 		return err
 	}
 
-	// If another run has left marks, claim the cluster first, because that run's moves would
-	// invalidate the plan. Otherwise plan first, so that a refused goal changes nothing.
+	// If another run has left state in the cluster, lock the cluster first, because that run's
+	// moves would invalidate the plan. Otherwise plan first, so that a refused goal changes
+	// nothing.
 	claimed := !found.isEmpty()
 	if claimed {
 		err = r.claim(ctx, found)
@@ -117,8 +118,8 @@ func (r *runner) execute(ctx context.Context) error {
 	return r.end(ctx, r.work(ctx))
 }
 
-// claim acquires the exclusive right to move replicas. An unthrottled run may continue without a
-// claim if it cannot write marks.
+// claim acquires the exclusive right to move replicas. An unthrottled run may continue without that
+// right if it cannot write cluster-wide settings.
 func (r *runner) claim(ctx context.Context, found *marks) error {
 	if r.marker.off {
 		return nil
@@ -176,7 +177,8 @@ func (r *runner) work(ctx context.Context) error {
 		if r.result.Moves != completed || len(r.queue) != queued {
 			idlePolls = 0
 		}
-		// Poll often enough to defend the claim, or a later run assumes that this run has crashed.
+		// Poll well within claimTimeout. Each poll rejects competing runs, which would otherwise
+		// assume that this run has crashed, and take over.
 		longest := min(r.o.Interval, claimTimeout/3)
 		err = sleep(ctx, backoff.Doubled(shortestPause, longest, idlePolls))
 		if err != nil {

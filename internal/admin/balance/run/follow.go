@@ -15,8 +15,8 @@ import (
 // forces the broker to catch up with marker.write.
 const staleMetadataTimeout = time.Second
 
-// adopt adds the moves marked by other runs to r.running. The next poll shows whether they are
-// really in progress.
+// adopt adds the moves that other runs have recorded in the cluster to r.running. The next poll
+// shows whether they are really in progress.
 func (r *runner) adopt(found *marks) {
 	for _, m := range found.moves {
 		name := m.markName()
@@ -24,7 +24,8 @@ func (r *runner) adopt(found *marks) {
 			continue
 		}
 		r.marked[name] = m
-		// A mark without replicas was edited by hand. It is not followed, only deleted later.
+		// A recorded move without replicas must have been edited by hand. Do not track it; its
+		// setting is deleted later.
 		if len(m.from) > 0 && len(m.to) > 0 {
 			r.running = append(r.running, m)
 		}
@@ -166,8 +167,8 @@ func (r *runner) settle(f *facts, now time.Time) (elections []ident.TopicPartiti
 	return elections, cancelled
 }
 
-// count adds a completed move to the result, unless the move had already completed when it was
-// adopted.
+// count adds a completed move to the result, unless an earlier run started the move and it
+// completed before this run took over.
 func (r *runner) count(m *move, now time.Time) {
 	r.planner.moved[m.TopicPartition] = m.to
 	if m.adopted && !m.confirmed {

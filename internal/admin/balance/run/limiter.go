@@ -22,7 +22,7 @@ type limiter struct {
 	interval time.Duration
 	throttle int64 // throttle is in bytes per second. 0 means unlimited.
 
-	kinds    map[rateKind]bool   // the rates that moves have needed so far
+	kinds    map[rateKind]bool   // kinds is the set of throttle rates that moves have needed so far.
 	checked  map[int32]time.Time // checked is when each broker's rates were last verified.
 	inherits map[int32]bool      // inherits caches the results of followsSharedRate.
 	lower    map[int32]int64     // the operator's rates that are below the throttle

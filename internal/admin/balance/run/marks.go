@@ -85,7 +85,8 @@ func (r rateMark) name() string {
 	return fmt.Sprintf("%srate.%d.%s.%d.%d", markPrefix, r.broker, r.kind, r.earlier, r.set)
 }
 
-// markName is the name of the mark of a move.
+// markName returns the name of the cluster-wide setting that records the move. See markPrefix for
+// the format.
 func (m *move) markName() string {
 	return strings.Join([]string{
 		markPrefix + "move",
@@ -185,7 +186,8 @@ func number(text string) int64 {
 	return n
 }
 
-// belongToOther reports whether another run holds the cluster, and will look after the moves.
+// belongToOther reports whether another run has locked the cluster, and so is responsible for the
+// moves.
 func (m *marks) belongToOther(own claim) bool {
 	return len(m.claims) > 0 && m.claims[0] != own && m.claims[0].role != cancelling
 }

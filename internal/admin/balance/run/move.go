@@ -17,13 +17,13 @@ type move struct {
 	// betweenDirs are the brokers whose replica goes to another of their directories.
 	betweenDirs []int32
 	// places lists the target directories of new replicas and of moves within a broker. It is empty
-	// for an adopted move.
+	// for a move taken over from another run.
 	places []plan.Place
 	// leaderEntries and followerEntries are the brokers whose entries in the throttle lists belong to this move.
 	leaderEntries, followerEntries []int32
 
-	marked       bool // marked is set once the move's mark has been written.
-	adopted      bool // adopted is set if the move was parsed from another run's mark.
+	marked       bool // marked is set once the move is recorded in a cluster-wide setting.
+	adopted      bool // adopted is set if the move was taken over from another run.
 	confirmed    bool // confirmed is set if the move is known to have started.
 	inSyncBefore int  // inSyncBefore is the ISR size when the move started.
 

@@ -180,7 +180,8 @@ func (p *rateMeter) escalate(moves []*move, now time.Time, timeout time.Duration
 			m.atHalfTime = m.remaining()
 		}
 		if p.stage == hopeless && m.remaining() < m.atHalfTime {
-			// The move fell behind earlier, but has been catching up since half time.
+			// The move fell behind earlier, but has been catching up in the second half of the
+			// stall timeout.
 			p.startOver(moves, now)
 		}
 	}

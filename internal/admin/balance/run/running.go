@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// IsUnfinished reports whether the cluster has marks of a live or interrupted run, and so may have
-// throttles. It returns false if the marks cannot be read.
+// IsUnfinished reports whether the cluster contains the stored state of a live or interrupted run,
+// and so may have throttles. It returns false if that state cannot be read.
 func IsUnfinished(ctx context.Context, client Client) bool {
 	found, err := client.brokerSettings(ctx, allBrokers)
 	return err == nil && !parseMarks(found.shared).isEmpty()
 }
 
 // Running returns the moves in progress, sorted by topic and partition. It omits moves within
-// brokers that do not respond. If the user may not read the marks, Move.Ours is always false.
+// brokers that do not respond. If the user may not read the cluster-wide settings, Move.Ours is
+// always false.
 func Running(ctx context.Context, client Client) ([]Move, error) {
 	reassignments, err := client.reassignments(ctx)
 	if err != nil {

@@ -15,13 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// marksAhead is the number of queued moves that are marked in advance. Marks are batched because
-// every change makes all brokers reload their configuration.
+// marksAhead is the number of queued moves that are recorded in the cluster-wide settings in
+// advance. The writes are batched because every change makes all brokers reload their
+// configuration.
 const marksAhead = 100
 
-// start begins the next moves. It writes the marks, then the throttle, and then the reassignments.
-// So after a crash at any point no move runs unthrottled, and every throttle and move has a mark
-// through which the next run finds it.
+// start begins the next moves. It records them in the cluster-wide settings, then sets the
+// throttle, and then sends the reassignments. So after a crash at any point no move runs
+// unthrottled, and the next run finds a record of every throttle and move.
 func (r *runner) start(ctx context.Context) error {
 	next, rest := pick(r.queue, r.running, r.o.Parallel, r.up)
 	if len(next) == 0 || !r.isAllowed() {
@@ -78,8 +79,9 @@ func (r *runner) isAllowed() bool {
 	return r.stop == nil
 }
 
-// mark writes the marks for the copying moves in next and at the front of later. It also deletes
-// the marks of finished moves.
+// mark records moves in the cluster-wide settings, so that another run can resume or cancel them.
+// It covers the moves in next and the first moves in later, if they copy data. It also deletes the
+// records of finished moves.
 func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	needsMark := func(m *move) bool { return !m.marked && len(m.receivers()) > 0 }
 	if r.marker.off || !slices.ContainsFunc(next, needsMark) {
@@ -123,7 +125,7 @@ func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	return nil
 }
 
-// obsoleteMarks returns the names of the marks that belong to none of these moves.
+// obsoleteMarks returns the names of the settings that record moves other than the needed moves.
 func (r *runner) obsoleteMarks(needed []*move) []string {
 	isNeeded := map[*move]bool{}
 	for _, m := range needed {

@@ -116,7 +116,8 @@ func IsSecuritySetting(name string) bool {
 	return formOf(name) != nil && !slices.Contains(others, name)
 }
 
-// formOf returns nil for a setting that is not compared.
+// formOf returns the function that normalizes a setting's value for comparison, or nil if the
+// setting is not compared.
 func formOf(name string) form {
 	if slices.Contains(config.BrokerCleanupKeys(), name) {
 		return asText

@@ -20,8 +20,8 @@ const (
 	maxCheckups   = 2 // maxCheckups limits concurrent checkups across all sessions.
 	checkInterval = 10 * time.Second
 	checkTimeout  = 5 * time.Second
-	// restartsInPause limits how often changing symptoms can restart a checkup within one regular
-	// pause between checkups.
+	// restartsInPause limits how often changes in the cluster's health can restart a running
+	// checkup, per regular interval between checkups.
 	restartsInPause = 20
 	// keptReports is the number of reports kept per session, so that links to findings still work
 	// after the next checkup.
@@ -43,7 +43,7 @@ func NewDoctor(ctx context.Context, addr string, trust func() (*tls.Client, erro
 	return &Doctor{ctx: ctx, options: options, slots: make(chan struct{}, maxCheckups)}
 }
 
-// Wait returns when no check runs.
+// Wait blocks until all running checkups have ended.
 func (d *Doctor) Wait() { d.running.Wait() }
 
 func explain(err error) string {
@@ -70,7 +70,7 @@ type Checkups struct {
 	kept     []Checkup          // kept is ordered newest first.
 	stop     context.CancelFunc // stop cancels the running checkup, or is nil.
 	began    time.Time
-	symptoms symptoms // symptoms were taken when the last checkup began.
+	symptoms symptoms // symptoms summarizes the cluster's health when the last checkup began.
 }
 
 // symptoms is a cheap summary of the cluster's health. A change in the symptoms makes earlier
@@ -142,8 +142,8 @@ func (own *Checkups) end(stopped bool) {
 	own.stop()
 	own.stop = nil
 	if stopped {
-		// Store impossible symptoms, so that a new checkup is due even if the real symptoms have
-		// changed back.
+		// Store a health summary that no cluster can match, so that a new checkup starts even if
+		// the cluster has returned to its previous state.
 		own.symptoms = symptoms{up: -1}
 	}
 }

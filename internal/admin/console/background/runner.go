@@ -16,7 +16,7 @@ import (
 // keptMessages is the number of recent messages kept for a run.
 const keptMessages = 50
 
-// ErrBusy says that the console has a run already.
+// ErrBusy is returned by Start if another job is still running.
 var ErrBusy = errors.New("this console is running a balancing or a decommission; wait for it to finish, or cancel it")
 
 // Job describes a balancing or decommission to run in the background.

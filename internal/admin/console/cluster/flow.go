@@ -49,8 +49,9 @@ func (c *Client) readFlow(ctx context.Context, s, before *State) {
 	s.sumFlow(all)
 }
 
-// beginWatching takes the first sample of the end offsets, and pauses so that the second sample
-// reveals fast producers. It detects most slow producers from recent record timestamps.
+// beginWatching takes the first sample of the end offsets, and pauses so that a second sample shows
+// which partitions are growing. A partition with infrequent writes may not grow during the pause,
+// so beginWatching also looks for recent record timestamps.
 func (c *Client) beginWatching(ctx context.Context, s *State, all []*Partition) {
 	c.sampleEnds(ctx, s, all)
 	s.watchedSince = s.at

@@ -26,7 +26,7 @@ type Position struct {
 type Progress struct {
 	Positions []Position
 	Lag       int64   // the sum of the known lags; -1 if none is known
-	Trend     []int64 // Trend holds the lags seen in this session's recent views.
+	Trend     []int64 // Trend holds the total lags from this session's recent page views.
 }
 
 type trend struct {

@@ -14,7 +14,7 @@ import (
 // Offsets maps partitions of one State to offsets.
 type Offsets map[*Partition]int64
 
-// Of is the offset of a partition, or -1.
+// Of returns the offset of partition p, or -1 if it is unknown.
 func (o Offsets) Of(p *Partition) int64 {
 	if offset, ok := o[p]; ok {
 		return offset

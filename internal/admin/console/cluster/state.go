@@ -106,7 +106,7 @@ func (t *Topic) Partition(index int32) *Partition {
 	return t.Partitions[index]
 }
 
-// Up is the ids of the brokers that are not down.
+// Up returns the ids of the brokers that are not down.
 func (s *State) Up() (ids []int32) {
 	for _, b := range s.Brokers {
 		if !b.Down {

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// balanceWord is what a user types to confirm.
+// balanceWord is the word that a user must type to confirm the start of balancing.
 const balanceWord = "balance"
 
 // balancing contains the goal and options parsed from the URL query, and the resulting plan.

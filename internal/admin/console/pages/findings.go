@@ -168,7 +168,8 @@ func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 	if len(page.Sections) == before {
 		details.Links = []view.Link{{Text: "Brokers and disks", URL: "/brokers"}, {Text: "Controllers", URL: "/controllers"}}
 	}
-	// Show the doctor's own lines only if they contain more than the bare names listed above.
+	// Show the finding's own list of affected items only if it adds details to the names in the
+	// tables above.
 	if slices.ContainsFunc(f.Affected, func(line string) bool { return strings.Contains(line, " ") }) {
 		details.Table = view.Paged(r.Query, "details", "What the doctor saw", f.Affected, func(line string) view.Row {
 			return view.Row{view.Cell{Text: view.Line(line, 1000)}.FoundBy(line)}

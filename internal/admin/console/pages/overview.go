@@ -39,8 +39,8 @@ func overview(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// idleText returns the text shown when the picture has no producers. The text claims inactivity
-// only for the time and the partitions that were actually observed.
+// idleText returns the text shown when the overview diagram has no producers. The text claims
+// inactivity only for the time and the partitions that were actually observed.
 func idleText(s *cluster.State, topics []*cluster.Topic) string {
 	const leastWatched = 5 * time.Second
 	watched := s.Watched()

@@ -24,7 +24,8 @@ func (r *Request) mayPlan(command string) error {
 	return nil
 }
 
-// paceFields are the inputs that runOptions reads.
+// paceFields returns the form fields that control the speed of replica moves. runOptions parses
+// their values.
 func (r *Request) paceFields() []view.Field {
 	return []view.Field{
 		r.queryInput("throttle", "Throttle for each broker", report.Rate(run.DefaultThrottle)),

@@ -87,7 +87,8 @@ func askEach[K comparable](ctx context.Context, keys []K, ask func(context.Conte
 	return answers, context.Cause(ctx)
 }
 
-// versionCells are the columns Format, Id and Registered. The version is the zero value if it is not known.
+// versionCells returns the cells for the columns Format, Id and Registered. v is the zero value if
+// the schema version is unknown.
 func versionCells(v client.Version) view.Row {
 	if v.Type == "" {
 		return slices.Repeat(view.Row{view.Count(-1)}, 3)

@@ -57,7 +57,7 @@ type Request struct {
 	state *cluster.State
 	next  string // next is the redirect target after an action, built by view.URL.
 	tail  tail
-	drawn []string // the topics in the last picture
+	drawn []string // drawn lists the topics in the last overview diagram.
 }
 
 // name returns the name of the topic, group, broker or user that the page is about.
@@ -175,7 +175,8 @@ func Explain(err error) (int, string) {
 	return http.StatusBadRequest, err.Error()
 }
 
-// isRefusedRun reports whether the state of the cluster does not allow a run. The error says what to do.
+// isRefusedRun reports whether err means that the cluster's state does not allow a balancing or
+// decommission. The message of such an error includes the remedy.
 func isRefusedRun(err error) bool {
 	_, refused := errors.AsType[*plan.Refusal](err)
 	return refused || errors.Is(err, background.ErrBusy) || errors.Is(err, run.ErrBusy) || errors.Is(err, run.ErrStalled)

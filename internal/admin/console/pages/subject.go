@@ -34,7 +34,8 @@ func subjectPage(ctx context.Context, r *Request, p *view.Page) ([]int, error) {
 	return versions, nil
 }
 
-// version returns a version of the page's subject; the latest for an empty text.
+// version returns the version of the page's subject that text names, or the latest version if text
+// is empty.
 func (r *Request) version(ctx context.Context, text string) (client.Version, error) {
 	if text == "" {
 		return r.Schemas.latest(ctx, r.name())

@@ -63,7 +63,7 @@ func (s *Schemas) latest(ctx context.Context, subject string) (client.Version, e
 	if !client.IsNotFound(err) {
 		return v, err
 	}
-	all, _ := s.Versions(ctx, subject, true) // On failure the first error is returned.
+	all, _ := s.Versions(ctx, subject, true) // If this fails, return the error from Version above.
 	if len(all) == 0 {
 		return v, err
 	}

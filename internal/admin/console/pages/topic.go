@@ -36,7 +36,7 @@ func partitionOf(t *cluster.Topic, text string) (*cluster.Partition, error) {
 	return t.Partition(index), err
 }
 
-// partitionsOf returns one partition, or all for an empty text.
+// partitionsOf returns the partition of t whose number is text, or all partitions if text is empty.
 func partitionsOf(t *cluster.Topic, text string) ([]*cluster.Partition, error) {
 	if text == "" {
 		return t.Partitions, nil

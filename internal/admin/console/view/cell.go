@@ -70,7 +70,8 @@ func Trend(values []int64) Cell {
 		return Label("measuring").As(Muted).SortedAs(-1)
 	}
 	c := Label("steady").SortedAs(1)
-	// Lag grows between two commits and then drops, so the low points are compared.
+	// Consumer lag grows between two commits and then drops. So derive the trend from the minimums
+	// of the older and the newer half of the recent values.
 	recent := values[max(0, len(values)-20):]
 	switch before, now := slices.Min(recent[:len(recent)/2]), slices.Min(recent[len(recent)/2:]); {
 	case now > before:
@@ -114,7 +115,7 @@ func (c Cell) FoundBy(words string) Cell {
 	return c
 }
 
-// And puts other cells after this one.
+// And returns c with further values appended, to be shown in the same table cell.
 func (c Cell) And(more ...Cell) Cell {
 	c.More = slices.Concat(c.More, more)
 	return c

@@ -38,7 +38,7 @@ func IsText(b []byte) bool {
 	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
 }
 
-// Data is a cell with the start of a key or value.
+// Data returns a cell that shows the first bytes of a record's key or value.
 func Data(b []byte, maxBytes int) Cell {
 	switch {
 	case b == nil:
@@ -120,7 +120,7 @@ func Size(n int64) string {
 	return words.Size(n)
 }
 
-// Time is a cell with a timestamp, in UTC.
+// Time returns a cell that shows a timestamp in UTC.
 func Time(ms int64) Cell {
 	if ms < 0 {
 		return Count(-1)

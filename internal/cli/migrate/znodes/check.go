@@ -19,7 +19,8 @@ import (
 	"gregor/internal/tiered/setup"
 )
 
-// check reports on the znodes, and on the settings and directories of one broker.
+// check reports the obstacles to a migration that it finds in the znodes, and in one broker's
+// settings and log directories.
 func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) {
 	znodes, err := r.m.Read(ctx, nil)
 	if err != nil {
@@ -64,8 +65,9 @@ func (r *run) checkStore(c *conversion) {
 	}
 }
 
-// checkTopicIDs finds logs that gregor would mark as stray. Tools before 2.8 drop the id when they write a topic's znode,
-// and the next controller assigns another one (KAFKA-14190).
+// checkTopicIDs finds logs whose topic id differs from ZooKeeper's, which gregor would treat as
+// stray. Kafka's tools before 2.8 drop the topic id when they write a topic's znode, and the next
+// controller assigns a new id (KAFKA-14190).
 func (r *run) checkTopicIDs(c *conversion) {
 	for _, dir := range r.settings.LogDirs() {
 		for t := range c.image.Topics() {
@@ -79,7 +81,8 @@ func (r *run) checkTopicIDs(c *conversion) {
 	}
 }
 
-// report prints the problems and the new notes.
+// report prints the problems that block the migration, and the notes that have not been printed
+// before.
 func (r *run) report(c *conversion) error {
 	if r.noted == nil {
 		r.noted = map[string]bool{}

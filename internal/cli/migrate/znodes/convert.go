@@ -30,7 +30,8 @@ type conversion struct {
 }
 
 // convert builds a metadata image from znodes. settings is the configuration of any one broker.
-// standbys is nil while Apache Kafka's brokers are still running.
+// standbys describes the gregor processes waiting to replace the brokers, and is nil while Apache
+// Kafka's brokers are still running.
 func convert(znodes zk.Znodes, settings *config.Values, standbys map[int32]zk.Standby) *conversion {
 	c := &conversion{znodes: znodes, paths: slices.Sorted(maps.Keys(znodes)), settings: settings, standbys: standbys, delta: metadata.NewDelta(metadata.NewImage(""))}
 	for _, r := range controlplane.BootstrapOnZooKeeper() {

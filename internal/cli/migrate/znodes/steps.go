@@ -170,8 +170,8 @@ func without(brokers []int32, standbys map[int32]zk.Standby) []int32 {
 	return slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { _, ok := standbys[id]; return ok })
 }
 
-// giveUp unfreezes the cluster after an error or an interrupt, and prints the state of the
-// migration.
+// giveUp returns control of the cluster to Apache Kafka's controller after an error or an
+// interrupt, and prints the state of the migration.
 func (r *run) giveUp(ctx context.Context, frozen zk.MigrationState, cause error) error {
 	thawing, cancel := context.WithTimeout(context.WithoutCancel(ctx), thawTimeout)
 	defer cancel()

@@ -80,8 +80,9 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 			w.atMs = nowMs
 			return w.Decision
 		}
-		// Do not explain the wait of a failed task, whose failure is already logged, or of a
-		// cleanup: most throttles belong to a live run, which removes them itself.
+		// Explain why the work is waiting, with two exceptions. A failed task has already logged
+		// its failure. A cleanup is rarely needed, because most throttles belong to a live run,
+		// which removes them itself.
 		if d.Reason == "" && w.Action != CleanUp && !p.attempts[w.task()].hasFailed() {
 			d.Reason = w.Reason + ", but " + wait
 		}

@@ -56,9 +56,9 @@ type attempt struct {
 
 func (a *attempt) hasFailed() bool { return a != nil && a.failures > 0 }
 
-// delays reports whether d must wait for the pause after the last attempt. A failure delays only
-// an identical decision, so that a disk that cannot be relieved does not delay the relief of
-// another disk.
+// delays reports whether decision d must wait because the last attempt was too recent. A failed
+// attempt delays only an identical decision, so that the failure to free space on one disk does not
+// delay work on another disk.
 func (a *attempt) delays(nowMs int64, d Decision) bool {
 	if a.hasFailed() && (a.reason != d.Reason || a.urgent != d.Urgent) {
 		return false
@@ -142,7 +142,7 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 		}
 		unfinished := outcome != Done && outcome != Cancelled
 		if unfinished && b.State != Filling {
-			continue // the run has not begun, or another broker has ended the filling since
+			continue // The filling never began, or another broker has since ended it.
 		}
 		// Override the state that observe derived. An unfinished run may have cancelled its own
 		// moves, which must not be mistaken for an operator emptying the broker.
@@ -160,8 +160,9 @@ func (p *Policy) retrySoon() {
 	}
 }
 
-// forgetAttemptsExcept forgets the failures and replacements of tasks that are not in needed. Other
-// pauses are kept, so that a disk that fills up again right after its relief still has to wait.
+// forgetAttemptsExcept forgets failed attempts and Replace attempts whose task is not in needed.
+// Other attempts are kept, so that a disk that fills up again right after replicas were moved off
+// it still waits for the usual pause.
 func (p *Policy) forgetAttemptsExcept(needed []work) {
 	maps.DeleteFunc(p.attempts, func(t task, a *attempt) bool {
 		isNeeded := slices.ContainsFunc(needed, func(w work) bool { return w.task() == t })

@@ -27,7 +27,7 @@ type Broker struct {
 }
 
 // State is the balancing state of a broker. It is stored in the metadata, so that it survives
-// restarts and changes of the responsible broker.
+// restarts, and is known to any broker that takes over automatic balancing.
 type State string
 
 // The states.
@@ -117,7 +117,8 @@ func (p *Policy) Observe(nowMs int64, o Observation) {
 	}
 }
 
-// observe decides whether a broker needs filling. share is the mean number of replicas, rounded down.
+// observe updates the broker's history from its current metadata, and decides whether replicas
+// should be moved to it. share is the mean number of replicas per broker, rounded down.
 func (b *broker) observe(now Broker, share int) {
 	if now.State != b.State {
 		b.needsFilling = now.State == Filling
