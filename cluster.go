@@ -14,8 +14,9 @@ import (
 	"gregor/internal/network/fault"
 )
 
-// Cluster is several nodes in this process, each a broker and a controller, at free ports of the loopback interface. It is
-// made for tests. Its methods and those of its nodes may be called from several goroutines.
+// Cluster runs several nodes in this process, for tests. Each node is both a broker and a
+// controller, and listens on free ports of the loopback interface. The methods of a Cluster and of
+// its nodes are safe for concurrent use.
 type Cluster struct {
 	id      string
 	nodes   []*Node

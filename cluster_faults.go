@@ -93,8 +93,9 @@ func (n *Node) Disconnect() { n.machine.SetReach(fault.Nobody) }
 // Reconnect ends [Node.Isolate] and [Node.Disconnect].
 func (n *Node) Reconnect() { n.machine.SetReach(fault.Everybody) }
 
-// FillDisk makes the node's disk look full. As a leader the node refuses records with KAFKA_STORAGE_ERROR, and as a follower
-// it falls behind. Reads, commits and changes of the metadata continue, because a broker keeps space for them.
+// FillDisk makes the node's disk look full. As a leader the node refuses records with
+// KAFKA_STORAGE_ERROR, and as a follower it falls behind. Reads continue. So do commits and
+// metadata changes, because a broker reserves disk space for them.
 func (n *Node) FillDisk() { n.machine.DiskFull.Store(true) }
 
 // FreeDisk ends [Node.FillDisk]. The node notices it within a second.

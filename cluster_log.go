@@ -15,7 +15,8 @@ type sharedLog struct {
 	level string
 }
 
-// of returns the writer for one run of a node.
+// of returns a log writer for the node with the given id. The writer discards its input once the
+// simulated process p is killed.
 func (l *sharedLog) of(id int32, p *fault.Process) io.Writer {
 	if l.out == nil {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/node"
 )
 
-// Node is a node of a [Cluster]. It keeps its address, its data and the faults of its network and disk while it is down.
+// Node is a member of a [Cluster]. Its address, its data and any injected network or disk faults
+// persist across restarts.
 type Node struct {
 	cluster                          *Cluster
 	id                               int32
@@ -59,8 +60,9 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	impatient := ctx.Done()
 	if own {
-		// A run that this call has begun ends with ctx, and its error describes what the node was
-		// waiting for. Wait for that error instead of returning ctx.Err().
+		// This call has launched the node, so the launch itself fails when ctx ends, with an error
+		// that describes what the node was waiting for. Wait for that error instead of returning
+		// ctx.Err().
 		impatient = nil
 	}
 	select {
@@ -146,7 +148,9 @@ func (n *Node) open(ctx context.Context, r *run) (*node.Node, error) {
 		}
 		return p.Intercept(l)
 	}}
-	o.NoOlderCluster = true // The ports were free a moment ago.
+	// The ports were free a moment ago, so do not wait for nodes of an earlier cluster to connect
+	// to them.
+	o.NoOlderCluster = true
 	started, err := node.Start(ctx, o)
 	if err != nil && r.wanted.Err() != nil {
 		err = errors.New("stopped while it started")
@@ -175,7 +179,8 @@ func (n *Node) Kill() {
 	}
 }
 
-// Err returns why a node that is down stopped by itself, or could not stop cleanly. Otherwise it returns nil.
+// Err returns the error that made the node stop by itself, or that kept it from stopping cleanly.
+// It returns nil if there was no such error, or if the node is running.
 func (n *Node) Err() error {
 	if r := n.current(); r != nil && isClosed(r.ended) {
 		return named(n.explain(r.failure))

@@ -133,7 +133,8 @@ func (n *Node) sendToController(ctx context.Context, req kmsg.Request, done func
 	n.plane.Forwarder().Do(ctx, controller.NodeCaller(n.plane.Authorizer() != nil), req, done)
 }
 
-// awaitMetadata returns when the active controller has confirmed that this broker is in service, and has the current metadata.
+// awaitMetadata waits until the active controller has confirmed that this broker is unfenced, and
+// the broker has applied all metadata that was committed before the call.
 func (n *Node) awaitMetadata(ctx context.Context) error {
 	return n.broker.registration.AwaitCurrent(ctx)
 }

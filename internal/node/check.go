@@ -4,9 +4,9 @@ import (
 	"gregor/internal/config"
 )
 
-// Check returns the error with which Start would refuse a configuration, or the keys, logins and
-// directories that it names. Check opens no port and writes nothing, so it is safe while a node
-// runs with the same configuration.
+// Check validates a configuration as Start would, including the keys, logins and directories that
+// it names. Check opens no port and writes nothing, so it is safe while a node runs with the same
+// configuration.
 func Check(v *config.Values) error {
 	return newNode(Options{}).configure(Options{Config: v})
 }

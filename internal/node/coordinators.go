@@ -68,7 +68,8 @@ func (n *Node) openShares() {
 
 func (s *shares) elected(partition, epoch int32, p *replica.Partition) {
 	s.coordinator.Elected(partition, epoch, broker.CoordinatorLog(p), func(offset int64) {
-		p.DeleteRecords(offset, time.Second, func(int64, error) {}) // The next pruning retries after an error.
+		// Ignore errors: the coordinator tries again the next time that it prunes its log.
+		p.DeleteRecords(offset, time.Second, func(int64, error) {})
 	})
 }
 

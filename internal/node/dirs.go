@@ -88,7 +88,9 @@ func (n *Node) lockDirs(v *config.Values) error {
 			return v.Int64("log.scrub.io.max.bytes.per.second"), v.Millis("log.scrub.interval.ms")
 		},
 		HangTimeout: n.hangTimeout(),
-		WatchdogFS:  n.disk, // bypasses the fsync histogram, which is only for partitions
+		// The watchdog uses the unwrapped disk, so that its probes do not count in the histogram of
+		// partition fsyncs.
+		WatchdogFS:  n.disk,
 		HangChanged: n.hangChanged,
 		Tiered:      n.tiering != nil,
 		Offline:     n.dirOffline,

@@ -11,7 +11,8 @@ import (
 
 func (n *Node) hangTimeout() time.Duration { return n.live.Load().Millis("log.dir.hang.timeout.ms") }
 
-// maxDiskTimeout is the longest time for which one disk delays a change of the metadata.
+// maxDiskTimeout limits how long the broker waits for a slow disk while it applies a metadata
+// change.
 const maxDiskTimeout = 3 * time.Second
 
 // diskTimeout returns how long an operation that involves all disks waits for a single disk.
@@ -39,16 +40,18 @@ func (n *Node) hangChanged(hung bool) {
 	}
 }
 
-// handoverTime is the time that the remaining steps of a stop get after a hung disk has blocked a
-// step.
+// handoverTime is the new timeout for the rest of a shutdown, after a step was abandoned because of
+// a hung disk.
 const handoverTime = 5 * time.Second
 
-// stopper runs the steps of a stop, and abandons a step that is blocked while a disk hangs. For the
-// files of that step, this is no worse than a crash.
+// stopper runs the steps of a node's shutdown, and abandons a step that is blocked while a disk
+// hangs. That leaves the step's files in no worse a state than a crash would.
 type stopper struct {
-	node     *Node
-	ctx      context.Context
-	metadata *vfs.Watchdog // watches the metadata directory; nil unless it is separate
+	node *Node
+	ctx  context.Context
+	// metadata detects a hung metadata directory. It is nil unless that directory is separate from
+	// the log directories.
+	metadata *vfs.Watchdog
 	ended    chan struct{}
 	watching sync.WaitGroup
 	cancels  []context.CancelFunc

@@ -42,7 +42,7 @@ type Options struct {
 	Store objstore.Store
 }
 
-// Node is a running process of a cluster: a broker, a controller, or both. A single node is both.
+// Node is a running member of a cluster: a broker, a controller, or both.
 type Node struct {
 	hooks Hooks
 	disk  vfs.FS

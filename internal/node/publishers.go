@@ -52,8 +52,8 @@ func (n *Node) openReplicas(ctx context.Context) error {
 	return nil
 }
 
-// inOrder combines publishers into one, so that they share the initial delta, which is expensive to
-// build in a large cluster.
+// inOrder is a publisher that calls several publishers in order. They share the initial delta,
+// which is expensive to build in a large cluster.
 type inOrder []metadata.Publisher
 
 func (list inOrder) Publish(delta *metadata.Delta, image *metadata.Image) {

@@ -47,8 +47,9 @@ func (n *Node) newReplicas() {
 				n.broker.transactions.Resigned(partition, epoch)
 			}
 		},
-		// SpansEpochs omits the transaction coordinator, which reloads in each leader epoch, as in
-		// Kafka. Its markers carry the epoch, and a marker with an old epoch may be fenced.
+		// The group and share coordinators keep their state across leader epochs. The transaction
+		// coordinator reloads in each epoch, as in Kafka, because its markers carry the epoch, and
+		// a marker with an old epoch may be fenced.
 		SpansEpochs: func(topic string) bool { return topic == ident.OffsetsTopic || topic == ident.ShareStateTopic },
 		Alter:       n.alterPartition,
 		AssignDirs:  n.assignReplicasToDirs,

@@ -31,11 +31,13 @@ func (n *Node) workingDirs() []string {
 	return paths
 }
 
-// findSetAside scans the working directories for set-aside data.
+// findSetAside scans the healthy directories for data that is kept but not served, such as stray
+// logs.
 func (n *Node) findSetAside() (found []setAside) {
 	inTrash := func(id [16]byte) bool { return n.Image().Trashed(id) != nil }
 	for _, path := range n.workingDirs() {
-		directories, bytes, _ := logfile.SetAsideSize(n.disk, path, inTrash) // The next write reports a failed disk.
+		// Ignore the error: if the disk has failed, the next write to it reports that.
+		directories, bytes, _ := logfile.SetAsideSize(n.disk, path, inTrash)
 		if directories > 0 {
 			found = append(found, setAside{path, directories, bytes})
 		}
@@ -74,8 +76,9 @@ func (s *diskSearch) report(search func() []setAside, report health.Report) {
 	}
 }
 
-// total returns the sums of the last scan. A metrics scrape collects the problems first, which
-// refreshes the scan.
+// total returns the number and the size of the set-aside directories that the last scan found. It
+// does not scan, because a metrics scrape has just triggered a scan by collecting the node's
+// problems.
 func (s *diskSearch) total() (directories int, bytes int64) {
 	for _, a := range s.last() {
 		directories += a.directories

@@ -152,8 +152,9 @@ func (n *Node) start(ctx context.Context) error {
 			return err
 		}
 	}
-	// Answer Hello requests before sending any. Nodes that start together wait for each other's
-	// responses in Join, and would otherwise deadlock.
+	// Start answering Hello, the request with which nodes exchange their identities, before sending
+	// it. Nodes that start together wait for each other's responses in Join, and would otherwise
+	// deadlock.
 	n.member.OpenStartupServer()
 	// Join comes before the directories are locked or formatted. An unmounted disk looks like an
 	// empty directory. If the node formatted it and were then refused, the next start would take
@@ -181,7 +182,8 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.member.AwaitMetadata(ctx, n.plane.Controller().Committed); err != nil {
 		return err
 	}
-	// Wait until the dynamic settings of that metadata are in force, before the logs are opened.
+	// Before the logs are opened, wait until the dynamic settings in the current metadata are in
+	// force.
 	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
 		return err
 	}
@@ -208,9 +210,10 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.checkTiering(); err != nil {
 		return err
 	}
-	// Opening the logs removes the markers of a clean shutdown, which membership needs to detect an
-	// older copy of a directory. So it must follow AwaitMetadata. It must precede the registration,
-	// which tells the controller whether the logs survived the last stop intact.
+	// Opening the logs removes the clean shutdown markers, from which AwaitMetadata detects a
+	// directory that was restored from a backup. So openLogs must follow AwaitMetadata. It must
+	// precede the registration, which tells the controller whether the logs survived the last stop
+	// intact.
 	if err := n.openLogs(n.member.Plan()); err != nil {
 		return err
 	}

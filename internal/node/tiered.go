@@ -31,9 +31,9 @@ import (
 // tiered topics.
 var ErrTieringOff = errors.New("you have to delete all topics with the property remote.storage.enable=true before disabling tiered storage cluster-wide")
 
-// tiering is the tiered storage of a broker. It exists from the beginning of the start, so that the
-// replicas and the publishers can refer to it. Its parts start last, because they are clients of
-// the brokers.
+// tiering is the tiered storage of a broker. It is created early during startup, so that the
+// replicas and the metadata publishers can refer to it. Its parts start last, because they are
+// clients of the brokers.
 type tiering struct {
 	setup.Storage
 	identity *setup.Identity
@@ -55,7 +55,7 @@ type tieredParts struct {
 
 	skipProducerIDs func(below int64)
 
-	stop       context.CancelFunc // ends the goroutines of background
+	stop       context.CancelFunc // cancels the background goroutines
 	background sync.WaitGroup
 }
 
@@ -125,7 +125,8 @@ func (n *Node) startTiering() error {
 	p.backup = backup.NewWriter(n.backupOptions(p))
 	p.resumer = resume.New(n.resumeOptions(p))
 	t.parts.Store(p)
-	// Publish ignored the changes that arrived while t.parts was nil, so make the parts look again.
+	// Publish ignored metadata changes while t.parts was nil, so make the parts reread the
+	// metadata.
 	p.feed.MetadataChanged()
 	p.tasks.Wake()
 	p.background.Go(func() { p.guard.Run(ctx) })
@@ -254,7 +255,8 @@ func (t *tiering) stopWriting() {
 	p.guard.Leave()
 }
 
-// close closes the reader, the feed and the store. The broker must no longer serve fetches.
+// close stops reading remote segments and __remote_log_metadata, and closes the remote store. The
+// broker must no longer serve fetches.
 func (t *tiering) close() error {
 	if t == nil {
 		return nil

@@ -34,15 +34,16 @@ func (n *Node) backupOptions(p *tieredParts) backup.Options {
 	}
 }
 
-// startBackup starts the backup writer, and the resumer, which moves the logs of restored topics
-// past their remote records.
+// startBackup starts two goroutines. The backup writer saves topic settings and committed offsets
+// in the remote store. The resumer makes the logs of restored topics continue after their last
+// remote record.
 func (p *tieredParts) startBackup(ctx context.Context) {
 	p.background.Go(func() { p.backup.Run(ctx) })
 	p.background.Go(func() { p.resumer.Run(ctx) })
 }
 
-// saveSoon triggers a backup after records were deleted, so that neither a recovery nor a restore
-// brings them back.
+// saveSoon triggers an update of the backup in the remote store. It is called after records were
+// deleted, so that neither a recovery nor a restore brings them back.
 func (t *tiering) saveSoon() {
 	if p := t.running(); p != nil {
 		p.backup.Wake()

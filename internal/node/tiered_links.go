@@ -24,7 +24,7 @@ import (
 
 var errTieringNotStarted = errors.New("tiered storage has not started yet")
 
-// forReplicas returns the remote tier of the replicas; nil without tiered storage.
+// forReplicas returns t as a [replica.Tier], or a nil interface if tiered storage is off.
 func (t *tiering) forReplicas() replica.Tier {
 	if t == nil {
 		return nil
@@ -94,12 +94,13 @@ func (t *tiering) CheckCopies(ctx context.Context, topicID [16]byte, partition i
 	return p.reader.CheckCopies(ctx, id, from, end)
 }
 
-// lateDeletions reports whether a deletion of the partition's remote segments may have gone
-// unannounced: because tiered storage may have been turned off, or because a replica runs a release
-// that writes no deletion notices. Such a release is recognized by its lack of deletion.protection,
-// which was added at the same time.
+// lateDeletions returns the reasons why a broker may delete remote segments of the partition
+// without announcing it: the topic's tiered storage may have been turned off, or a replica runs a
+// release that does not announce deletions. Such a release is recognized by its lack of support for
+// deletion.protection, which was added at the same time.
 func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateDeletions) {
-	topic := image.TopicByID(id.TopicID) // A topic may return from the trash under another name.
+	// Look the topic up by id, because a deleted topic may be restored under another name.
+	topic := image.TopicByID(id.TopicID)
 	if topic == nil {
 		return late
 	}
@@ -145,9 +146,9 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.publishForBackup(delta, image)
 }
 
-// deletedTopics returns the topics whose remote segments must be deleted because of a delta. Only
-// an explicit deletion record counts. The deletions in a snapshot may predate this cluster's
-// ownership of the store's prefix, so the tasks examine them separately.
+// deletedTopics returns the topics whose remote segments must be deleted because of a delta. It
+// returns nil for a delta that comes from a snapshot: those deletions may date from before this
+// cluster owned its prefix in the remote store, so the background tasks examine them separately.
 func deletedTopics(before *metadata.Image, delta *metadata.Delta) []metadata.UUID {
 	if delta.FromSnapshot() {
 		return nil

@@ -10,12 +10,13 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// originsTimeout is how long a disk that has just begun to hang may delay the start.
+// originsTimeout is how long ownProcess waits for each log directory, so that a hung disk cannot
+// block the start.
 const originsTimeout = 10 * time.Second
 
-// ownProcess returns the identity of this process for the ownership of the remote store. The
-// identity includes the origins of the files and directories, which distinguish this broker from a
-// broker that runs on a copy of them.
+// ownProcess returns the identity under which this process writes to the remote store. It includes
+// the [vfs.Origin] of the broker's files and directories. Copying a file changes its origin, so a
+// broker on a copy of the directories has a different identity.
 func (n *Node) ownProcess() owner.Process {
 	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation()}
 	host := ""
@@ -29,8 +30,8 @@ func (n *Node) ownProcess() owner.Process {
 		var itself vfs.Origin
 		found := make(chan []vfs.Origin, 1)
 		go func() {
-			// After an error the origin is zero, and all directories of this machine count as one
-			// place.
+			// Ignore the error. It leaves the origin zero, so the directory cannot be told apart
+			// from others on this machine.
 			itself, _ = vfs.OriginOf(n.disk, dir)
 			found <- logfile.Origins(n.disk, dir)
 		}()

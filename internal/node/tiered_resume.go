@@ -32,8 +32,8 @@ func (n *Node) questionsForStore() []resume.Question {
 	return questions
 }
 
-// questionOf returns what a replica needs to learn from the remote store. has is false if it needs
-// nothing.
+// questionOf returns what a replica must check against the remote store: the end of its log, its
+// start, or gaps between its remote segments. has is false if there is nothing to check.
 func questionOf(p *replica.Partition, image *metadata.Image) (q resume.Question, has bool) {
 	wait := p.Waits()
 	c := p.Config()
@@ -50,7 +50,7 @@ func questionOf(p *replica.Partition, image *metadata.Image) (q resume.Question,
 			q.SwitchedOff = !c.Log.Tiering.Enabled
 		}
 		return q, true
-	case !c.Log.Tiering.Enabled || l.EndOffset() == 0: // An empty log is checked once it leads or has records.
+	case !c.Log.Tiering.Enabled || l.EndOffset() == 0: // An empty log is checked once the replica leads or has records.
 		return q, false
 	case l.StartInDoubt() || l.OverruledStart() > 0:
 		q.About = resume.Start

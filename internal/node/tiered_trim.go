@@ -10,9 +10,10 @@ import (
 
 func (n *Node) trimOptions(p *tieredParts) feed.TrimOptions {
 	return feed.TrimOptions{
-		// Trim only if all brokers are registered as writers of the store, which older releases
-		// never are. An older release that missed a trimmed deletion record would assume that the
-		// segment still exists.
+		// Delete old records of __remote_log_metadata only if no broker runs an older release. Such
+		// a broker could miss the record of a segment's deletion, and assume that the segment still
+		// exists. Older releases never register as writers of the remote store, so require that all
+		// brokers have registered.
 		Allow: func(ctx context.Context) (catalog.Token, bool) {
 			claim, err := p.guard.Current(ctx)
 			return claim.Token, err == nil && claim.HasAllBrokersOf(n.Image())

@@ -13,10 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteBarrier allocates a block of producer ids, and leaves it unused. All controllers, including
+// WriteBarrier forces a write to the metadata log, and returns a function that reports whether an
+// image contains that write, and so all earlier records.
+//
+// The write allocates a block of producer ids, which stays unused. All controllers, including
 // Apache Kafka's, support that request, and respond only after they have committed its record. The
-// next producer id never decreases, so an image whose next id is past the block contains all
-// earlier records.
+// next producer id never decreases, so an image whose next id is past the block contains the
+// record.
 func (q *quorum) WriteBarrier(ctx context.Context, brokerEpoch int64) (membership.Barrier, error) {
 	req := request.NewAllocateProducerIDs(q.o.Member.ID().NodeID, brokerEpoch)
 	resp, err := forward.Ask[*kmsg.AllocateProducerIDsResponse](ctx, q.forwarder, req)

@@ -25,9 +25,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Plane gives a node access to the metadata log and to the active controller. A node calls the
-// methods from Join to BrokerReady in this order when it starts, and from BrokerStopping to Leave
-// when it stops. It calls all of the latter even if the start has failed.
+// Plane gives a node access to the metadata log and to the active controller. A starting node calls
+// the methods from Join to BrokerReady in the order listed. A stopping node calls all methods from
+// BrokerStopping to Leave, even if its start has failed.
 type Plane interface {
 	// Join finds out which cluster the node belongs to, and may wait for other nodes. It completes [membership.Member.ID].
 	Join(ctx context.Context) error

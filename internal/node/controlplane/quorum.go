@@ -148,8 +148,8 @@ func (q *quorum) bootstrap() ([]metadata.Versioned, error) {
 	return records, nil
 }
 
-// serveControllers replaces the startup server with the controller's own server on the controller
-// listeners.
+// serveControllers starts the controller's server on the controller listeners, in place of the
+// temporary server that has answered other nodes during the start.
 func (q *quorum) serveControllers(member *raft.Member) {
 	if len(q.o.Listeners.Controller()) == 0 {
 		return
@@ -219,7 +219,8 @@ func (q *quorum) StopServing(ctx context.Context) error {
 // Leave has nothing to do: the other nodes have seen the connections end.
 func (q *quorum) Leave() {}
 
-// Disconnected returns false, because heartbeats and metadata both depend on the active controller.
+// Disconnected returns false. In a quorum, metadata comes from the active controller, so a broker
+// cannot lose its source of metadata and still reach that controller.
 func (q *quorum) Disconnected() bool { return false }
 
 func (q *quorum) Probes() (p Probes) {

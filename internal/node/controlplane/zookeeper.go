@@ -97,9 +97,9 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	z.watchStall(z.Stall)
 	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
 	z.mirror = zk.NewMirror(engine, store)
-	// The engines of the brokers talk only to ZooKeeper, not to each other. So the engine provides
-	// the address of the active controller, and the forwarder notifies the engine when that
-	// controller's process has ended.
+	// With ZooKeeper, the metadata log has no connections between brokers. So the forwarder looks
+	// up the active controller's address through the engine, and in turn notifies the engine when
+	// it finds that this controller's process has ended.
 	z.openForwarder(forward.Options{Endpoint: engine.Endpoint, ProcessEnded: engine.PeerEnded, Local: z.zkController()})
 	if err := z.addPublishers(ctx, z.o.Publishers()...); err != nil {
 		return err
@@ -183,8 +183,8 @@ func (z *zooKeeper) BrokerStopping(ctx context.Context) {
 	}
 }
 
-// hasSuccessor reports whether another broker is running that can lead the metadata log next. If all brokers stop at
-// the same time there is none, and nothing to wait for.
+// hasSuccessor reports whether another running broker could become the active controller. If all
+// brokers stop at the same time, there is no successor to wait for.
 func (z *zooKeeper) hasSuccessor() bool {
 	for b := range z.controller.Committed().Brokers() {
 		if b.ID != z.o.Member.ID().NodeID && b.IsActive() {

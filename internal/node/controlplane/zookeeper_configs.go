@@ -13,8 +13,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// AddScramUsers stores users in the ZooKeeper of a broker with these settings, as kafka-configs --zookeeper does. The cluster need not
-// exist. The present or the next controller applies them; AddScramUsers does not wait for that.
+// AddScramUsers writes SCRAM credentials to the ZooKeeper that v names, as kafka-configs
+// --zookeeper does. The cluster need not exist yet. AddScramUsers does not wait until a controller
+// has applied the credentials.
 func AddScramUsers(ctx context.Context, v *config.Values, users []*metadata.UserScramCredentialRecord) error {
 	o, err := ZooKeeperOptions(v, nil)
 	if err != nil {

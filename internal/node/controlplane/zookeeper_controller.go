@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// zkController wraps this node's controller when the metadata is in ZooKeeper. It orders requests
-// with the changes that tools write to ZooKeeper, and ignores WantFence around an outage of
-// ZooKeeper, as zookeeper_fencing.go explains.
+// zkController wraps this node's controller when the metadata is in ZooKeeper. It keeps requests in
+// order with the changes that tools write directly to ZooKeeper. It also ignores WantFence in
+// heartbeats during and shortly after an outage of ZooKeeper, as zookeeper_fencing.go explains.
 type zkController struct {
 	*controller.Controller
 	// contact is how long this node has been connected to ZooKeeper. It is negative while the node is disconnected.

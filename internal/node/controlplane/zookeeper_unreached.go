@@ -21,14 +21,15 @@ import (
 // loading its logs cannot do that.
 
 const (
-	// minWitnesses is how many brokers must respond before the controller resigns. With a single
-	// broker, the network fault could be on either side.
+	// minWitnesses is how many brokers must prove to be healthy before a controller that gets no
+	// heartbeats resigns. With a single broker, the network fault could be on either side.
 	minWitnesses = 2
-	// silentTicks is the number of ticks in toleratedSilence. Counting ticks instead of time keeps
-	// a pause of this process from looking like silence of the other brokers.
+	// silentTicks is how many timer ticks without a heartbeat make the controller probe the
+	// brokers. Together they last toleratedSilence. Counting ticks instead of time keeps a pause of
+	// this process from looking like silence of the other brokers.
 	silentTicks = 8
-	// settledTicks is how long another controller must stay active to count as reachable. An
-	// unreachable controller resigns much sooner.
+	// settledTicks is for how many ticks another controller must stay active before this node
+	// assumes that the brokers can reach it. An unreachable controller resigns much sooner.
 	settledTicks = 4 * silentTicks
 )
 

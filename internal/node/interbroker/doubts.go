@@ -48,12 +48,14 @@ func (t *Transactions) writeMarker(marker kmsg.WriteTxnMarkersRequestMarker) {
 	t.broker().WriteTxnMarkers(req, func(*kmsg.WriteTxnMarkersResponse) {})
 }
 
-// presentStint implements txn.Options.Stint.
+// presentStint implements txn.Options.Stint. It identifies the period, lasting until now, in which
+// the partition has been in the metadata without interruption.
 func (t *Transactions) presentStint(name ident.TopicPartition) txn.Stint {
 	image := t.image.Load()
 	p := image.Partition(name.Topic, name.Partition)
 	if p == nil {
-		return txn.Stint{} // The first producer adds __consumer_offsets before that topic exists.
+		// A producer may add __consumer_offsets to its transaction before that topic exists.
+		return txn.Stint{}
 	}
 	return txn.NewStint(image.Topic(name.Topic).ID, p.PresentSince())
 }
@@ -69,8 +71,8 @@ func questionAbout(d *replica.Doubt) txn.Doubt {
 	}
 }
 
-// markerFor returns the commit or abort marker that carries out a ruling, and prepares d for that
-// outcome.
+// markerFor returns the commit or abort marker for the open transaction d, according to the
+// coordinators' decision in ruling. It also prepares d for that outcome.
 func markerFor(d *replica.Doubt, ruling txn.Ruling) kmsg.WriteTxnMarkersRequestMarker {
 	topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: d.Partition.Topic(), Partitions: []int32{d.Partition.Index()}}
 	txn.MarkTopicID(&topic, d.Partition.TopicID())

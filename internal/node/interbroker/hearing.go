@@ -10,18 +10,20 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// hearingTimeout is how long an unresponsive coordinator can delay the rulings of the other
-// coordinators.
+// hearingTimeout limits the wait for all coordinators to report on open transactions, so that an
+// unresponsive coordinator cannot hold up the responses of the others.
 const hearingTimeout = txn.InquiryTimeout + time.Second
 
-// hearing contains the merged responses of the transaction coordinators to one round of inquiries.
+// hearing contains the merged responses of all transaction coordinators about a list of open
+// transactions that may have missed their markers.
 type hearing struct {
 	txn.Answer
 	anyOlder bool // a coordinator runs Apache Kafka or an older release, and was not asked
 }
 
-// hear asks all coordinators about transactions in doubt. It waits until each transaction has a
-// ruling, all coordinators have responded, or hearingTimeout has passed. ask must not block.
+// hear asks all coordinators about open transactions that may have missed their markers. It waits
+// until the state of each transaction is known, all coordinators have responded, or hearingTimeout
+// has passed. ask must not block.
 func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry, chan<- txn.Answer)) hearing {
 	shards, anyOlder := coordinatorsIn(image)
 	h := hearing{txn.Answer{Rulings: map[int]txn.Ruling{}, Complete: shards[metadata.NoLeader] == nil}, anyOlder}
@@ -52,14 +54,15 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	case h.Rulings[index] != txn.RuledNothing:
 		return h.Rulings[index]
 	case h.anyOlder && !d.MayBeSkipped:
-		// Older coordinators cannot be asked. During an upgrade, a plain restart must not make a
-		// producer wait for coordinators other than its own.
+		// Some coordinators run a release that does not support the inquiry, but this transaction's
+		// marker cannot have been skipped. Treat it as running, so that a restart during an upgrade
+		// does not make its producer wait for unrelated coordinators.
 		return txn.RuledRunning
 	case !h.Complete:
 		return txn.RuledNothing
-	case d.FromTrash: // The operator has accepted the loss when restoring the topic.
+	case d.FromTrash: // By restoring the deleted topic, the operator has accepted such aborts.
 		return txn.RuledAbort
-	case h.anyOlder: // Nothing shows that a marker was missed, and older coordinators never respond.
+	case h.anyOlder: // Assume that the transaction belongs to a coordinator that is too old to be asked.
 		return txn.RuledRunning
 	case isOverdue:
 		return txn.RuledAbort
@@ -78,7 +81,8 @@ func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder b
 	}
 	shards = map[int32][]int32{}
 	for i, p := range topic.Partitions {
-		// Inquiries were added in the same release as the trash.
+		// A broker supports these inquiries if it supports the trash for deleted topics, because
+		// the same release added both.
 		if b := image.Broker(p.Leader); b != nil && !metadata.HasTrash(b.Features) {
 			anyOlder = true
 		} else {

@@ -6,9 +6,10 @@ const (
 	// maxLanes is the number of dedicated connections to each broker, and so the number of requests
 	// that may wait there.
 	maxLanes = 16
-	// firstTryLanes is how many lanes the first attempt of a verification may use, before it is
-	// known to have to wait. With few producers this saves a round trip. Many producers are served
-	// better by the shared connection.
+	// firstTryLanes is how many dedicated connections are available to the first attempt to verify
+	// a transactional write. On such a connection the coordinator may delay its response instead of
+	// asking for a retry, which saves a round trip. The number is small because the shared
+	// connection is more efficient for many producers.
 	firstTryLanes = 2
 )
 

@@ -24,7 +24,8 @@ type Links struct {
 	closed bool
 }
 
-// link is an open connection, or the requests that wait while it is opened.
+// link is the connection to one broker. While the connection is being opened, link queues the
+// requests for it.
 type link struct {
 	conn    *peer.Conn
 	waiting []func(*peer.Conn, error)

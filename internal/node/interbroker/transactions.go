@@ -82,8 +82,9 @@ func NewTransactions(o TransactionsOptions) *Transactions {
 // Publish implements metadata.Publisher. It must receive an image before the coordinator learns
 // which partitions it leads in that image.
 func (t *Transactions) Publish(delta *metadata.Delta, image *metadata.Image) {
-	// Update the trash first. As soon as Leader reports that a topic is gone, the coordinator must
-	// find the topic in the trash, or it would complete a transaction without storing the outcome.
+	// Update t.trash, the index of deleted topics, before t.image. As soon as Leader reports that a
+	// topic is gone, the coordinator must find the topic in that index, or it would complete a
+	// transaction without storing the outcome.
 	t.trash.publish(delta, image)
 	t.image.Store(image)
 	n := 0

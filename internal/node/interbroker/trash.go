@@ -32,7 +32,7 @@ type trashEnds struct {
 	writtenAs  map[metadata.UUID][]string
 	byName     map[string][]deletedTopic // the reverse of writtenAs
 	unsent     []logreport.TxnEnd
-	unanswered map[logreport.TxnEnd]bool // the ends in unsent and in the request in flight
+	unanswered map[logreport.TxnEnd]bool // the outcomes that are queued or in flight
 }
 
 type deletedTopic struct {
@@ -85,7 +85,8 @@ func (t *trashEnds) index(id metadata.UUID) {
 	}
 }
 
-// deleted returns the partitions that were written under a name, and have had no leader since their deletion.
+// deleted returns the deleted partitions that producers knew by the given name, and that have had
+// no leader since their deletion.
 func (t *trashEnds) deleted(name ident.TopicPartition) iter.Seq2[deletedTopic, *metadata.Partition] {
 	return func(yield func(deletedTopic, *metadata.Partition) bool) {
 		for _, topic := range t.byName[name.Topic] {
@@ -127,11 +128,13 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 	return present, wait
 }
 
-// DelaysWrites implements txn.Trash. Before transaction version 2, the producer epoch does not
-// change between transactions. So a leader that has missed the deletion would add the producer's
-// next records to the transaction whose end is already stored. The records therefore wait until
-// that leader has reported its open transactions or, after listTimeout, until the stored end is
-// marked as in doubt.
+// DelaysWrites implements txn.Trash. It reports whether a producer's next transaction must wait
+// because its previous transaction has written to a topic that is now deleted.
+//
+// Before transaction version 2, the producer epoch does not change between transactions. So a
+// leader that has missed the deletion would add the new records to the previous transaction, whose
+// outcome is already stored. The records therefore wait until that leader has reported its open
+// transactions or, after listTimeout, until the stored outcome is marked as uncertain.
 func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.TopicPartition) (wait bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -177,9 +180,9 @@ func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []ident.TopicPar
 	return false
 }
 
-// store queues the outcome of a transaction for the controller. An older controller ignores it; the
-// transaction then stops waiting when the metadata shows that the cluster has an older node. The
-// caller must hold mu.
+// store queues the outcome of a transaction for the controller. A controller of an older release
+// ignores the request. In that case the transaction waits only until the metadata shows that the
+// cluster has such a node. The caller must hold mu.
 func (t *trashEnds) store(end logreport.TxnEnd) {
 	if !t.unanswered[end] {
 		t.unanswered[end] = true
@@ -190,8 +193,8 @@ func (t *trashEnds) store(end logreport.TxnEnd) {
 	}
 }
 
-// send sends the queued ends to the controller. It does not retry, because the waiting transactions
-// queue their ends again. The caller must hold mu.
+// send sends the queued transaction outcomes to the controller. It does not retry, because the
+// waiting transactions queue their outcomes again. The caller must hold mu.
 func (t *trashEnds) send() {
 	ends := t.unsent
 	t.unsent = nil

@@ -11,25 +11,27 @@ import (
 	"gregor/internal/metadata"
 )
 
-// barrierPause is the minimum time between two barriers of a broker. Each barrier is a synced
-// write, and may use up a block of producer ids.
+// barrierPause is the minimum time between two calls of a broker's [WriteBarrier]. Each call costs
+// a synced write, and may use up a block of producer ids.
 const barrierPause = 250 * time.Millisecond
 
-// Barrier reports whether an image has all records that were committed before the barrier was written.
+// Barrier reports whether an image contains all metadata records that were committed before the
+// call of [WriteBarrier] that returned it.
 type Barrier func(*metadata.Image) bool
 
 // WriteBarrier commits a write that changes no topic, and returns the Barrier for it. A deposed
 // leader cannot commit, so the write proves where the metadata log ends.
 type WriteBarrier func(ctx context.Context, brokerEpoch int64) (Barrier, error)
 
-// barriers lets all callers that wait at the same time share one barrier.
+// barriers batches calls of a [WriteBarrier], so that concurrent callers share one write to the
+// metadata log.
 type barriers struct {
 	write WriteBarrier
 	calls atomic.Int64
 
 	mu     turn.Mutex // guards the following fields
 	last   Barrier
-	served int64     // the value of calls when the write of last began
+	served int64     // the value of calls when the last barrier's write began
 	due    time.Time // the earliest time for the next write
 }
 

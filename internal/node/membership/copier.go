@@ -16,12 +16,12 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// copyPauseFactor is the ratio of the pause after a copy of the metadata to the time that the copy
-// took. It limits copying to about a twentieth of the disks' time.
+// copyPauseFactor throttles the writes of the MetadataCopyFile. After each write, the copier pauses
+// this many times as long as the write took, so it uses about a twentieth of the disks' time.
 const copyPauseFactor = 20
 
-// copyTimePerPartition extends the timeout of a copy for each partition. It is far more than a
-// working disk needs.
+// copyTimePerPartition is added, for each partition, to the timeout for writing the
+// MetadataCopyFile. It is far more than a working disk needs.
 const copyTimePerPartition = 50 * time.Microsecond
 
 // copier keeps the MetadataCopyFile of a broker on ZooKeeper up to date, in the background.
@@ -56,8 +56,8 @@ func changesDefinitions(delta *metadata.Delta) bool {
 	for range delta.ACLs() {
 		return true
 	}
-	// A broker's features include the retention defaults of its properties file, which a recovery
-	// needs for protected topics.
+	// A change of a broker's features counts too. They carry the retention defaults of its
+	// properties file, which a recovery needs for topics with deletion protection.
 	for _, b := range delta.Brokers() {
 		if b.New != nil && (b.Old == nil || !maps.Equal(b.Old.Features, b.New.Features)) {
 			return true
@@ -90,8 +90,8 @@ func (c *copier) run() {
 		c.write()
 		wait = max(writeDelay, copyPauseFactor*time.Since(began))
 		if c.failing {
-			// Retry after a fixed pause. A multiple of a hung disk's timeout would delay the copies
-			// on the healthy disks.
+			// Retry after a fixed pause. The usual pause is a multiple of the write's duration, so
+			// a hung disk would hold up the next write to the healthy disks for too long.
 			wait = warnInterval
 			wake.Up(c.changed)
 		}

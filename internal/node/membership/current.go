@@ -19,7 +19,9 @@ const currentPoll = 20 * time.Millisecond
 type endQuestions struct {
 	asked    atomic.Int64
 	answered atomic.Int64
-	end      atomic.Pointer[logreport.MetadataEnd] // the last answer; nil if the controller does not support the question
+	// end is the end of the metadata log in the last response. It is nil if the controller does not
+	// report it.
+	end atomic.Pointer[logreport.MetadataEnd]
 }
 
 func (q *endQuestions) areOpen() bool { return q.asked.Load() > q.answered.Load() }
@@ -71,9 +73,9 @@ func (g *Registration) askForEnd(ctx context.Context) (*logreport.MetadataEnd, e
 	return g.questions.end.Load(), nil
 }
 
-// awaitBarrier writes a barrier and waits until the broker has applied it. It is the fallback if
-// heartbeats do not report the end of the log: on ZooKeeper, and with controllers of Apache Kafka
-// or of older releases.
+// awaitBarrier forces a write to the metadata log, and waits until the broker has applied all
+// records before it. It is the fallback if heartbeats do not report the end of the log: on
+// ZooKeeper, and with controllers of Apache Kafka or of older releases.
 func (g *Registration) awaitBarrier(ctx context.Context) error {
 	isPassed, err := g.barriers.next(ctx, g.Epoch())
 	if err != nil {

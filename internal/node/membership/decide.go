@@ -74,14 +74,15 @@ var cases = []startCase{
 	{"a log directory is empty or gone", Serve, logDirectoryMissing},
 }
 
-// casesAfterStart are the rows that a node keeps checking while it runs, because an ordinary
-// restart does not wait for the responses of the other controllers.
+// casesAfterStart are the rows of the startup decision table that a node keeps checking while it
+// runs, because an ordinary restart does not wait for the responses of the other controllers.
 var casesAfterStart = []startCase{
 	{"most controllers belong to another cluster", Refuse, mostControllersForeign},
 	{"a controller is not the one that the settings name", Serve, someControllersForeign},
 }
 
-// startCase is one row of the table. find returns nil if the case does not apply.
+// startCase is one row of the table that decides whether a node may start. find returns nil if the
+// row does not apply.
 type startCase struct {
 	name    string
 	verdict Verdict

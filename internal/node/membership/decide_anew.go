@@ -58,8 +58,8 @@ func (f *Finding) orJoinEmpty(s *situation) *Finding {
 func (m *Member) BeginAnew() string { return newSituation(m.facts).beginAnew() }
 
 // begunBesideOlderCluster matches a node that has stopped because it had created a second cluster
-// by mistake. A service manager restarts such a node, and it must not serve then either. The flag
-// no longer applies once a recovery has replaced the metadata log.
+// by mistake. The node must not serve that cluster when a service manager restarts it.
+// NodeState.SecondCluster is ignored once a recovery has replaced the metadata log.
 func begunBesideOlderCluster(s *situation) *Finding {
 	if s.own.State == nil || !s.own.State.SecondCluster || s.own.MetadataLog.LastEpoch >= metalog.RecoveryEpochGap {
 		return nil

@@ -223,9 +223,9 @@ func onlyVoterWithoutLog(s *situation) *Finding {
 		advise("mount the disk with the metadata log, or correct log.dirs, metadata.log.dir or the controller.quorum settings; if that log is lost for good, run %s", recoverCommand).orBeginAnew(s)
 }
 
-// onlyVoterWithOlderLog matches a sole voter whose metadata log lacks the batch that the node state
-// records. This must be detected before the log is opened, because the voter would lead at once and
-// append to the stale log.
+// onlyVoterWithOlderLog matches a sole voter whose metadata log lacks a batch that the node has
+// applied before, according to its state file. This must be detected before the log is opened,
+// because the voter would lead at once and append to the stale log.
 func onlyVoterWithOlderLog(s *situation) *Finding {
 	held, seen := s.own.MetadataLog, s.state.Seen
 	if !s.onlyVoter() || seen.IsZero() || held.Damaged || held.EndOffset > seen.Offset && !held.Contradicts {

@@ -19,7 +19,9 @@ type Facts struct {
 	Process  [16]byte // a random id by which this process recognizes its own responses
 	NowMs    int64    // the wall clock
 
-	Answers  map[string]Answer // Hello results by address; missing until the address was tried
+	// Answers maps each address to the result of the last Hello request to it. An address that was
+	// not tried yet has no entry.
+	Answers  map[string]Answer
 	Callers  []Caller
 	Listened bool // the controller listeners have been open for listenForCallers
 
@@ -38,8 +40,8 @@ type Facts struct {
 	// Metadata is the current metadata. It is nil until the node has applied the log up to a high
 	// watermark that a leader has reported.
 	Metadata *metadata.Image
-	// OtherHistory is true if the metadata log has a different batch at the offset that the node
-	// state records.
+	// OtherHistory is true if the metadata log has diverged from the log that this node knew: it
+	// has a different batch at the offset of [NodeState.Seen].
 	OtherHistory bool
 	// MetadataCopy is the content of the newest MetadataCopyFile. It is read only if the metadata
 	// in ZooKeeper is older than the node state.
@@ -60,12 +62,12 @@ type Caller struct {
 	ClusterID string // "" if the request had no cluster id
 	Voter     bool   // the caller considers this node a voter of its quorum
 	HasPast   bool   // the caller has seen metadata of its cluster
-	// New is true if the caller has seen no metadata. Such a Caller only cancels an earlier HasPast
-	// of the same node, and never appears in Facts.Callers.
+	// New is true if the caller has seen no metadata. Such a Caller never appears in Facts.Callers.
+	// It only removes an earlier entry of the same node that has HasPast set.
 	New bool
 }
 
-// Settings are the properties that decide a start.
+// Settings is the part of the configuration that [Decide] needs.
 type Settings struct {
 	ClusterID string // "" if it is not set
 	NodeID    int32  // noNodeID if it is not set
@@ -126,7 +128,7 @@ func (p Peer) String() string {
 	return fmt.Sprintf("%d@%s", p.ID, p.Addr)
 }
 
-// situation contains the facts, and values that several cases derive from them.
+// situation contains the Facts, and derived values that several rows of the decision table share.
 type situation struct {
 	Facts
 	state *NodeState // the newest node state of all directories; never nil

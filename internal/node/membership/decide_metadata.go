@@ -42,8 +42,8 @@ func (s *situation) registration() *metadata.Broker {
 // there is none, or if this process listens at that address itself.
 func (s *situation) registeredAddress() (registered Peer, ok bool) {
 	b := s.registration()
-	// On a single node the previous process was also the controller, which otherProcessAtOwnAddress
-	// checks for.
+	// Skip a single node. Its previous process was also the controller, so otherProcessAtOwnAddress
+	// already detects whether that process still runs.
 	if b == nil || s.Settings.Alone && s.onlyVoter() {
 		return registered, false
 	}
@@ -170,30 +170,32 @@ func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks
 	return older
 }
 
-// unusedSince reports whether d provably missed the registration r, which listed a directory with
-// d's id. In that case d is an older copy. byOtherProgram is true if Apache Kafka or an older
-// release made the registration.
+// unusedSince reports whether d was provably not in use when the broker made the registration r,
+// although r listed a directory with d's id. In that case d is an older copy of that directory,
+// such as a restored backup. byOtherProgram is true if Apache Kafka or an older release made the
+// registration.
 //
-// An outdated node state is no proof, because those programs register without updating it. Their
-// only trace is the clean shutdown marker, which they remove when they load the logs, and write
-// with their own epoch when they stop. Without the marker, the directory is treated as after an
-// unclean stop anyway.
+// An outdated node state file is no proof, because those programs register without updating it.
+// Their only trace is the clean shutdown marker, which they remove when they load the logs, and
+// write with their own epoch when they stop. Without the marker, the directory is treated as after
+// an unclean stop anyway.
 func (d *Directory) unusedSince(r KnownRegistration, byOtherProgram bool) bool {
 	m := d.State
 	switch {
 	case m != nil && (m.registeredAs(r.Incarnation) || m.Registration.BrokerEpoch >= r.BrokerEpoch):
 		return false
 	case byOtherProgram && m != nil && d.CleanStopEpoch == m.Registration.BrokerEpoch && d.LockedBy == 0:
-		// Apache Kafka registers before it loads the logs. It has stopped between these two steps,
-		// and has deleted the lock file.
+		// The directory is current. Apache Kafka has registered, and then stopped before it loaded
+		// the logs. That leaves the old clean shutdown marker in place, and deletes the lock file.
 		return false
 	case d.CleanStopEpoch > 0:
 		return d.CleanStopEpoch < r.BrokerEpoch
 	case m == nil || byOtherProgram:
 		return false
 	}
-	// A run that failed to write the node state would still have changed the clean shutdown marker
-	// or the lock file. If both match the node state, there was no such run.
+	// The node state file predates r, but a later run may merely have failed to write it. Such a
+	// run would still have changed the clean shutdown marker or the lock file. If both match the
+	// node state, there was no later run.
 	return m.Stopped == d.CleanStop && m.ProcessID == d.LockedBy
 }
 

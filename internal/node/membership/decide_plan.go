@@ -33,8 +33,8 @@ type Plan struct {
 	Unclean bool
 	// DirMissing is true if a log directory of the last registration is empty, unreadable or gone.
 	DirMissing bool
-	// ForgetHistory is true if the node accepts older metadata than it has seen, and must reset the
-	// position in its node state.
+	// ForgetHistory is true if the node accepts older metadata than it has seen before, and so must
+	// reset [NodeState.Seen].
 	ForgetHistory bool
 }
 
@@ -91,7 +91,7 @@ func (s *situation) directoryIDs() map[string][16]byte {
 	return ids
 }
 
-// withID returns the directory with an id, or nil.
+// withID returns the directory with the given id, or nil.
 func (disks Disks) withID(id ID) *Directory {
 	return disks.first(func(d *Directory) bool { return d.id() == id })
 }

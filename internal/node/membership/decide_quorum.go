@@ -179,7 +179,8 @@ func (s *situation) ownVoterAddress() (own Peer, ok bool) {
 		return voters[i], s.ownAddressMustMatch() || s.Settings.Callable && s.own.hasMetadata()
 	}
 	if q := s.Settings.Quorum; len(q.Bootstrap) == 1 && !s.Settings.Alone && (s.own.Meta == nil || s.lostLogOfOnlyVoter()) {
-		return Peer{ID: noNodeID, Addr: q.Bootstrap[0]}, true // bootstrapsFromItself needs the response.
+		// The response shows whether the only bootstrap server is this node itself.
+		return Peer{ID: noNodeID, Addr: q.Bootstrap[0]}, true
 	}
 	return own, false
 }

@@ -22,7 +22,8 @@ func (s *situation) formerVoters() (peers []Peer) {
 	return peers
 }
 
-// quorum returns the ids of the voters that this node's metadata log follows.
+// quorum returns the ids of the voters: from the settings if this node is a static voter, and from
+// its metadata log otherwise.
 func (s *situation) quorum() (ids []int32) {
 	for _, v := range s.own.MetadataLog.Voters {
 		ids = append(ids, v.ID)

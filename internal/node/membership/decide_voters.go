@@ -174,8 +174,9 @@ func (s *situation) newcomers() []int32 {
 // its empty disk whether it is new. So if the quorum has a log, B is "joining": it votes again only
 // after a leader has brought it up to date.
 func (s *situation) mustJoin() bool {
-	// Use HasPast instead of HasLog. The initial voters may include controllers of Apache Kafka,
-	// which always appear to have a log.
+	// Check whether another controller has seen metadata (HasPast), not whether it has a log
+	// (HasLog). The initial voters may include controllers of Apache Kafka, which always appear to
+	// have a log.
 	if s.isDynamicVoter() {
 		return s.past != nil || slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasPast })
 	}
@@ -192,16 +193,17 @@ func (s *situation) quorumIsNew() bool {
 	return len(s.matchingControllers()) == len(s.controllers()) && !s.anybodyHasPast()
 }
 
-// anybodyHasPast reports whether this node, another controller or a caller may have seen metadata.
+// anybodyHasPast reports whether this node, another controller, or a node that has contacted this
+// node may have seen metadata of a running cluster.
 func (s *situation) anybodyHasPast() bool {
 	// Older releases report neither HasPast nor Voters, so assume that they have seen metadata.
 	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 }
 	return s.past != nil || slices.ContainsFunc(s.matchingControllers(), mayHavePast) || slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }
 
-// firstElectionIsOpen matches an empty voter that cannot tell whether the cluster's first election
-// has produced a leader. The voter must wait, because the decision to catch up before voting is
-// irreversible, and the election may still need its vote.
+// firstElectionIsOpen matches a voter with an empty log that cannot tell whether the cluster's
+// first election has produced a leader. The voter must wait, because the decision to catch up
+// before voting is irreversible, and the election may still need its vote.
 func firstElectionIsOpen(s *situation) *Finding {
 	if s.Joined != "" || !s.emptyVoter() || !s.isStaticVoter() || !s.mustJoin() || s.anybodyHasPast() {
 		return nil
@@ -210,7 +212,8 @@ func firstElectionIsOpen(s *situation) *Finding {
 		s.statusOf(s.controllers())).advise("start all voters")
 }
 
-// wouldFoundTogether reports whether this is an empty static voter that has found no quorum to join.
+// wouldFoundTogether reports whether this node is about to create a cluster together with other
+// voters: it is a static voter with an empty log, and has found no quorum to join.
 func (s *situation) wouldFoundTogether() bool {
 	return s.Joined == "" && s.emptyVoter() && s.isStaticVoter() && !s.mustJoin()
 }

@@ -58,8 +58,8 @@ func olderZooKeeperDiffers(s *situation) *Finding {
 	default:
 		differences = differencesOf(s.Metadata, s.MetadataCopy, s.NowMs)
 	}
-	// Check the partition directories too, because the copy may lack the changes of the last
-	// seconds.
+	// Check the partition directories too, because the broker's copy of the metadata may lack the
+	// topics that were created in its last seconds.
 	for _, d := range s.Disks {
 		for _, name := range d.Topics {
 			if s.Metadata.Topic(name) == nil && !slices.Contains(differences, missingTopic(name)) {
@@ -108,8 +108,9 @@ func differencesOf(current, known *metadata.Image, nowMs int64) (differences []s
 	return differences
 }
 
-// definitionsOf returns the name and the value of each configuration, ACL, user, quota and valid delegation token. It leaves out the
-// configurations of topics that known lacks. The names are shown to the operator, the values never.
+// definitionsOf returns the name and the value of each configuration, ACL, user, quota and valid
+// delegation token in image. It omits the configurations of topics that are not in the image known.
+// Only the names may be shown to the operator.
 func definitionsOf(image, known *metadata.Image, nowMs int64) map[string]string {
 	all := map[string]string{}
 	for resource, values := range image.Configs() {

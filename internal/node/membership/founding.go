@@ -18,8 +18,9 @@ import (
 // reports a problem. A caller that is still starting is refused anyway, and may just be
 // misconfigured, and one wrong node must not stop a cluster that is in use.
 
-// youngCluster is how long a new cluster stops in favor of an older cluster even if it has topics.
-// Every running node of the older cluster connects within this time, even over a slow network.
+// youngCluster is the age up to which a newly created cluster stops, even if it has topics, when a
+// node of an older cluster connects. Every running node of the older cluster connects within this
+// time, even over a slow network.
 const youngCluster = time.Minute
 
 // founding is the state of a process that has created a new cluster as its only voter.
@@ -28,7 +29,8 @@ type founding struct {
 	// inventedID is true if this node has generated the cluster id. The operator has then not
 	// confirmed that the cluster is new.
 	inventedID bool
-	// callers has a capacity of one. Dropping a caller is harmless, because it connects again.
+	// callers receives the nodes of an older cluster that connect. It has a capacity of one.
+	// Dropping an entry is harmless, because the node connects again.
 	callers chan lateCaller
 }
 
@@ -90,7 +92,9 @@ func (m *Member) watchFounding() {
 	s := newSituation(m.facts)
 	m.background.Go(func() {
 		const subject = "a node of an older cluster calls"
-		var silence <-chan time.Time // fires when the calls have ceased; nil while there are none
+		// silence fires when the nodes of the older cluster have stopped connecting. It is nil
+		// while there are no such nodes.
+		var silence <-chan time.Time
 		for {
 			select {
 			case c := <-f.callers:
@@ -119,7 +123,8 @@ func (m *Member) watchFounding() {
 	})
 }
 
-// mayGiveUp reports whether this node is still the only voter, of a cluster that is young or has no topics.
+// mayGiveUp reports whether this node may abandon the cluster that it has created. It may if it is
+// still the only voter, and the cluster is younger than youngCluster or has no topics.
 func (m *Member) mayGiveUp(f *founding) bool {
 	if len((*m.journal.Load()).Status().Voters) > 1 {
 		return false

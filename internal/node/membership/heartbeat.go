@@ -20,14 +20,15 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	}
 	wantFence := !shutdown && (g.whyFence() != nil || g.disksNeedFence() != nil)
 	if wantFence {
-		// A delayed request must not fence the broker after the cause has passed.
+		// Limit the lifetime of a request to be fenced, so that it cannot take effect after the
+		// broker has recovered.
 		short, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
 		defer cancel()
 		ctx = short
 	}
 	began := time.Now()
-	// Read the counter before sending. The response proves nothing to a caller of AwaitCurrent that
-	// arrives while the heartbeat is in flight.
+	// Count the waiting callers of AwaitCurrent before sending. A caller that arrives while the
+	// heartbeat is in flight needs a later heartbeat, because this response may predate its call.
 	asked := g.questions.asked.Load()
 	g.contact.beginHeartbeat()
 	resp, err := g.repeatUntilAnswered(ctx, shutdown, wantFence)

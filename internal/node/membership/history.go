@@ -8,9 +8,10 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// history is a journal.Handler that wraps the controller's handler. It checks whether the metadata
-// log contains the batch that the node state records, and tracks the newest batch, which the node
-// state records next.
+// history is a journal.Handler that wraps the controller's handler, to detect a metadata log that
+// was replaced. It checks whether the log contains [NodeState.Seen], a batch that the node applied
+// before this start. It also tracks the newest batch, which becomes the next value of
+// NodeState.Seen.
 type history struct {
 	next    journal.Handler
 	news    chan struct{} // wakes Member.decide after each event of the log
@@ -18,7 +19,7 @@ type history struct {
 
 	mu         sync.Mutex
 	seen       journal.Mark  // the batch that the node state recorded before this start
-	other      bool          // the log has another batch in the place of seen
+	other      bool          // the log has a different batch at seen.Offset
 	newest     journal.Mark  // the newest batch after seen that contains metadata records
 	leaderLost chan struct{} // closed when the current leader is lost; nil without a leader
 }
@@ -51,9 +52,9 @@ func (h *history) Commit(batches []journal.Batch) error {
 		if !h.seen.IsZero() && b.Offset <= h.seen.Offset && h.seen.Offset <= b.LastOffset {
 			h.other = b.Mark() != h.seen
 		}
-		// Advance only along the recorded history. Otherwise a stale or diverged log would
-		// overwrite the evidence against it in the node state, and the next start would accept that
-		// log.
+		// Update h.newest only if this log continues the log that the node knew before. Otherwise a
+		// stale or diverged log would overwrite NodeState.Seen, and the next start could no longer
+		// detect the mismatch.
 		if len(b.Values) > 0 && !h.other && (h.seen.IsZero() || b.LastOffset > h.seen.Offset) {
 			h.newest = b.Mark()
 		}
@@ -96,15 +97,16 @@ func (h *history) notify() {
 	wake.Up(h.changed)
 }
 
-// differs reports whether the metadata log contradicts the batch that the node state records.
+// differs reports whether the metadata log has diverged from the log that the node knew before this
+// start.
 func (h *history) differs() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.other
 }
 
-// latest returns the newest batch with metadata records that follows the batch in the node state,
-// or zero if there is none.
+// latest returns the newest batch with metadata records, or zero if the log has not advanced past
+// the batch that the node had seen before this start.
 func (h *history) latest() journal.Mark {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -26,8 +26,8 @@ type hungDisks struct {
 		Exhausted() [][16]byte
 		AnyWorks() bool
 	}
-	// ignoredSince is the time since which the controller has not acknowledged a reported hung
-	// disk. It is nil if the last response acknowledged all of them.
+	// ignoredSince is when the controller first failed to acknowledge a hung disk that a heartbeat
+	// reported. It is nil if the last response acknowledged all hung disks.
 	ignoredSince atomic.Pointer[time.Time]
 }
 

@@ -24,7 +24,7 @@ type Identity struct {
 	ClusterID string // "" while unknown
 	NodeID    int32  // noNodeID while unknown, which happens only with ZooKeeper
 
-	facts Facts // the settings and the survey from which the ids were derived
+	facts Facts // the settings and directory contents from which the ids were derived
 }
 
 // noNodeID is the id of a node that will get its id from ZooKeeper.

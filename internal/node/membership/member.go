@@ -34,8 +34,10 @@ type Options struct {
 	NoOlderCluster bool
 }
 
-// Member is this process as a member of its cluster. A node calls OpenStartupServer, then JoinQuorum or JoinZooKeeper, locks its directories, and
-// calls DirsLocked, Watch and AwaitMetadata. A broker then opens its logs, and calls LogsOpened. The caller must Close it.
+// Member decides whether this node may start, and represents the node to the others in its cluster.
+// A node calls OpenStartupServer, then JoinQuorum or JoinZooKeeper, locks its directories, and
+// calls DirsLocked, Watch and AwaitMetadata. A broker then opens its logs, and calls LogsOpened.
+// The caller must Close the Member.
 type Member struct {
 	o    Options
 	id   Identity
@@ -91,7 +93,8 @@ func New(id Identity, o Options) *Member {
 // ID returns the identity of this node. It is complete after JoinQuorum or JoinZooKeeper.
 func (m *Member) ID() Identity { return m.id }
 
-// Plan returns what the start has decided so far.
+// Plan returns the parameters for the next steps of the start, as far as [Decide] has determined
+// them.
 func (m *Member) Plan() Plan { return m.plan }
 
 // Seen returns the newest metadata batch that the node state recorded before this start.
@@ -136,7 +139,8 @@ func (m *Member) updateIdentity(change func(*peer.Identity)) {
 	m.who.Store(&next)
 }
 
-// reportDisks updates the identity in Hello messages from the last survey of the directories.
+// reportDisks updates the identity that this node reports to others with what was last read from
+// its directories.
 func (m *Member) reportDisks() {
 	s := newSituation(m.facts)
 	m.updateIdentity(func(who *peer.Identity) {
@@ -184,8 +188,8 @@ func (m *Member) Watch(j journal.Journal, h journal.Handler) journal.Handler {
 	return m.history.watch(h, m.Seen())
 }
 
-// StopAsking stops the node's background requests, except for heartbeats. It also stops the startup
-// server on the broker's listeners.
+// StopAsking stops the node's background requests, except for heartbeats. It also stops the
+// temporary server that answers on the broker's listeners during the start.
 func (m *Member) StopAsking() {
 	m.cancel()
 	m.LeaveBrokerListeners().Close()

@@ -75,8 +75,8 @@ type NodeState struct {
 	ProcessID int  `json:"processId,omitempty"`
 	Stopped   bool `json:"stopped,omitempty"`
 
-	// OlderCopyAccepted is true if the operator has decided to serve this directory although it is
-	// an older copy. It applies to one start.
+	// OlderCopyAccepted is true if the operator has decided to serve this directory although it was
+	// replaced by an older copy, such as a backup. It applies to the next start only.
 	OlderCopyAccepted bool `json:"olderCopyAccepted,omitempty"`
 	// SecondCluster is true if the node has created a cluster on an empty disk, and was then
 	// contacted by an older cluster. Such a node refuses to start.
@@ -104,7 +104,7 @@ type KnownRegistration struct {
 	Incarnation ID    `json:"incarnation,omitzero"`
 }
 
-// ID is the id of a directory or an incarnation. In JSON it is Kafka's text of a UUID.
+// ID is the id of a directory or an incarnation. In JSON it is a string in Kafka's UUID format.
 type ID = metadata.TextUUID
 
 // ReadNodeState returns the node state in a directory, or nil if there is none. The error wraps

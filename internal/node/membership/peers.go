@@ -13,8 +13,8 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// maxCallers limits how many calling nodes are recorded. A single caller is enough to refuse a
-// start.
+// maxCallers limits how many of the nodes that contact this node during its start are recorded. A
+// single node is enough to show that a cluster already exists.
 const maxCallers = 64
 
 // peers sends Hello to other nodes, and stores their last responses.

@@ -120,9 +120,9 @@ func awaited(f Facts) string {
 	return forNewerMetadata
 }
 
-// lastingCases returns the kind of problem for each warning of the decision table that describes a
-// lasting condition. The other warnings concern faults that the start repairs, or that the storage
-// layer reports.
+// lastingCases maps the names of startup warnings to the health problems that report them. It
+// contains only the warnings about lasting conditions. The others concern faults that the start
+// repairs, or that the storage layer reports.
 func lastingCases() map[string]health.Kind {
 	return map[string]health.Kind{
 		"a metadata log that is not used":                    health.DoubtfulSetting,

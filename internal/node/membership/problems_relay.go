@@ -31,9 +31,9 @@ const (
 type relay struct {
 	mu      sync.Mutex
 	callers map[[16]byte]callerProblems // the problems of starting nodes, by process id
-	waiters []func([]health.Node)       // the callbacks that wait for the current round of requests
-	answers []health.Node               // the result of the last round of requests
-	asked   time.Time                   // when the last round of requests ended
+	waiters []func([]health.Node)       // the callbacks that wait for the controllers' responses
+	answers []health.Node               // the problems that the controllers last reported
+	asked   time.Time                   // when answers was last updated
 }
 
 type callerProblems struct {
@@ -41,7 +41,7 @@ type callerProblems struct {
 	at   time.Time
 }
 
-// self returns this node with its problems.
+// self returns the health report of this node.
 func (m *Member) self() health.Node {
 	who := m.who.Load()
 	return health.Node{ID: who.NodeID, Role: m.role, Problems: m.o.Problems.Found()}
@@ -52,8 +52,9 @@ func (m *Member) self() health.Node {
 func (m *Member) helloWhileStarting() peer.Identity {
 	who := m.Hello()
 	if m.peers.hasStarted() {
-		// LostLeader can stop a controller that has just created a new cluster. A node that still
-		// has a leader must not cause that: it merely has a wrong or stale address.
+		// A controller that has just created a new cluster may shut down when it receives
+		// LostLeader. So do not set it while this node has a leader, and has merely contacted a
+		// wrong or stale address.
 		s := (*m.journal.Load()).Status()
 		who.LostLeader = s.LeaderCommitted >= 0 && s.Leader < 0
 		return who

@@ -35,8 +35,8 @@ type RegistrationOptions struct {
 	// UnreachedLeaders returns the leaders that this broker should fetch from, but cannot connect
 	// to.
 	UnreachedLeaders func() []int32
-	// Announced are additional feature names for the registration. They are never finalized, and
-	// only inform other nodes about this broker.
+	// Announced are extra entries for the registration's list of supported features. They only
+	// inform other nodes about this broker, and the controller never finalizes a level for them.
 	Announced []string
 	// Standing detects stalled metadata. If it is nil, the broker always trusts its metadata.
 	Standing *Standing

@@ -88,8 +88,8 @@ func (g *Registration) Register(ctx context.Context) error {
 		req.IncarnationID = last.IncarnationID
 	} else {
 		// Store the incarnation before the controller can commit it. Otherwise a kill right after
-		// the commit would leave a registration in the metadata that no directory knows of, and the
-		// next start would mistake all directories for older copies.
+		// the commit would leave a registration in the metadata that no directory records, and the
+		// next start would conclude that all directories were restored from a backup.
 		g.onAttempt(req.IncarnationID)
 	}
 	g.waits.begin(forRegistration, "the active controller has not answered the registration of this broker")
@@ -240,8 +240,8 @@ func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
 	return g.Register(ctx)
 }
 
-// hasEnded reports whether the metadata has reached the offset of this process's registration, but
-// no longer contains the registration.
+// hasEnded reports whether this process's registration was removed or replaced: the metadata has
+// reached the registration's offset, but no longer contains the registration.
 func (g *Registration) hasEnded() bool {
 	image, epoch := g.image(), g.epoch.Load()
 	b := image.Broker(g.id)
@@ -333,7 +333,9 @@ func (g *Registration) heartbeats() {
 					g.warnOfFencing(cause)
 				}
 				warned = onRequest
-				fenced = fenced && !onRequest // keep the usual interval until the cause has passed
+				// If the broker has asked to be fenced, do not try to unfence it below. It keeps
+				// sending heartbeats at the usual interval.
+				fenced = fenced && !onRequest
 			case ctx.Err() != nil:
 				return
 			case isUnknown(err):
@@ -346,7 +348,8 @@ func (g *Registration) heartbeats() {
 			default:
 				g.log.Warn("heartbeat to the controller failed; this broker is fenced if this lasts longer than broker.session.timeout.ms", "error", err.Error())
 			}
-			// The broker was paused or has registered again. Ask to be unfenced at once.
+			// The broker is fenced without having asked for it, because its process was paused or
+			// it has registered again. Ask to be unfenced at once.
 			if fenced {
 				if err := g.CaughtUp(ctx); err == nil {
 					err = g.unfence(ctx)

@@ -21,7 +21,9 @@ import (
 // asks to be fenced. Its metadata cannot show the fencing either, so it learns of that from
 // heartbeat responses or other brokers, and then redirects its clients.
 
-// readableTimeout is how long a broker with a full disk stays in service for partitions that no other broker could take over.
+// readableTimeout is how long a broker waits before it asks to be fenced, if a full disk stalls its
+// metadata while it is the only in-sync replica of a partition. Consumers can read that partition
+// meanwhile.
 const readableTimeout = time.Minute
 
 // Stall describes why a node cannot store or apply changes of the metadata.
@@ -74,8 +76,8 @@ func (g *Registration) stall() *Stall {
 // the stall are then not reported separately.
 func (g *Registration) reportsStall() bool { return g.standing != nil && g.standing.Stall() != nil }
 
-// noteLag updates g.lag after an accepted heartbeat. Only the heartbeat goroutine may call noteLag
-// and whyFence.
+// noteLag updates how long the broker's metadata has been stalled, after an accepted heartbeat.
+// Only the heartbeat goroutine may call noteLag and whyFence.
 func (g *Registration) noteLag(began time.Time) {
 	stall, image := g.stall(), g.image()
 	timeout := g.live.Load().Millis("broker.session.timeout.ms") / 2

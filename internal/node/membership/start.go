@@ -26,9 +26,9 @@ const (
 	// surveyAgain is how often a waiting node reads its directories again, in case a disk was
 	// mounted meanwhile.
 	surveyAgain = 2 * time.Second
-	// firstPoll and slowestPoll bound the polling interval of a waiting node. Responses and batches
-	// wake the node, but a batch is applied a moment after the wake-up, so the node must poll as
-	// well.
+	// firstPoll and slowestPoll bound the interval at which a waiting node checks whether it may
+	// continue its start. New metadata wakes the node, but is applied only a moment after the
+	// wake-up, so the node must poll as well.
 	firstPoll, slowestPoll = 200 * time.Microsecond, 250 * time.Millisecond
 )
 
@@ -118,7 +118,7 @@ func (m *Member) JoinQuorum(ctx context.Context) error {
 	return nil
 }
 
-// joined completes the identity of this node.
+// joined records the id of the cluster that this node has decided to join.
 func (m *Member) joined(clusterID string) {
 	m.id.ClusterID, m.facts.Joined, m.facts.Settings.NodeID = clusterID, clusterID, m.id.NodeID
 	m.updateIdentity(func(who *peer.Identity) { who.NodeID, who.Newcomers = m.id.NodeID, m.plan.Newcomers })
@@ -220,8 +220,8 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	if m.plan.ForgetHistory {
 		m.history.forget()
 	}
-	// The node state follows the metadata only from here on. A refused start must leave the
-	// evidence in place, so that the next start is refused too.
+	// Update the node state file from the metadata only now that the metadata is accepted. A
+	// refused start must leave the file unchanged, so that the next start finds the same mismatch.
 	m.stateWriter.accept(newSituation(m.facts), m.plan)
 	m.facts.Metadata, m.facts.MetadataCopy = nil, nil
 	if !m.facts.Settings.Roles.Broker {

@@ -187,7 +187,8 @@ func (s *startupServer) answer(frame []byte, from *unauthenticatedConn) []byte {
 			return nil
 		}
 	} else {
-		defer s.noteCaller(h, body, from) // deferred, because this request may complete a login
+		// Record the sender after handling the request, which may complete the sender's login.
+		defer s.noteCaller(h, body, from)
 	}
 	var resp kmsg.Response
 	switch {
@@ -217,7 +218,9 @@ func (s *startupServer) answer(frame []byte, from *unauthenticatedConn) []byte {
 			r.ErrorCode = kerr.UnsupportedVersion.Code // answered in version 0 (KIP-511)
 		} else {
 			if software == "apache-kafka-java" {
-				return nil // Apache Kafka's nodes would conclude that this controller supports nothing
+				// Close the connection. From the short list of APIs below, a node of Apache Kafka
+				// would conclude that this controller supports none of its requests.
+				return nil
 			}
 			r.SetVersion(h.Version)
 		}

@@ -82,7 +82,8 @@ func isSCRAMHandshake(h wire.RequestHeader, body []byte) bool {
 	return h.Key == int16(kmsg.SASLHandshake) && req.ReadFrom(body) == nil && strings.HasPrefix(req.Mechanism, "SCRAM-")
 }
 
-// errForLater indicates that a connection is held for the broker's server.
+// errForLater indicates that a connection is left open and unanswered, to be handed to the broker's
+// server when that starts.
 var errForLater = errors.New("the client waits for the broker")
 
 // maxDoctorFrame is an upper bound for the size of gregor doctor's first request.

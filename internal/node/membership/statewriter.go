@@ -27,7 +27,7 @@ const (
 	urgentPause = 50 * time.Millisecond
 	// maxKnownDirectories limits how many former directories the node state lists.
 	maxKnownDirectories = 256
-	// maxUnanswered limits NodeState.Unanswered.
+	// maxUnanswered limits how many unanswered registration attempts the node state lists.
 	maxUnanswered = 32
 )
 
@@ -62,9 +62,9 @@ func newStateWriter(m *Member) *stateWriter {
 	return w
 }
 
-// keepOldVoters stores the voters that wrote the metadata log. It must run before Raft overwrites
-// them in quorum-state with a new list, which may never elect a leader. The rest of the file stays
-// unchanged, because the start may still be refused.
+// keepOldVoters saves the voters that wrote the metadata log in the node state file. It must run
+// before Raft overwrites them in quorum-state with a new list, which may never elect a leader. The
+// rest of the node state stays unchanged, because the start may still be refused.
 func (w *stateWriter) keepOldVoters(own *Directory, ids []int32) {
 	voters := w.votersOf(ids)
 	w.change(func(m *NodeState) { m.Voters, m.VotersEpoch = voters, own.MetadataLog.LastEpoch })
@@ -131,12 +131,13 @@ func (w *stateWriter) start() {
 	})
 }
 
-// registering stores the incarnation with which the broker is about to register, and waits until
-// all directories have responded.
+// registering stores the incarnation with which the broker is about to register, and waits for the
+// writes to all directories.
 //
-// A directory whose write fails must not look like an older copy at the next start. The lock file
-// normally shows that a later process has used the directory, but not if every run has the same
-// process id, as in a container. So registering erases the process id from the outdated file.
+// If a write fails, the next start must not conclude from the outdated state file that the
+// directory was restored from a backup. Normally the lock file prevents that, because its process
+// id differs from the id in the state file. But in a container every run may have the same process
+// id. So registering erases the process id from the outdated state file.
 func (w *stateWriter) registering(incarnation ID) {
 	w.change(func(m *NodeState) {
 		if last := m.NextIncarnation; !last.IsZero() && last != m.Registration.Incarnation {
@@ -195,8 +196,8 @@ func (w *stateWriter) close() {
 	}
 	for _, d := range w.m.facts.Disks {
 		if d.ForLogs && d.LockedBy > 0 {
-			// After an error, the next start may fail to detect that the directory is an older
-			// copy.
+			// Ignore the error. At worst, the next start fails to detect that the directory was
+			// restored from a backup.
 			_ = vfs.RestoreOwner(w.m.o.Disk, logfile.LockPath(d.Path), d.LockedBy)
 		}
 	}

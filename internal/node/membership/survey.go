@@ -30,7 +30,9 @@ type Directory struct {
 	State    *NodeState              // nil if the file is missing or damaged
 	StateErr error
 
-	Topics      []string // the sorted topics with a partition here that is not deleted or set aside
+	// Topics are the sorted names of the topics with a partition in this directory. Partitions that
+	// are deleted or set aside do not count.
+	Topics      []string
 	MetadataLog metalog.Summary
 
 	CleanStop      bool  // the directory has the clean shutdown marker
@@ -69,7 +71,7 @@ func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
 		}
 		now, err := logfile.ReadMetaProperties(fsys, d.Path)
 		switch {
-		case err != nil: // the directory goes offline when the logs are opened
+		case err != nil: // An unreadable directory goes offline later, when the logs are opened.
 		case d.ForMetadata:
 			if now == nil || now.DirectoryID != metadataID {
 				return d.Path

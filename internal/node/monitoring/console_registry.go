@@ -33,7 +33,9 @@ func registryTLSKeys() []string {
 	}
 }
 
-// consoleRegistry returns the registry that the settings name, or else this broker's own; nil if there is neither.
+// consoleRegistry returns the schema registry for the console: the registry in
+// web.console.schema.registry.url, or else this broker's built-in registry. It returns nil if there
+// is neither.
 func (h *Listener) consoleRegistry(v *config.Values) (*console.Registry, error) {
 	if err := checkRegistrySettings(v); err != nil {
 		return nil, err

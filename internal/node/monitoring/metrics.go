@@ -31,7 +31,8 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 }
 
 func (h *Listener) scrape(ctx context.Context, page *metrics.Page) {
-	// Collect the problems first, because that refreshes the result of Parts.SetAside.
+	// Collect the problems first, because that also rescans the disks for the metrics about
+	// set-aside data.
 	collect.Problems(page, h.o.Problems)
 	collect.Certificates(page, h.o.Listeners.Security.Certificates.Certificates())
 	if h.running.Load() {

@@ -26,7 +26,7 @@ import (
 type storeState int
 
 const (
-	noStore      storeState = iota // the topic is not tiered, or the broker's version does not compare
+	noStore      storeState = iota // the topic is not tiered, or the broker is too old to compare its log with the store
 	storeUnknown                   // __remote_log_metadata is not available
 	storeKnown
 )
@@ -80,8 +80,9 @@ func (r *replica) isBehindStore() bool {
 	return r.store.end > 0 && (r.end == 0 || replica{epoch: r.store.epoch, end: r.store.end}.hasMoreThan(*r))
 }
 
-// describeContinuation adds a step and a loss to the plan if the remote store may have newer
-// records than the winner w. It reports whether it has added them.
+// describeContinuation checks whether the remote store may have newer records than w, the replica
+// that will be elected. If so, it describes the election and the resulting data loss in the plan,
+// and returns true.
 func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string) bool {
 	s := w.store
 	switch {
@@ -128,8 +129,8 @@ func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.
 	for len(waiting) > 0 && clock.Sleep(ctx, storePoll) {
 		for _, b := range brokers {
 			serves := map[*leaderless]bool{}
-			// Only a leader that serves returns its start offset. After an error, the next round
-			// asks the broker again.
+			// A broker returns the start offset only once it serves the partition as leader. Errors
+			// are ignored, because the loop asks again.
 			_ = o.listOffsets(ctx, b, waiting, request.Earliest, func(p *leaderless, _ *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
 				serves[p] = answer.ErrorCode == 0
 				if serves[p] && !reportContinuation(w, p, answer) {

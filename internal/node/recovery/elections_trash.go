@@ -16,9 +16,9 @@ func (ask Ask) to(addr string) request.Func {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) { return ask(ctx, addr, req) }
 }
 
-// warnOfUnknownResults adds a loss for each partition that was restored from the trash and still
-// waits for the outcomes of open transactions. An unclean election ends that wait, and may abort
-// the transactions.
+// warnOfUnknownResults warns in the plan about each partition of a deleted and restored topic that
+// still waits for the outcomes of open transactions. An unclean election ends that wait, and may
+// abort the transactions.
 func warnOfUnknownResults(ctx context.Context, plan *Plan, broker kmsg.Requestor, partitions []*leaderless) {
 	topics, err := trash.ListWithRestored(ctx, broker)
 	if err != nil && !errors.Is(err, trash.ErrUnsupported) {

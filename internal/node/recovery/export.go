@@ -17,8 +17,8 @@ import (
 	"gregor/internal/node/recovery/rebuild"
 )
 
-// exportHead is the first line of an export. Raise its number if older releases must not read the
-// file.
+// exportHead is the first line of a file that gregor recover --export writes. Raise its version
+// number if older releases must not read the file.
 const (
 	exportName = "gregor recover export "
 	exportHead = exportName + "1\n"
@@ -28,7 +28,7 @@ const (
 // distinguish logs that diverged long ago.
 const maxExportedMarks = 100_000
 
-// maxExportBytes is enough for millions of partitions.
+// maxExportBytes limits the size of an export file. It is enough for millions of partitions.
 const maxExportBytes = 1 << 30
 
 // export is the JSON between exportHead and the checksum.

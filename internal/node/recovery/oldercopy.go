@@ -17,9 +17,10 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// prepareOlderCopy plans to accept directories that were replaced by an older copy of themselves,
-// and reports whether it has made a plan. current is the metadata in ZooKeeper, or the node's own
-// metadata log, which the refused start has brought up to date.
+// prepareOlderCopy plans to let the broker start on directories that were replaced by an older
+// copy, such as a backup, and reports whether it has made a plan. current is the metadata in
+// ZooKeeper, or the node's own metadata log, which the broker brought up to date before it refused
+// to start.
 func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	if current == nil || len(r.From) > 0 || !r.Config.Roles().Broker || !current.Covers(r.own) {
 		return false

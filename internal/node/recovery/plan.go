@@ -17,7 +17,8 @@ var (
 	ErrRunning = errors.New("a node is running")
 )
 
-// Plan is a recovery that has not been done yet. Each of its texts is one or more full sentences.
+// Plan describes a recovery that has not been executed yet. Each entry of its lists consists of
+// full sentences for the operator.
 type Plan struct {
 	Found  []string
 	Steps  []string

@@ -100,8 +100,8 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 	if err := r.setDefaults(); err != nil {
 		return err
 	}
-	// Take the fingerprint before reading, so that locked also detects a node that ran during the
-	// read.
+	// Take the fingerprint of the directories before reading them, so that the later comparison in
+	// r.locked also detects a node that ran during the read.
 	r.unchanged = r.fingerprint()
 	if r.sources, err = readOwn(r.FS, r.Config); err != nil {
 		return err
@@ -180,8 +180,9 @@ func (r *recovery) addLastSteps() {
 	add(&r.plan.Next, "When all is well, remove on each node what was set aside: %s", logfile.RemoveSetAsideCommand)
 }
 
-// locked calls change while this process holds the locks of the node's directories. It creates the
-// directory create, unless that is "", and skips other directories that have no lock file.
+// locked calls change while this process holds the locks of the node's directories. If create is
+// not empty, it is the path of a directory to create first. Other directories are skipped if they
+// have no lock file.
 func (r *recovery) locked(create string, change func() error) error {
 	if create != "" {
 		if err := vfs.MakeDir(r.FS, create); err != nil {
@@ -230,7 +231,7 @@ func (r *recovery) fingerprint() string {
 	return b.String()
 }
 
-// replaced returns the copy that a recovery would replace, or nil.
+// replaced returns the copy of the metadata that a recovery would overwrite, or nil.
 func (s *sources) replaced() *rebuild.Copy {
 	if i := slices.IndexFunc(s.Copies, func(c *rebuild.Copy) bool { return c.Kind == rebuild.Replaced }); i >= 0 {
 		return s.Copies[i]

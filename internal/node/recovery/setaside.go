@@ -17,7 +17,7 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// aside is a directory that was set aside.
+// aside is a directory that a node has set aside: it is kept on disk, but not served.
 type aside struct {
 	logfile.SetAside
 	dir  string
@@ -189,7 +189,8 @@ func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
 	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+metalog.RecoveryEpochGap <= int64(p.LeaderEpoch)
 }
 
-// isForgotten reports whether a metadata log that was set aside has a topic that the cluster has lost.
+// isForgotten reports whether the set-aside metadata log old contains the topic id, while the
+// current metadata has neither the topic nor a record of its deletion.
 func (r *removal) isForgotten(old aside, id metadata.UUID) bool {
 	return old.copy != nil && old.copy.Image.TopicByID(id) != nil && r.current.Image.TopicByID(id) == nil && !slices.Contains(r.current.Deleted, id)
 }

@@ -319,8 +319,8 @@ func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Dir
 		return err
 	}
 	c.Directory = d.ID
-	// Older releases write no node state. But the node has applied this committed log, so the last
-	// batch serves the same purpose.
+	// Older releases write no node state file, so d.Seen is unknown. Use the last batch of this log
+	// instead, which is committed and which the node has applied.
 	if d.Seen.IsZero() && c.IsCommitted && kind != rebuild.SetAsideLog {
 		d.Seen = c.LastData()
 	}

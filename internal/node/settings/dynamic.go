@@ -23,9 +23,11 @@ type Dynamic struct {
 	live *config.Live
 	log  *slog.Logger
 
-	applied      map[string]string // the result of cleanupSettings for the last valid image
-	cleanupStale atomic.Bool       // the cleanup settings in the metadata are not in force
-	invalid      health.Board      // holds a problem while the last image's settings cannot be applied
+	applied map[string]string // the result of cleanupSettings for the last valid image
+	// cleanupStale is true while the retention and compaction settings in the metadata differ from
+	// the settings in force.
+	cleanupStale atomic.Bool
+	invalid      health.Board // holds a problem while the last image's settings cannot be applied
 
 	mu           sync.Mutex        // guards the fields below, and keeps updates in order
 	cluster, own map[string]string // the cluster-wide and per-broker settings of the last valid image
@@ -82,7 +84,8 @@ func (p *Dynamic) ReportProblems(report health.Report) {
 	}
 }
 
-// TopicConfig returns the settings of a topic with the broker's defaults that are in force.
+// TopicConfig returns the effective settings of a topic: its overrides on top of the broker's
+// current defaults.
 func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replica.TopicConfig, error) {
 	c, err := Topic(p.live.Load(), overrides)
 	if err == nil && topic == ident.RemoteLogTopic {

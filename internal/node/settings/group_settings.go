@@ -11,7 +11,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// ofGroup has the settings of one group in the forms that its coordinator and the leaders of its partitions use.
+// ofGroup contains the settings of one group, converted for the group coordinator and for the
+// leaders of share partitions.
 type ofGroup struct {
 	coordinator *group.Settings
 	share       *share.Settings

@@ -39,7 +39,7 @@ type groupView struct {
 	offsetsBatchBytes int
 }
 
-// NewGroups returns the settings of groups in an image.
+// NewGroups returns a Groups that is initialized from image.
 func NewGroups(live *config.Live, image *metadata.Image, log *slog.Logger) *Groups {
 	c := &Groups{live: live, log: log}
 	view := &groupView{image: image}
@@ -112,7 +112,8 @@ func changedTopics(delta *metadata.Delta) (names []string) {
 	return names
 }
 
-// ChangesTrash reports whether a topic enters or leaves the trash.
+// ChangesTrash reports whether a delta changes the trash, which is the set of deleted topics that
+// can still be restored.
 func ChangesTrash(delta *metadata.Delta) bool {
 	for td := range delta.Topics() {
 		// A restored topic has left the trash, even if this node loaded a snapshot and never saw

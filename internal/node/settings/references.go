@@ -12,8 +12,9 @@ import (
 // could change the setting.
 const retryInterval = 2 * time.Second
 
-// watchReferences logs each unresolved reference once for each cause, and schedules a retry. The
-// caller must hold mu.
+// watchReferences logs the config provider references, such as ${file:PATH:KEY}, that cannot be
+// resolved, and schedules a retry. It logs a reference once for each cause. The caller must hold
+// mu.
 func (p *Dynamic) watchReferences() {
 	unresolved := p.live.Load().Unresolved()
 	reported := map[string]bool{}
@@ -48,20 +49,21 @@ func (p *Dynamic) resolveAgain() {
 	if p.closed || len(p.reported) == 0 {
 		return
 	}
-	// After an error the settings stay unresolved, and watchReferences schedules another retry.
-	// Even after a success, suspended cleanup resumes only with the next change of the broker's
-	// settings, because only a publisher can give the logs their settings in the right order.
+	// After an error the settings stay unresolved, and watchReferences schedules another retry. A
+	// success does not resume suspended retention and compaction. They resume with the next change
+	// of the broker's settings, because only ReplicaPublisher can give the logs topic overrides and
+	// broker defaults from the same image.
 	_ = p.live.Update(p.cluster, p.own)
 	p.watchReferences()
 }
 
 // cleanupUnresolved reports whether a retention or compaction setting has no value, because its
-// reference cannot be resolved.
+// config provider reference cannot be resolved.
 func (p *Dynamic) cleanupUnresolved() bool {
 	return slices.ContainsFunc(p.live.Load().Unresolved(), func(u config.Unresolved) bool { return !u.InForce && decidesCleanup(u.Key) })
 }
 
-// Close ends the attempts to resolve references. p may be nil.
+// Close stops retrying unresolved config provider references. p may be nil.
 func (p *Dynamic) Close() {
 	if p == nil {
 		return

@@ -57,7 +57,8 @@ func TieredTasks(live *config.Live, plugins *config.Values) tasks.Options {
 	}
 }
 
-// BackupInterval returns how often a broker saves topic settings and committed offsets in the store.
+// BackupInterval returns how often a broker saves topic settings and committed offsets in the
+// remote store.
 func BackupInterval(v *config.Values) time.Duration {
 	const key = "remote.log.backup.interval.ms"
 	if v.Has(key) {

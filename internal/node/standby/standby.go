@@ -17,8 +17,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// The intervals at which a standby polls ZooKeeper. It polls faster during the freeze, because each
-// delay then prolongs the outage for clients.
+// The intervals at which a standby polls ZooKeeper. It polls faster while Apache Kafka's brokers
+// are being stopped (the freeze), because each delay then prolongs the outage for clients.
 const (
 	standbyInterval       = 200 * time.Millisecond
 	frozenStandbyInterval = 25 * time.Millisecond
@@ -34,7 +34,7 @@ type Options struct {
 	Logger    *slog.Logger
 }
 
-// Standby is a broker that takes part in a migration.
+// Standby is a broker that waits to replace a broker of Apache Kafka during a migration.
 type Standby struct {
 	// Incarnation is the incarnation id that the migration has registered for this process. It is
 	// zero if the migration had ended before the process started.
@@ -99,7 +99,7 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 		case st.Phase == zk.PhaseDone:
 			s.Incarnation = self.Incarnation
 			return nil
-		case self.Released != 0 && self.Released != st.Step: // The freeze was canceled, so Kafka may need the ports again.
+		case self.Released != 0 && self.Released != st.Step: // The takeover was canceled, so Kafka may need the ports again.
 			s.o.Listeners.CloseBroker()
 			s.listening, self.Released, self.Endpoints = false, 0, nil
 			continue

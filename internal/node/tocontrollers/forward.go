@@ -62,9 +62,9 @@ func (s *survey) planForward(ctx context.Context) error {
 	}
 	for _, n := range s.plan.changed {
 		_, votes := quorum.find(n.id)
-		// Never seed a voter twice. If its log is gone after the first time, it may have voted and
-		// acknowledged changes. With a fresh seed it would vote as if it had forgotten nothing. It
-		// must instead catch up first, like any voter with an empty disk.
+		// Never copy the metadata to the same voter twice. If its log is gone after the first time,
+		// it may have voted and acknowledged changes. With a fresh copy it would vote as if it had
+		// forgotten nothing. It must instead catch up first, like any voter with an empty disk.
 		if votes && !slices.Contains(move.Seeded, n.id) {
 			s.plan.step(func(ctx context.Context) error { return s.seed(ctx, n, quorum) },
 				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), metalog.TopicDir))
@@ -118,8 +118,8 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 	}
 	if move != nil {
 		s.describeMissingDirectory(n)
-		// Skip the remaining checks. Their advice is to start the broker on ZooKeeper, which is
-		// closed now, and the start with controllers detects the same problems.
+		// Skip the remaining checks. They advise starting the broker on ZooKeeper, which is no
+		// longer possible, and the start with controllers detects the same problems.
 		return nil
 	}
 	if dir := n.missingDirectory(); dir != "" {
@@ -148,8 +148,8 @@ func (s *survey) checkMetadataDir(n *node) error {
 	return nil
 }
 
-// planNewFile plans to write the node's properties file for controllers. It never replaces an
-// existing file. After the node has moved, the operator may have edited the file.
+// planNewFile plans to write the properties file with which the node runs after the migration. It
+// never replaces an existing file, which the operator may have edited.
 func (s *survey) planNewFile(n *node, quorum voters) error {
 	text, err := n.newText(quorum)
 	if err == nil && !n.isWholly(onControllers) {
@@ -194,16 +194,16 @@ func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
 	if err := metalog.Seed(s.o.FS, dir, snapshotOf(s.metadata), s.stored.Epoch, quorum.ids()); err != nil {
 		return err
 	}
-	// Record the seed only after it is on disk. After a crash in between, the next run seeds the
-	// voter again, which is safe because the voter cannot start before its directories are
-	// switched.
+	// Record in ZooKeeper that the voter has the metadata only after it is on disk. After a crash
+	// in between, the next run copies the metadata again. That is safe, because the voter cannot
+	// start while its directories are still marked for ZooKeeper.
 	move := *s.stored.Move
 	move.Seeded = append(slices.Clone(move.Seeded), n.id)
 	return s.zooKeeper.WriteMove(ctx, &s.stored, zk.MoveStep{Move: &move})
 }
 
 // leaveZooKeeper marks the node's directories for use with controllers. A non-voting broker needs
-// no seed, because it fetches the metadata log at its start.
+// no copy of the metadata log, because it fetches the log at its start.
 func (s *survey) leaveZooKeeper(n *node, votes bool) error {
 	if !votes && n.isWholly(onZooKeeper) {
 		if err := metalog.SetAside(s.o.FS, n.settings.MetadataDir(), "it is from before the move from ZooKeeper"); err != nil {

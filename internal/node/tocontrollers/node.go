@@ -125,15 +125,16 @@ const (
 	onControllers
 )
 
-// isWholly reports whether all directories of the node are marked for s. The node can start on that
-// side only if they are.
+// isWholly reports whether all directories of the node are marked for s, which is ZooKeeper or
+// controllers. The node can start in that mode only if they are.
 func (n *node) isWholly(s side) bool {
 	return !slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return d.ZooKeeper != (s == onZooKeeper) })
 }
 
-// switchTo durably marks all directories for s. In each directory it writes meta.properties last,
-// because that file determines the side. After a crash the node has directories of both sides, or
-// only of the old side, so it cannot start on the new side until the switch is repeated.
+// switchTo durably marks all directories for s, which is ZooKeeper or controllers. In each
+// directory it writes meta.properties last, because that file determines the mode. After a crash
+// some directory is still marked for the old mode, so the node cannot start in the new mode until
+// the switch is repeated.
 func (n *node) switchTo(fsys vfs.FS, s side) error {
 	for _, d := range n.dirs {
 		state, err := membership.ReadNodeState(fsys, d.Path)

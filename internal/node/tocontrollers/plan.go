@@ -15,7 +15,7 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Options say which brokers move, and how.
+// Options select the brokers to migrate, and configure the migration.
 type Options struct {
 	Files     []string // the ZooKeeper-mode properties files of this machine's brokers; at least one
 	Overrides []string // key=value pairs that apply to all Files
@@ -28,7 +28,8 @@ type Options struct {
 	Dial peer.Dialer // connects without TLS and SASL
 }
 
-// Plan is what is left to do for the brokers of this machine. Each of its texts is one or more full sentences.
+// Plan contains the remaining steps of the migration for the brokers of this machine. Its texts are
+// full sentences for the operator.
 type Plan struct {
 	Found   []string
 	Steps   []Step
@@ -56,7 +57,7 @@ func (p *Plan) next(format string, args ...any) {
 	p.Next = append(p.Next, fmt.Sprintf(format, args...))
 }
 
-// Migration is one run of the command.
+// Migration is one run of `gregor migrate to-controllers`.
 type Migration struct {
 	o         Options
 	nodes     []*node

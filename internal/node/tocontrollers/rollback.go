@@ -73,8 +73,8 @@ func (s *survey) planRollback(ctx context.Context) error {
 	return s.needAllStopped(ctx, newest.Image)
 }
 
-// awaitedVoters returns the voters that the rollback is still waiting for. The result is empty if
-// enough voters have returned to open ZooKeeper.
+// awaitedVoters returns the voters whose metadata logs the rollback still has to collect. The
+// result is empty if enough logs were collected for the brokers to start on ZooKeeper again.
 func awaitedVoters(move zk.Move) []int32 {
 	notReturned := func(ids []int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(move.Returned, id) })
@@ -84,9 +84,9 @@ func awaitedVoters(move zk.Move) []int32 {
 	case 2*len(notReturned(quorum)) < len(quorum):
 		return nil
 	case len(move.Quorum) == 0:
-		// No returned log is newer than the seed. The first leader can only be a seeded voter. So
-		// once all seeded voters have returned unchanged logs, the quorum never had a leader, and
-		// no majority is needed.
+		// No collected log has changed since it was copied from ZooKeeper. Only a voter that
+		// received such a copy (move.Seeded) can be the first leader. So if the logs of all these
+		// voters are unchanged, the quorum never had a leader, and no majority is needed.
 		return notReturned(move.Seeded)
 	}
 	return notReturned(quorum)
@@ -102,8 +102,8 @@ func quorumOf(move zk.Move) []int32 {
 	return voters(first).ids()
 }
 
-// checkCanEnd refuses a rollback that could never collect a majority, or that would end with older
-// metadata than a node of this machine has seen.
+// checkCanEnd refuses a rollback that could never collect the logs of a majority of the voters, or
+// that would end with older metadata than a node of this machine has seen.
 func (s *survey) checkCanEnd(move zk.Move, newest *rebuild.Copy) error {
 	quorum := quorumOf(move)
 	noBrokers := slices.DeleteFunc(slices.Clone(quorum), func(id int32) bool { return newest.Image.Broker(id) != nil })
@@ -118,8 +118,9 @@ func (s *survey) checkCanEnd(move zk.Move, newest *rebuild.Copy) error {
 	return nil
 }
 
-// planLateReturn plans the rollback of nodes that return after ZooKeeper was opened again.
-// ZooKeeper already has all committed changes, so their logs are only set aside.
+// planLateReturn plans the rollback of the remaining nodes, after the cluster has already returned
+// to ZooKeeper. ZooKeeper has all committed changes, so the metadata logs of these nodes are only
+// set aside.
 func (s *survey) planLateReturn(logs []nodeLog) error {
 	for _, l := range logs {
 		if err := s.checkNotOlder(l.node); err != nil {

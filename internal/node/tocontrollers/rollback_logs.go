@@ -77,8 +77,8 @@ func (s *survey) readLog(n *node) (nodeLog, error) {
 	return nodeLog{node: n}, nil
 }
 
-// metadataDirs returns the directories that may contain the node's metadata log: the directory in
-// the node state, and the directory that the move has seeded.
+// metadataDirs returns the directories that may contain the node's metadata log: the directory that
+// the node state file names, and the directory to which the migration has copied the log.
 func (s *survey) metadataDirs(n *node) (dirs []string) {
 	if state, _ := membership.ReadNodeState(s.o.FS, n.dirs[0].Path); state != nil { // readDirectories has reported errors
 		for _, known := range state.Directories {
@@ -93,8 +93,8 @@ func (s *survey) metadataDirs(n *node) (dirs []string) {
 	})
 }
 
-// handOver returns the step that counts the node as returned, and copies its log to ZooKeeper if
-// the log is newer than newest.
+// handOver returns the write to ZooKeeper that records this node's rollback. The write includes the
+// node's metadata if that is more recent than the copy in newest.
 func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
 	step := zk.MoveStep{Move: &move, Epoch: l.stored.Epoch}
 	// Only a full voter counts toward the majority. An observer does not vote, and a voter that is

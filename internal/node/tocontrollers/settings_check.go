@@ -53,7 +53,7 @@ func (s *survey) checkNewSettings(n *node, text string) error {
 
 // checkDynamicListeners returns an error if any broker has dynamically configured listeners, which
 // would hide the controller listener. It checks the brokers of all machines, because the setting
-// cannot be removed once the log in ZooKeeper is closed.
+// cannot be removed once the migration has made the metadata in ZooKeeper read-only.
 func checkDynamicListeners(image *metadata.Image) error {
 	for b := range image.Brokers() {
 		for _, key := range []string{"listeners", protocolMapKey} {
@@ -72,9 +72,9 @@ func dynamicSettings(image *metadata.Image, id int32) map[string]string {
 	return dynamic
 }
 
-// checkDynamicSettings returns an error if dynamic settings override the file's settings for the
-// listener that the controller listener copies. The copy would get the outdated values of the file,
-// which may trust more clients.
+// checkDynamicSettings returns an error if dynamic settings override the properties file for the
+// broker listener on which the new controller listener is modeled. The controller listener would
+// get the file's outdated values, which may trust more clients.
 func (n *node) checkDynamicSettings(image *metadata.Image) error {
 	dynamic := dynamicSettings(image, n.id)
 	prefix, static := prefixOf(n.settings.ControllerListener().Name), n.settings.Static()

@@ -19,8 +19,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// survey is the state of the cluster from which one plan is made. The steps of the plan update the
-// field stored as they write to ZooKeeper.
+// survey is the state of the cluster from which one plan is made. The steps of the plan keep
+// survey.stored up to date as they write to ZooKeeper.
 type survey struct {
 	*Migration
 	plan     *Plan
@@ -84,8 +84,8 @@ func (s *survey) checkNotOlder(n *node) error {
 	if s.metadata.Covers(n.dirs) {
 		return nil
 	}
-	// gregor recover would refuse this node's file for ZooKeeper, so advise running it on another
-	// broker.
+	// This node's directories are marked for controllers, so gregor recover would refuse its
+	// ZooKeeper-mode properties file. Advise running the command on another broker.
 	if dirs := s.metadataDirs(n); len(dirs) > 0 && !n.isWholly(onZooKeeper) {
 		return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back. If a rollback has opened ZooKeeper without that metadata, "+
 			"stop all brokers, run gregor recover --config FILE on a broker that has returned, with a copy of %s as --from, and then this command again",
@@ -94,9 +94,9 @@ func (s *survey) checkNotOlder(n *node) error {
 	return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back, or see gregor recover --config FILE", n.id, s.where)
 }
 
-// describeMissingDirectory warns if log.dirs lacks a directory of the broker's last start. That is
-// not an error, because the disk may be broken, and at this stage the node may be unable to start
-// once without it.
+// describeMissingDirectory warns if log.dirs lacks a directory that the broker used at its last
+// start. That is not an error, because the disk may be broken, and in the middle of a migration the
+// broker may be unable to start and record the removal.
 func (s *survey) describeMissingDirectory(n *node) {
 	if dir := n.missingDirectory(); dir != "" {
 		s.plan.found("Broker %d had %s at its last start, but log.dirs in %s lacks it. Unless that disk is lost, add it, and run this command again.", n.id, dir, n.file)
@@ -151,7 +151,7 @@ func (s *survey) noteRunning(id string) {
 	}
 }
 
-// otherBrokers returns the registered brokers whose files were not given.
+// otherBrokers returns the registered brokers whose properties files are not in Options.Files.
 func (s *survey) otherBrokers(image *metadata.Image) (ids []int32) {
 	for b := range image.Brokers() {
 		if !slices.ContainsFunc(s.nodes, func(n *node) bool { return n.id == b.ID }) {

@@ -54,7 +54,7 @@ type Disk struct {
 	Free, Total int64
 }
 
-// Broker has the parts that only brokers have.
+// Broker contains the sources of metrics that exist only on a broker.
 type Broker struct {
 	Address      func() string
 	Server       *server.Server

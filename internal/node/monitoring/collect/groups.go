@@ -44,8 +44,8 @@ func (s *scrape) groups(ctx context.Context) {
 	s.lags(all, s.endOffsets(ctx, all))
 }
 
-// lags adds the offset and the lag of each position. The positions of one group in one topic must
-// be adjacent in all.
+// lags adds the offset and the lag of consumer groups in each partition. The entries for the same
+// group and topic must be adjacent in the slice.
 func (s *scrape) lags(all []position, ends map[ident.TopicIDPartition]int64) {
 	offset := s.Gauge("kafka_consumergroup_current_offset", "The committed offset, or the start offset of a share group.")
 	offsetSum := s.Gauge("kafka_consumergroup_current_offset_sum", "The sum of a group's offsets in a topic.")
@@ -92,7 +92,8 @@ func (s *scrape) admitPositions(id string, partitions int) bool {
 	return partitions > 0 && s.admit((ofTopic+ofPartition*partitions)*weight(len(id)))
 }
 
-// askCoordinators adds the states of the groups, and returns their positions.
+// askCoordinators adds the metrics of the groups' states, and returns each group's offset in each
+// partition.
 func (s *scrape) askCoordinators(ctx context.Context) []position {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()

@@ -46,7 +46,8 @@ func (s *scrape) topics() {
 	}
 }
 
-// exportedPartitions are the families of kafka_exporter that need only the metadata of a partition.
+// exportedPartitions are the per-partition metrics with kafka_exporter's names that can be computed
+// from the metadata alone.
 type exportedPartitions struct {
 	leader, replicas, inSync, underReplicated, preferred *metrics.Family
 }

@@ -27,7 +27,8 @@ func (r *recent) begin(now time.Time) {
 	}
 }
 
-// growth records the value of a counter, and returns its increase since the base sample.
+// growth records the value of a counter, and returns its increase since the earlier scrape in
+// r.base.
 func (r *recent) growth(key string, value float64) float64 {
 	r.now.values[key] = value
 	return max(value-r.base.values[key], 0)

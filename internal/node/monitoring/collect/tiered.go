@@ -64,7 +64,8 @@ func (s *scrape) remoteReads(stats *reader.Stats) {
 		"kind", map[string]int64{"records": stats.CacheBytes, "indexes": stats.IndexBytes, "responses": stats.ResponseBytes})
 }
 
-// tieredTopic has the counters of a topic, and the sums over its partitions that this broker leads.
+// tieredTopic contains the tiered storage statistics of a topic, including sums over the partitions
+// that this broker leads.
 type tieredTopic struct {
 	tasks.Counters
 	reader.TopicStats

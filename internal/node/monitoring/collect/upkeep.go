@@ -23,7 +23,8 @@ func (s *scrape) compaction() {
 	s.Counter("gregor_compaction_removed_bytes_total", "Bytes that compaction has freed.").Int("", stats.RemovedBytes)
 }
 
-// scrubbing adds the metrics of the scrub, and of the damage that the scrub or a reader has found.
+// scrubbing adds the metrics of the background check of stored segments (the scrub), and of the
+// damage that this check or a reader has found.
 func (s *scrape) scrubbing() {
 	scrub := s.Broker.Dirs.ScrubStats()
 	s.Counter("gregor_scrub_bytes_total", "Bytes that the scrub has read.").Int("", scrub.Bytes)

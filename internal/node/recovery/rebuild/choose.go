@@ -7,8 +7,8 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// relation is the result of comparing a copy of the metadata with the last batch that a directory
-// has seen.
+// relation is the result of comparing a copy of the metadata with Directory.Seen, the last metadata
+// batch that a directory's node is known to have applied.
 type relation int
 
 const (
@@ -52,8 +52,8 @@ func (c *Copy) Covers(dirs []*Directory) bool {
 	})
 }
 
-// isConfirmedByAll reports whether the copy contains the last seen batch of every directory with
-// partitions.
+// isConfirmedByAll reports whether, for every directory with partitions, the copy contains the last
+// metadata batch that the directory's node is known to have applied.
 func (c *Copy) isConfirmedByAll(e Evidence) bool {
 	return !slices.ContainsFunc(e.Directories, func(d *Directory) bool { return len(d.Replicas) > 0 && c.relationTo(d) != confirmed })
 }
@@ -124,9 +124,9 @@ func rank(e Evidence) []*Copy {
 	return copies
 }
 
-// isBlankFork reports whether a copy has no trace of any topic, while some node has seen a
-// different history. Reformatted voters write such a copy. If no directory has a partition, this is
-// the only way to recognize it.
+// isBlankFork reports whether a copy of the metadata has no trace of any topic, and has diverged
+// from the log that some node has seen. Reformatted voters write such a copy. If no directory has a
+// partition, this is the only way to recognize it.
 func (c *Copy) isBlankFork(e Evidence) bool {
 	isBlank := c.Image.NumTopics() == 0 && len(c.Deleted) == 0 && sizeOf(c.Image.Trash()) == 0
 	return isBlank && slices.ContainsFunc(e.Directories, func(d *Directory) bool { return c.relationTo(d) == forked })
@@ -147,7 +147,8 @@ func (e Evidence) hasPartitions(node int32) bool {
 	return slices.ContainsFunc(e.Directories, func(d *Directory) bool { return d.NodeID == node && len(d.Replicas) > 0 })
 }
 
-// unknownTopics counts the topics in the directories that a copy neither has nor has deleted.
+// unknownTopics counts the topics that have logs in the directories, but that the metadata in c
+// neither contains nor records as deleted.
 func unknownTopics(e Evidence, c *Copy) int {
 	topics := e.topicsWithLog(func(r Replica) bool { return !r.Stray && !r.TopicID.IsZero() && c.Image.TopicByID(r.TopicID) == nil })
 	for _, id := range c.Deleted {

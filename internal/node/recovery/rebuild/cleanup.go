@@ -11,19 +11,21 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A copy may have outdated settings, and brokers apply them as soon as they start. So a recovery stops retention and compaction until the
-// operator has checked: for all topics with --stop-retention and --stop-compaction, and otherwise where a protected topic inherits a value.
+// The recovered metadata may have outdated topic settings, which brokers apply as soon as they
+// start. So a recovery can turn off retention and compaction until the operator has checked the
+// settings. With --stop-retention and --stop-compaction it does so for all user topics. Otherwise
+// it does so only where a topic with deletion protection inherits a value from the brokers.
 
 const (
 	policyKey  = "cleanup.policy"
 	minLagKey  = "min.compaction.lag.ms"
-	maxLagKey  = "max.compaction.lag.ms" // must not be below the minimum
+	maxLagKey  = "max.compaction.lag.ms" // its value must not be below min.compaction.lag.ms
 	endlessLag = "9223372036854775807"
 )
 
-// pinInherited turns the cleanup settings that a protected topic inherits from its brokers into
-// explicit topic settings. The brokers' defaults are known only from their registrations, which a
-// recovery drops.
+// pinInherited turns the cleanup settings that a topic with deletion protection inherits from its
+// brokers into explicit topic settings. The brokers' defaults are known only from their
+// registrations, which a recovery drops.
 func (t *topic) pinInherited(image *metadata.Image) {
 	if !config.IsProtected(t.config) {
 		return
@@ -60,8 +62,8 @@ func (b *builder) stopCleanups() {
 // it has changed a setting.
 func (b *builder) stopRetention(t *topic) bool {
 	_, hasPolicy := t.config[policyKey]
-	// If the inherited policy could not be pinned, it may have been "compact", under which the
-	// topic's own retention had no effect.
+	// If the topic inherited its cleanup.policy and the value is unknown, the policy may have been
+	// "compact", under which the topic's retention settings had no effect.
 	isPolicyInDoubt := t.inherits(policyKey) && !hasPolicy
 	var keys []string
 	for _, key := range []string{"retention.ms", "retention.bytes"} {
@@ -72,8 +74,8 @@ func (b *builder) stopRetention(t *topic) bool {
 	if !b.override(t, keys, "-1") {
 		return false
 	}
-	// With remote.log.copy.disable, the local retention must equal the total retention, which -2
-	// stands for.
+	// With remote.log.copy.disable, the local retention must equal the total retention. The value
+	// -2 means exactly that.
 	if isTrue(t.config[copyDisabledKey]) {
 		b.override(t, []string{"local.retention.ms", "local.retention.bytes"}, "-2")
 	}

@@ -47,12 +47,12 @@ type Replica struct {
 	EndOffset      int64         `json:"endOffset"`
 	NextProducerID int64         `json:"nextProducerId"`
 	SizeBytes      int64         `json:"sizeBytes"`
-	Stray          bool          `json:"stray"` // set aside, because the metadata did not name it
+	Stray          bool          `json:"stray"` // the log was set aside, because the metadata did not list the replica
 
 	Trashed       bool `json:"trashed,omitempty"`       // the log is stray because its topic was deleted
 	HasOpenTxn    bool `json:"hasOpenTxn,omitempty"`    // a transaction lacks its marker
 	Tiered        bool `json:"tiered,omitempty"`        // the log has had tiered storage
-	StartsEarlier bool `json:"startsEarlier,omitempty"` // the leader epochs begin below the first segment
+	StartsEarlier bool `json:"startsEarlier,omitempty"` // the first leader epoch starts before the first local segment
 }
 
 // Kind says where a copy of the metadata comes from.
@@ -66,12 +66,13 @@ const (
 	OtherLog Kind = "log"
 	// SetAsideLog is a metadata log that a node or an earlier recovery has set aside.
 	SetAsideLog Kind = "set aside"
-	// SnapshotFile is the local copy of a broker on ZooKeeper. It is not rewritten when only
-	// leaders and epochs change.
+	// SnapshotFile is the file in which a broker on ZooKeeper keeps a copy of the metadata. It is
+	// not rewritten when only leaders and epochs change.
 	SnapshotFile Kind = "snapshot"
 )
 
-// Copy is a copy of the metadata.
+// Copy is the cluster's metadata as read from one source, such as a node's metadata log or a
+// snapshot file.
 type Copy struct {
 	Path      string          `json:"path"`
 	Kind      Kind            `json:"kind"`

@@ -50,8 +50,8 @@ func (l *Loader) Load(s journal.Snapshot) error {
 	return nil
 }
 
-// Commit applies the next batch. If the snapshot already covers the batch, Commit records only the
-// batch's mark and the topics that it deletes.
+// Commit applies the next batch. If the snapshot already covers the batch, Commit only adds the
+// batch to Copy.Marks, and records the topics that it deletes.
 func (l *Loader) Commit(b journal.Batch) {
 	if l.stopped || l.Err != nil {
 		return

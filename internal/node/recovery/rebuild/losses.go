@@ -92,8 +92,8 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	isBrokersFile := slices.ContainsFunc(b.Directories, func(d *Directory) bool { return c.Kind == SnapshotFile && c.Directory == d.ID && !d.ID.IsZero() })
 	for _, d := range b.Directories {
 		r := c.relationTo(d)
-		// A fork counts only on a node with partitions. A dedicated controller may have seen a
-		// history that no broker has acted on.
+		// A diverged metadata log counts only if a node with partitions has seen it. A dedicated
+		// controller may have seen records that no broker has acted on.
 		if r == behind || r == forked && b.hasPartitions(d.NodeID) {
 			evidence = fmt.Sprintf("node %d has seen offset %d (%s)", d.NodeID, d.Seen.Offset, timeOf(d.Seen.TimestampMs))
 			switch {
@@ -125,8 +125,8 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	return "", false
 }
 
-// otherCopies lists the content of other copies that the result lacks. It skips copies that are
-// known to be earlier states of the chosen copy.
+// otherCopies warns about content of the other copies of the metadata that the recovered metadata
+// lacks. It skips copies that are known to be earlier states of the chosen copy.
 func (b *builder) otherCopies() {
 	for _, c := range b.ranked[1:] {
 		if c.Kind == SetAsideLog && !b.lent[c] || b.Chosen.includes(c) {

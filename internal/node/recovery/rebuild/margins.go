@@ -17,12 +17,14 @@ import (
 type counter struct {
 	name      string
 	margin    int64
-	perSecond int64 // how much the floor grows in a second
+	perSecond int64 // the growth per second of the clock-based minimum value
 	limit     int64
 }
 
 var (
-	// Floors of the 64-bit numbers stay below 2^53 for centuries, so that JSON and metrics show them exactly.
+	// A recovery raises each number to at least a minimum that grows by perSecond with the wall
+	// clock. For offsets and producer ids, that minimum stays below 2^53 for centuries, so JSON and
+	// metrics show them exactly.
 	offsets     = counter{name: "offset of the metadata log", margin: 1e9, perSecond: 1e5, limit: 1 << 62}
 	producerIDs = counter{name: "producer id", margin: metadata.ProducerIDMargin, perSecond: metadata.ProducerIDsPerSecond, limit: math.MaxInt64 - 1<<40}
 	epochs      = counter{name: "epoch", margin: 1e5, perSecond: 1, limit: math.MaxInt32 - 1<<21}

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Settings are what a recovery needs besides the evidence.
+// Settings contains the options of a recovery, and the relevant configuration of the node that runs
+// it.
 type Settings struct {
 	ClusterID string
 	NodeID    int32
@@ -267,8 +268,8 @@ func (b *builder) makeImage() error {
 	return nil
 }
 
-// keptRecords returns the records of the base image that are carried over unchanged. It drops the
-// registrations, because brokers and controllers register again.
+// keptRecords returns the records that are carried over unchanged into the recovered metadata. It
+// drops the registrations, because brokers and controllers register again.
 func (b *builder) keptRecords() (records []metadata.Record) {
 	for v := range b.base.Records() {
 		switch r := v.Record.(type) {
@@ -296,7 +297,9 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 		made.Restored, made.Comeback = old.Restored, &metadata.Comeback{FormerName: old.Name, EarlierNames: old.EarlierNames}
 	}
 	if made.Comeback == nil && slices.ContainsFunc(t.partitions, (*metadata.Partition).IsComingBack) {
-		made.Comeback = &metadata.Comeback{FormerName: t.name} // gregor trash lists only topics with a Comeback.
+		// Mark the topic itself as being restored too, or `gregor trash` would not list its waiting
+		// partitions.
+		made.Comeback = &metadata.Comeback{FormerName: t.name}
 	}
 	records := []metadata.Record{made.Record()}
 	for i, p := range t.partitions {

@@ -21,8 +21,8 @@ type topic struct {
 	settingsLost bool // the settings are lost, and config only disables deletion
 
 	// The following fields are set only for a topic with deletion protection.
-	inherited []string          // the cleanup settings that the topic lacks in the copy
-	pins      map[string]string // the inherited values that are now in config
+	inherited []string          // the names of the cleanup settings that the topic inherits from the brokers
+	pins      map[string]string // the inherited values that the recovery has copied into config
 }
 
 // located is a replica with its directory.
@@ -46,7 +46,7 @@ func topicOf(image *metadata.Image, known *metadata.Topic) *topic {
 	return t
 }
 
-// mergeTopics combines the topics of the base image with the partitions that were found in the
+// mergeTopics combines the topics of the chosen metadata with the partitions that were found in the
 // directories.
 func (b *builder) mergeTopics() error {
 	for t := range b.base.Topics() {
@@ -126,7 +126,9 @@ func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 				r.Topic = known.Name // the name of a stray directory may be shortened
 			}
 			if known != nil && known.Comeback != nil {
-				r.Topic = known.Name // The broker may have missed a restore under a new name.
+				// The topic was deleted and restored, possibly under a new name that this broker
+				// has missed.
+				r.Topic = known.Name
 			}
 			r.Topic = cmp.Or(cameBack[r.TopicID], r.Topic)
 			l := located{r, d}
@@ -194,8 +196,8 @@ func whereAre(logs []located) string {
 	return fmt.Sprintf("%s with %s on %s", words.Count(len(logs), "log"), Bytes(bytes), words.Named("broker", slices.Sorted(maps.Keys(brokers))))
 }
 
-// deletedTopics returns the topics that are known to be deleted: some copy records the deletion, or
-// an earlier state of the chosen copy has the topic and the base does not.
+// deletedTopics returns the topics that are known to be deleted: either some copy of the metadata
+// records the deletion, or the chosen copy lacks a topic that an earlier state of it contains.
 func (b *builder) deletedTopics() map[metadata.UUID]bool {
 	deleted := map[metadata.UUID]bool{}
 	for _, c := range b.ranked {
@@ -223,8 +225,8 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	inBase := newest
 	for _, id := range sortedIDs(logs) {
 		for _, l := range logs[id] {
-			// If the base contains everything that this directory has seen, and has another topic
-			// of this name, then the base's topic is the newer one.
+			// If the chosen metadata contains everything that this directory's node has seen, and
+			// has another topic of this name, then that other topic is newer than this log.
 			isSuperseded := !inBase.IsZero() && id != inBase && (b.Chosen.relationTo(l.dir) == confirmed || l.Stray)
 			servedMs := l.CreatedMs
 			if !l.Stray && !l.dir.Seen.IsZero() {
@@ -238,8 +240,9 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	return newest
 }
 
-// addTopic adds a topic that the base lacks. It takes the definition from another copy or from the
-// trash if possible. Otherwise it creates empty partitions, which placeReplicas fills.
+// addTopic adds a topic that has logs on disk, but is missing from the chosen metadata. It takes
+// the definition from another copy of the metadata or from the trash if possible. Otherwise it
+// creates empty partitions, which placeReplicas fills.
 func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	b.Differs = true
 	if old := b.topics[name]; old != nil {
@@ -282,8 +285,9 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 // The setting is right unless it was changed later, or is set only on the brokers. In these cases
 // the directories show far fewer partitions, without gaps.
 func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
-	// It is unlikely that more than this many consecutive partitions are all on brokers that are
-	// missing from the sources.
+	// near is the largest shortfall of found against the configured count that missing brokers can
+	// explain. It is unlikely that more consecutive partitions are all on brokers whose directories
+	// were not read.
 	const near = 10
 	present := map[int32]bool{}
 	for _, l := range logs {
@@ -295,7 +299,8 @@ func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
 	return found
 }
 
-// placeReplicas makes each log of a topic a replica, and adds the partitions that the metadata lacks.
+// placeReplicas assigns each partition of t to the brokers on which its logs were found, and adds
+// the partitions that the metadata lacks.
 func (b *builder) placeReplicas(t *topic) {
 	isNew := len(t.partitions) == 0 || t.partitions[0] == nil
 	before := len(t.partitions)
@@ -303,7 +308,7 @@ func (b *builder) placeReplicas(t *topic) {
 	// partition, and wins if a broker has two logs of the partition.
 	slices.SortStableFunc(t.logs, func(x, y located) int {
 		return cmp.Or(cmp.Compare(x.Partition, y.Partition), cmp.Compare(y.LatestEpoch, x.LatestEpoch), cmp.Compare(y.EndOffset, x.EndOffset),
-			cmp.Compare((x.dir.NodeID+x.Partition)%7, (y.dir.NodeID+y.Partition)%7)) // spreads the leaders
+			cmp.Compare((x.dir.NodeID+x.Partition)%7, (y.dir.NodeID+y.Partition)%7)) // breaks ties so that leaders are spread over the brokers
 	})
 	placed := map[[2]int32]bool{}
 	for _, l := range t.logs {
@@ -356,14 +361,15 @@ func (b *builder) place(t *topic, l located, isNew bool) {
 	t.partitions[l.Partition] = &p
 }
 
-// withoutLog returns a partition that neither the metadata nor any directory has. It is assigned to
-// the brokers that are missing from the sources, because they may have it. If there are none, its
-// replica is marked as lost, so that it does not restart at offset 0 without the operator's
-// consent.
+// withoutLog creates the metadata for a partition that must exist, but was found neither in the
+// metadata nor in a directory. It assigns the partition to the brokers whose directories were not
+// read, because they may have it. If there are none, its replica is marked as lost, so that it does
+// not restart at offset 0 without the operator's consent.
 func (b *builder) withoutLog(t *topic) *metadata.Partition {
 	if len(b.Unseen) > 0 {
 		return &metadata.Partition{Leader: metadata.NoLeader, Replicas: b.Unseen, Dirs: make([]metadata.UUID, len(b.Unseen))}
 	}
-	// The topic id matches no directory id, so the broker considers the replica lost.
+	// Use the topic id as a dummy directory id. It matches no directory, so the broker considers
+	// the replica lost.
 	return &metadata.Partition{Leader: metadata.NoLeader, Replicas: []int32{t.logs[0].dir.NodeID}, Dirs: []metadata.UUID{t.id}}
 }

@@ -46,12 +46,14 @@ func (b *builder) openTransactions() {
 	}
 }
 
-// markComebacks marks the partitions of t that may have missed markers as being restored from the
-// trash. It returns all partitions that are being restored and may have open transactions.
+// markComebacks finds the partitions of t that may have missed transaction markers, and puts them
+// in the same state as a deleted partition that is being restored. It returns all partitions in
+// that state that may have open transactions.
 func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	logs := t.latestLogs()
 	wasAway := func(l located) bool { return l.Trashed || l.Stray && coordinatorsWentOn }
-	// One log in the trash is enough, because the other brokers may have missed the deletion.
+	// A single log in the trash proves that the topic was deleted. The other brokers may have
+	// missed the deletion.
 	wasDeleted := slices.ContainsFunc(logs, func(l located) bool { return l.Trashed })
 	anyWasAway := slices.ContainsFunc(logs, wasAway)
 	byPartition := map[int32][]located{}
@@ -104,9 +106,9 @@ func (t *topic) latestLogs() (latest []located) {
 		}
 		hasEpoch := l.LatestEpoch == fullest.LatestEpoch
 		hasEnd := l.EndOffset >= fullest.EndOffset
-		// A log in the trash is outdated only if another log has both a later epoch and more
-		// records, as after a restore that wrote markers. A leader that merely missed the deletion
-		// has only one of the two.
+		// The log of a deleted topic is outdated only if another log has both a later epoch and
+		// more records, as after a restore that wrote markers. The log of a leader that merely
+		// missed the deletion is ahead in only one of these respects.
 		if hasEpoch && hasEnd || l.Trashed && (hasEpoch || hasEnd) {
 			latest = append(latest, l)
 		}

@@ -8,9 +8,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// restoredFromTrash returns the current names of the topics that are in the base's trash, although
-// a log shows that they were restored later. If these topics stayed in the trash, they would
-// expire, along with all records written since the restore.
+// restoredFromTrash returns the current names of the topics that the chosen metadata lists as
+// deleted, although a log shows that they were restored later. If these topics stayed in the trash,
+// they would expire, along with all records written since the restore.
 func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	names := map[metadata.UUID]string{}
 	for _, d := range b.Directories {
@@ -23,7 +23,7 @@ func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	return names
 }
 
-// showsRestore reports whether the replica's topic is in the trash of the base image, but the
+// showsRestore reports whether the chosen metadata lists the replica's topic as deleted, but the
 // replica's leader epoch shows that the topic was restored later.
 func (b *builder) showsRestore(r Replica) bool {
 	p := b.base.Trashed(r.TopicID).Partition(r.Partition)
@@ -38,9 +38,9 @@ func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 	b.change("Take topic %s (id %s) out of the trash with its settings and replicas, because the directories show that it was restored.", name, old.ID)
 }
 
-// trashRecords returns the records for the trash of the new metadata. If the base may be outdated,
-// a topic in its trash may since have been restored and used. Such a topic is held, which means
-// that it does not expire.
+// trashRecords returns the metadata records for the trash, which contains the deleted topics that
+// can still be restored. If the chosen metadata may be outdated, such a topic may since have been
+// restored and used, so trashRecords keeps it from expiring.
 func (b *builder) trashRecords() (records []metadata.Record, err error) {
 	if b.Chosen == nil {
 		return nil, nil
@@ -82,8 +82,8 @@ func (b *builder) hasUnseenReplica(p *metadata.Partition) bool {
 	return slices.ContainsFunc(p.Departures, func(d metadata.Departure) bool { return !d.Unregistered && !b.seen[d.BrokerID] })
 }
 
-// hold returns a copy of a topic in the trash that never expires. It also discards the recorded log
-// ends, and raises the epochs as for any other topic.
+// hold returns a copy of a deleted topic's trash entry, changed so that it never expires. It also
+// discards the recorded log end offsets, and raises the epochs as for any other topic.
 func (b *builder) hold(old *metadata.TrashedTopic) (*metadata.TrashedTopic, error) {
 	t := *old
 	t.Held, t.ExpiresMs, t.Partitions = true, math.MaxInt64, nil

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Bytes returns a size with a unit.
+// Bytes formats a number of bytes for people to read, with a unit.
 func Bytes(n int64) string {
 	size, unit := float64(n), ""
 	for _, next := range []string{"kB", "MB", "GB", "TB"} {
