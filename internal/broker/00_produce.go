@@ -84,7 +84,8 @@ func (p *produceState) partitionWritten() {
 	p.done()
 }
 
-// commitWait is a written partition that waits for its commit.
+// commitWait tracks a partition of a Produce request whose batch is written, but not yet committed
+// or flushed.
 type commitWait struct {
 	out    *kmsg.ProduceResponseTopicPartition
 	cancel func() bool
@@ -95,9 +96,10 @@ type commitWait struct {
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
-	// Authorize again, by the name of the replica that was found. mayWrite lets an unknown topic id
-	// pass, and the replica manager learns the id of a new topic before the broker's image does.
-	// Without this check, any client could write to the topic in between.
+	// Authorize again, by the topic name of the replica that was found. The first check, mayWrite,
+	// lets an unknown topic id pass, and the replica manager learns the id of a new topic before
+	// the broker's metadata image does. Without this check, any client could write to the topic in
+	// between.
 	if err == nil && !p.mayWriteNamed(part.Topic()) {
 		out.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		return
@@ -111,7 +113,9 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 	w := producedBatch{p, part, batch, t, in, out, refusal}
 	switch {
 	case err != nil:
-		p.request.Conn.RunPostponed() // sequenceGaps must see the results of earlier batches first
+		// Write the postponed batches of earlier requests first, because sequenceGaps must see a
+		// producer's results in order.
+		p.request.Conn.RunPostponed()
 		p.fail(t, in, out, err)
 	case batch.IsTransactional() && batch.HasProducerID():
 		p.unwritten.Add(1)
@@ -170,7 +174,8 @@ func (w producedBatch) written(info replica.Appended, err error) {
 	}
 }
 
-// awaitPartition waits with one of a partition's Await functions until the records are committed or flushed.
+// awaitPartition delays the response until the appended records are committed or flushed, depending
+// on await, which is one of the partition's Await methods. It does not block.
 func (p *produceState) awaitPartition(await func(int64, int32, func(error)) func() bool, info replica.Appended, out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic) {
 	p.shared = true
 	// Count the partition before registering the callback, which may run at once. The response is
@@ -191,7 +196,8 @@ func (p *produceState) awaitPartition(await func(int64, int32, func(error)) func
 	}
 }
 
-// check returns the partition and its only batch, or why the request is invalid.
+// check validates one partition entry of the request, and returns the local replica and the entry's
+// single record batch.
 func (p *produceState) check(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition) (*replica.Partition, record.Batch, error) {
 	if p.Acks < -1 || p.Acks > 1 {
 		return nil, nil, kerr.InvalidRequiredAcks
@@ -328,8 +334,9 @@ func failedPartition(partition int32, code int16) kmsg.ProduceResponseTopicParti
 	return out
 }
 
-// startTimeout starts the timeout. When it ends, or the client disconnects, partitions that are not committed get
-// REQUEST_TIMED_OUT. Their records stay in the log.
+// startTimeout starts the timer for the request's timeout. When the timer fires or the client
+// disconnects, partitions that are not committed get REQUEST_TIMED_OUT. Their records stay in the
+// log.
 func (p *produceState) startTimeout(timeout time.Duration) {
 	p.request.OnClose(p.expire)
 	p.mu.Lock()
@@ -351,7 +358,8 @@ func (p *produceState) expire() {
 	}
 }
 
-// done is called when a partition is committed, and once when all are written. The last call answers the request.
+// done is called for each partition whose wait for a commit has ended, and once more when all
+// batches are written. The last call answers the request.
 func (p *produceState) done() {
 	if p.uncommitted.Add(-1) > 0 {
 		return

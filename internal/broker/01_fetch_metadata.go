@@ -17,7 +17,8 @@ import (
 // metadataLogID is the topic id of every metadata log.
 var metadataLogID = [16]byte{15: 1}
 
-// maxMetadataFetch limits the size of a response. Its first batch may exceed it.
+// maxMetadataFetch limits the bytes of records in a Fetch response for the metadata log. The first
+// batch of a response may exceed the limit.
 const maxMetadataFetch = 8 << 20
 
 // Fetch on controller listeners: versions 4-18 (KIP-595, KIP-630 snapshots, KIP-853 directory ids). Observers read the
@@ -41,8 +42,8 @@ func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Reques
 		r.Reply(resp)
 		return
 	}
-	// Wait for the high watermark to advance. The fetch offset would be the wrong mark, because a
-	// broker of Apache Kafka may already have records beyond the high watermark.
+	// Wait until the high watermark passes its current value, and not until it passes the fetch
+	// offset: an Apache Kafka broker may already have records beyond the high watermark.
 	above := resp.Topics[0].Partitions[0].HighWatermark
 	if above < 0 {
 		above = l.quorum.Status().Committed
@@ -86,7 +87,7 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 	resp = kmsg.NewPtrFetchResponse()
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark, p.LastStableOffset, p.LogStartOffset = requested.Partition, -1, -1, -1
-	p.RecordBatches = []byte{} // Kafka's reader fails on null
+	p.RecordBatches = []byte{} // Apache Kafka fails if this field is null
 	defer func() {
 		answer := kmsg.NewFetchResponseTopic()
 		answer.Topic, answer.TopicID = topic.Topic, topic.TopicID

@@ -78,7 +78,7 @@ func (b *Broker) listLocalOffsets(req *kmsg.ListOffsetsRequest) (*kmsg.ListOffse
 	return resp, searches
 }
 
-// offsetAnswer is the answer for one partition.
+// offsetAnswer is the entry for one partition in a ListOffsets response.
 type offsetAnswer = kmsg.ListOffsetsResponseTopicPartition
 
 // debuggingReplica is the replica id with which `gregor recover` asks for the log end offset of a
@@ -93,7 +93,7 @@ func isLeaderless(p *replica.Partition) bool {
 
 // addRecoveryTags adds the tagged fields that `gregor recover` reads. A leaderless replica reports
 // which records it knows to be committed. A leader that had to wait for the remote store reports
-// how it continued its log.
+// the offset at which its new records begin; see [log.Continuation].
 func addRecoveryTags(answer *offsetAnswer, p *replica.Partition) {
 	if l := p.Log(); l != nil && isLeaderless(p) {
 		answer.UnknownTags.Set(log.HighWatermarkTag, binary.BigEndian.AppendUint64(nil, uint64(l.HighWatermark())))

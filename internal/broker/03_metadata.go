@@ -116,7 +116,7 @@ func (b *Broker) metadataOfAll(r *server.Request) *wire.MetadataResponse {
 }
 
 // metadataOf builds the response for the topics that a request names. denied contains the topics
-// that the client may not describe, and failed the error codes of the topics that could not be
+// that the client may not describe. failed contains the error code for each topic that could not be
 // created.
 func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied map[string]bool, failed map[string]int16) *wire.MetadataResponse {
 	image := b.image()
@@ -130,7 +130,7 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 		bad := wire.MetadataTopic{Name: requested.Topic, ID: requested.TopicID, AuthorizedOperations: response.NotRequested}
 		switch {
 		case r.Version < 12 && (requested.Topic == nil || requested.TopicID != [16]byte{}):
-			// Versions 10 and 11 have the topic id, but do not support it (KAFKA-12701).
+			// Versions 10 and 11 define a topic id field, but do not allow its use (KAFKA-12701).
 			bad.ErrorCode = kerr.InvalidRequest.Code
 			if bad.Name == nil {
 				bad.Name = kmsg.StringPtr("")

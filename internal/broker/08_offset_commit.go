@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetCommit: versions 2-10 (KIP-211 retention, KIP-320 leader epochs, KIP-345 static members, KIP-848 from 9,
-// KIP-516 topic ids in 10).
+// OffsetCommit: versions 2-10 (KIP-211 retention, KIP-320 leader epochs, KIP-345 static members,
+// KIP-848 from 9, KIP-516 topic ids in 10).
 //
-// This broker answers for unknown partitions, and the group's coordinator for the others. If all partitions are
-// unknown, the group is not checked, as in Kafka.
+// The handler fails unknown partitions itself, and passes the remaining partitions to the group
+// coordinator. If all partitions are unknown, the group is not checked, as in Kafka.
 func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.OffsetCommitRequest)
 	image := b.image()
@@ -68,7 +68,8 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 	})
 }
 
-// groupTopic returns the topic that a group request names by id or by name, or the error for an unknown one.
+// groupTopic looks up a topic that a group request names by id or by name. It returns an error if
+// the topic is unknown.
 func (b *Broker) groupTopic(image *metadata.Image, byID bool, name string, id [16]byte) (*metadata.Topic, *kerr.Error) {
 	if byID {
 		// The authorization rule has stored the name that it checked in the request, or "" for an

@@ -95,7 +95,8 @@ func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest
 	}))
 }
 
-// withIDs adds the ids of topics. It omits deleted topics, because the response cannot name a topic without an id.
+// withIDs fills in the topic ids of an OffsetFetch response. It omits deleted topics, because these
+// versions of the response identify a topic only by its id.
 func withIDs(image *metadata.Image, topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
 	out := topics[:0]
 	for _, t := range topics {

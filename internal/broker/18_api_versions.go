@@ -18,10 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ApiVersions: versions 0-5 (KIP-35, KIP-511 client software, KIP-584 features, KIP-1022 feature ranges from 0, KIP-1242 the
-// cluster and node that the client wants).
+// ApiVersions: versions 0-5 (KIP-35, KIP-511 client software, KIP-584 features, KIP-1022 feature
+// ranges from 0, KIP-1242 expected cluster id and node id).
 //
-// The server answers unsupported versions. The response header never has tags.
+// Package server answers a request of an unsupported version before it reaches this handler. The
+// response header never has tagged fields.
 func (n *node) apiVersions(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ApiVersionsRequest)
 	resp := kmsg.NewPtrApiVersionsResponse()
@@ -49,7 +50,7 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-// apiKeysOf returns the versions that a table offers to clients.
+// apiKeysOf returns the APIs and version ranges of table that ApiVersions lists for clients.
 func apiKeysOf(table *server.Table) []kmsg.ApiVersionsResponseApiKey {
 	keys := make([]kmsg.ApiVersionsResponseApiKey, 0, len(table.Public()))
 	for _, api := range table.Public() {
@@ -88,8 +89,8 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 		supported = self.Features
 	}
 	for _, name := range slices.Sorted(maps.Keys(supported)) {
-		// gregor's own features only inform controllers. Users cannot set their level, so they are
-		// not listed.
+		// Do not list gregor's own features. They only announce a node's capabilities to the
+		// controllers, and users cannot set their level.
 		if strings.HasPrefix(name, "gregor.") {
 			continue
 		}

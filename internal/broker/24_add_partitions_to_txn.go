@@ -104,7 +104,8 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait 
 	}
 }
 
-// addResult returns the response for one transaction. errs has one error for each partition.
+// addResult returns the response entry for one transaction. errs contains one error for each
+// partition, in request order. older is set if the client does not know PRODUCER_FENCED.
 func addResult(t *kmsg.AddPartitionsToTxnRequestTransaction, errs []*kerr.Error, older bool) kmsg.AddPartitionsToTxnResponseTransaction {
 	out := kmsg.NewAddPartitionsToTxnResponseTransaction()
 	out.TransactionalID = t.TransactionalID

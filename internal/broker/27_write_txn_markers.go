@@ -136,8 +136,9 @@ func (w *writeMarkersState) writeToGroups(m *kmsg.WriteTxnMarkersRequestMarker, 
 		done(nil, err)
 		return
 	}
-	// The current log end lies after all offset commits of the transaction: a producer that keeps
-	// its epoch ends a transaction only after its TxnOffsetCommit was answered.
+	// Report the current log end to the transaction coordinator as the marker's position. It lies
+	// after all offset commits of the transaction: a producer that keeps its epoch ends a
+	// transaction only after its TxnOffsetCommit was answered.
 	txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), answer.Partition, end.LeaderEpoch, end.Offset))
 	w.b.groups.EndTransaction(answer.Partition, coordinator.Marker{
 		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,

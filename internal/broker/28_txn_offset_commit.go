@@ -14,12 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TxnOffsetCommit: versions 0-6 (KIP-98, KIP-320 leader epochs in 2, KIP-447 members and generations in 3). KIP-890:
-// TRANSACTION_ABORTABLE from 4; from 5 the first commit adds the partition that stores the offsets to the transaction.
-// KIP-1319: topic ids from 6.
+// TxnOffsetCommit: versions 0-6 (KIP-98, KIP-320 leader epochs in 2, KIP-447 members and
+// generations in 3, KIP-890 TRANSACTION_ABORTABLE from 4, KIP-1319 topic ids from 6). From version
+// 5, the first commit also adds the group's partition of __consumer_offsets to the transaction
+// (KIP-890).
 //
-// This broker answers for unknown partitions, and the group's coordinator for the others. If all partitions are
-// unknown, the group is not checked, as in Kafka.
+// The handler fails unknown partitions itself, and passes the remaining partitions to the group
+// coordinator. If all partitions are unknown, the group is not checked, as in Kafka.
 func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.TxnOffsetCommitRequest)
 	image := b.image()

@@ -17,14 +17,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeConfigs: versions 1-4 (KIP-226 sources and synonyms, KIP-412 loggers, KIP-569 types and documentation,
-// KIP-714 client metrics, KIP-1043 groups).
+// DescribeConfigs: versions 1-4 (KIP-226 sources and synonyms, KIP-412 loggers, KIP-569 types and
+// documentation, KIP-714 client metrics, KIP-1043 groups).
 //
-// If a resource is named twice, the response contains it once, because a response is ten thousand times as large as its
-// request. Kafka answers twice.
+// Unlike in Kafka, a resource that is named twice is described only once, because a description can
+// be ten thousand times as large as its entry in the request.
 //
-// The documentation of a key is not Kafka's text. It says the type, the valid values, and what this broker does with
-// the key.
+// The documentation of a key is not Kafka's text. It states the type, the valid values, and the
+// key's effect in gregor.
 func (n *node) describeConfigs(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeConfigsRequest)
 	resp := kmsg.NewPtrDescribeConfigsResponse()
@@ -165,7 +165,8 @@ func configErrorCode(err error) int16 {
 	return kerr.InvalidConfig.Code
 }
 
-// messageOf returns the message for the client.
+// messageOf returns the text of err for the error message field of a response, truncated if
+// necessary.
 func messageOf(err error) string {
 	if k, ok := err.(*kerr.Error); ok {
 		return k.Description

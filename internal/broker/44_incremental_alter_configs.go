@@ -89,8 +89,8 @@ func knownResource(kind kmsg.ConfigResourceType) error {
 	return invalidRequest("Unknown resource type %d", kind)
 }
 
-// checkBrokerAlteration checks the configuration that the broker would have after the change. An empty name means all
-// brokers.
+// checkBrokerAlteration validates the dynamic configuration that a broker would have after the
+// changes in res. An empty resource name selects the defaults of all brokers.
 func (n *node) checkBrokerAlteration(res *kmsg.IncrementalAlterConfigsRequestResource) error {
 	props := map[string]string{}
 	maps.Copy(props, n.image().Config(metadata.BrokerConfig, res.ResourceName))

@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetDelete: version 0 (KIP-496). This broker answers for unknown partitions, and the coordinator for the others.
-// The coordinator gets the request even if all partitions are unknown, so that it checks the group.
+// OffsetDelete: version 0 (KIP-496). The handler fails unknown partitions itself, and passes the
+// remaining partitions to the group coordinator. The coordinator gets the request even if all
+// partitions are unknown, so that it checks the group.
 func (b *Broker) offsetDelete(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.OffsetDeleteRequest)
 	image := b.image()

@@ -65,7 +65,8 @@ func checkQuotaFilter(req *kmsg.DescribeClientQuotasRequest) (code *kerr.Error, 
 	return nil, ""
 }
 
-// quotaMatches reports whether an entity has every component of the filter. With strict it must have no others.
+// quotaMatches reports whether the entity of q matches every component of the request's filter. If
+// req.Strict is set, the entity must have no other components.
 func quotaMatches(req *kmsg.DescribeClientQuotasRequest, q *metadata.Quota) bool {
 	for _, c := range req.Components {
 		i := slices.IndexFunc(q.Entity, func(part metadata.QuotaEntity) bool { return part.EntityType == c.EntityType })
@@ -87,7 +88,9 @@ func quotaMatches(req *kmsg.DescribeClientQuotasRequest, q *metadata.Quota) bool
 	return !req.Strict || len(q.Entity) == len(req.Components)
 }
 
-// candidateQuotas returns the quotas that may match a filter: at most one if it names a whole entity, and otherwise all.
+// candidateQuotas yields the quotas that may match the request's filter. A strict filter without
+// wildcards identifies one entity, whose quota is looked up directly. For any other filter, all
+// quotas are candidates.
 func candidateQuotas(image *metadata.Image, req *kmsg.DescribeClientQuotasRequest) iter.Seq[*metadata.Quota] {
 	var entity []metadata.QuotaEntity
 	for _, c := range req.Components {

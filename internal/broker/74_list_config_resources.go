@@ -36,8 +36,8 @@ func (b *Broker) listConfigResources(_ context.Context, r *server.Request) {
 		c.Name, c.Type = name, kind
 		resp.ConfigResources = append(resp.ConfigResources, c)
 	}
-	// Topics and brokers are listed even if they have no configuration. Other resources exist only through their
-	// configuration.
+	// Topics and brokers are listed even if they have no dynamic configuration. Other kinds of
+	// resources are listed only if a configuration is stored for them.
 	for _, k := range kinds {
 		switch metadata.ConfigKind(k) {
 		case metadata.TopicConfig:

@@ -77,7 +77,8 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-// badCursor returns an error for every topic, because the response itself has no error code.
+// badCursor returns the response to a request with an invalid cursor. Every topic gets the error,
+// because the response has no top-level error code.
 func badCursor(req *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPartitionsResponse {
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	for i := range req.Topics {
@@ -88,8 +89,8 @@ func badCursor(req *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPart
 	return resp
 }
 
-// topicsFrom returns the requested topics, or all, sorted by name, starting at the cursor. The value of an unknown
-// topic is nil.
+// topicsFrom yields the requested topics in order of their names, starting at the name first. If
+// requested is empty, it selects all topics. An unknown name is yielded with a nil topic.
 func topicsFrom(image *metadata.Image, requested []kmsg.DescribeTopicPartitionsRequestTopic, first string) iter.Seq2[string, *metadata.Topic] {
 	return func(yield func(string, *metadata.Topic) bool) {
 		if len(requested) == 0 {
@@ -122,7 +123,7 @@ func describePartition(image *metadata.Image, p *metadata.Partition, id int32, l
 	m.Replicas, m.ISR, m.OfflineReplicas = p.Replicas, p.ISR, state.Offline
 	m.EligibleLeaderReplicas, m.LastKnownELR = p.ELR, p.LastKnownELR
 	if m.EligibleLeaderReplicas == nil {
-		m.EligibleLeaderReplicas = []int32{} // null would mean unknown
+		m.EligibleLeaderReplicas = []int32{} // null would tell the client that the list is unknown
 	}
 	if m.LastKnownELR == nil {
 		m.LastKnownELR = []int32{}

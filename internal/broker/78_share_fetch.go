@@ -14,9 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ShareFetch: versions 1-2 (KIP-932; KIP-1206 a strict limit of records and KIP-1222 renewal of locks in 2).
+// ShareFetch: versions 1-2 (KIP-932; KIP-1206 a strict limit of records and KIP-1222 renewal of
+// locks in 2).
 //
-// It acknowledges the records of the last fetch and acquires the next ones. The acknowledgements are stored while the log is read.
+// A request acknowledges previously fetched records, and acquires new records. The acknowledgements
+// are stored concurrently with the read of the log.
 func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ShareFetchRequest)
 	if !validShareFetch(req) {

@@ -64,10 +64,12 @@ func (n *node) auditChange(r *server.Request) {
 	}
 }
 
-// beginChange returns a function that writes a request and its response to the audit log, or nil if
-// there is nothing to record. That function may in turn return wait, which blocks until the event
-// is stored. Through [server.Request.Observe], wait delays the reply, so that a change is confirmed
-// only after it was audited.
+// beginChange starts to audit a request. It returns a function that must be called with the
+// response to write the audit event, or nil if there is nothing to record.
+//
+// That function may in turn return wait, which blocks until the event is stored.
+// [server.Request.Observe] delays the reply until wait returns, so that a change is confirmed only
+// after it was audited.
 func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg.Response) (wait func()) {
 	if n.audit == nil {
 		return nil

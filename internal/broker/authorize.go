@@ -50,7 +50,7 @@ type api struct {
 // caller is the client whose request is authorized.
 type caller = authorize.Caller
 
-// caller returns the client of a request.
+// caller returns the identity of the client that sent r, for authorization and auditing.
 func (n *node) caller(r *server.Request) caller {
 	c := n.callerAt(r.Conn.Principal(), r.Conn.ClientHost(), r.Key)
 	c.Conn, c.ClientID = r.Conn, r.ClientID

@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// autoCreate asks the controller to create topics that a client uses but that do not exist. They get the broker's
-// defaults, or for Kafka's internal topics the settings that these need. done gets the error codes of topics that could
-// not be created.
+// autoCreate asks the controller to create topics that a client uses but that do not exist.
+// Ordinary topics get the broker's defaults, and Kafka's internal topics get their special
+// settings. done receives the error code for each topic that could not be created.
 func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, names []string, done func(failed map[string]int16)) {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.SetVersion(7)
@@ -71,7 +71,7 @@ func (b *Broker) warnOfTooFewBrokers(t kmsg.CreateTopicsResponseTopic) {
 	}
 }
 
-// onDemandTopic returns the request for a topic that is created on demand.
+// onDemandTopic returns the CreateTopics entry for a topic that is created automatically.
 func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 	if schemausage.Of(b.image(), name) != nil {
 		return b.schemasTopic(name)

@@ -68,8 +68,8 @@ type Options struct {
 	Audit    *audit.Log // nil disables the audit log
 	Problems *health.Board
 	AskNodes AskNodes
-	// TellSettings adds the broker settings that the balancer compares to the tagged fields of a
-	// DescribeLogDirs response. It may be nil.
+	// TellSettings adds some of this broker's settings to the tagged fields of a DescribeLogDirs
+	// response, so that the partition balancer can compare them between brokers. It may be nil.
 	TellSettings func(question, answer *kmsg.Tags)
 	Logger       *slog.Logger
 	Now          func() time.Time
@@ -166,12 +166,13 @@ func (b *Broker) configure(_, v *config.Values) { b.fetchMaxBytes.Store(v.Int32(
 // startWorker calls b.server.Start. It can be handed to components before b.server is set.
 func (b *Broker) startWorker(f func()) bool { return b.server.Start(f) }
 
-// ProbeBrokers checks which unfenced brokers are still alive. A controller that has just become active calls it,
-// because it has not received heartbeats yet. Only for a broker whose metadata is in ZooKeeper.
+// ProbeBrokers checks which unfenced brokers are still alive. A controller that has just become
+// active calls it, because it has not received heartbeats yet. It may be called only if the
+// metadata is in ZooKeeper.
 func (b *Broker) ProbeBrokers(image *metadata.Image) { b.control.watch.probeAll(image) }
 
-// Close stops accepting connections. It answers the requests that were already read until ctx ends, then closes every
-// connection and waits for all goroutines.
+// Close stops accepting connections. Until ctx ends, it still answers the requests that were
+// already read. It then closes every connection and waits for all goroutines.
 func (b *Broker) Close(ctx context.Context) error {
 	b.unsubscribe()
 	return b.server.Close(ctx)

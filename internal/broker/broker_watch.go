@@ -65,7 +65,8 @@ func (w *brokerWatch) hasOtherProcess(c *server.Conn, broker int32) bool {
 	return latest != nil && latest != c && latest.Context().Err() == nil
 }
 
-// connectionLost probes a broker whose connection was lost, unless it already has a newer one.
+// connectionLost checks whether a broker is still alive after its connection c was lost. It does
+// nothing if the broker already has a newer connection.
 func (w *brokerWatch) connectionLost(c *server.Conn, broker int32) {
 	w.mu.Lock()
 	isLatest := w.connections[broker] == c
@@ -100,7 +101,8 @@ func (w *brokerWatch) probeAll(image *metadata.Image) {
 	})
 }
 
-// probe tells the controller if the process of a broker has ended.
+// probe tries to connect to a broker. If the connection is refused, it notifies the controller that
+// the broker's process has ended.
 func (w *brokerWatch) probe(b *metadata.Broker) {
 	e, ok := b.Endpoint(w.interBroker)
 	if !ok {

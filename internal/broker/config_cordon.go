@@ -10,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// asCordonRemoval reports whether res only deletes cordoned.log.dirs of a fenced or unregistered
-// broker, and the operator has set no part of that value. If so, it returns res extended to delete
-// the marker settings of `gregor decommission`, which a client cannot list once the broker is down.
+// asCordonRemoval recognizes the request with which `gregor decommission` removes its own cordon
+// from a stopped broker. It reports whether res only deletes cordoned.log.dirs of a fenced or
+// unregistered broker, and the operator has set no part of that value. If so, the returned resource
+// also deletes the settings that mark the cordon as the command's, because a client cannot list
+// them once the broker is down.
 //
 // Kafka's brokers refuse every change for another broker. This exception lets the command clean up
 // without access to a controller listener. Do not extend it: a fenced broker may still be alive and

@@ -22,8 +22,8 @@ type alterAnswer struct {
 
 var errResourceTwice = invalidRequest("Each resource must appear at most once.")
 
-// newAlterAnswers returns an answer for each resource of a request. The answers for resources that
-// appear more than once have already failed.
+// newAlterAnswers returns an answer for each resource of a request. If a resource appears more than
+// once, its answers are preset to errResourceTwice.
 func newAlterAnswers[R any](resources []R, identify func(*R) configResource) []alterAnswer {
 	answers := make([]alterAnswer, len(resources))
 	times := map[configResource]int{}

@@ -11,10 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ControlPlane contains what a broker whose metadata is in ZooKeeper needs to act as the active controller. Every such
-// broker may become it, and none has controller listeners. So BrokerRegistration, BrokerHeartbeat, AlterPartition,
-// Envelope and similar requests use the inter-broker listener, or the one of control.plane.listener.name. All fields
-// but Dial and Committed are required.
+// ControlPlane configures how a broker acts as the active controller if the metadata is in
+// ZooKeeper. In such a cluster any broker may become the controller, and there are no controller
+// listeners. So BrokerRegistration, BrokerHeartbeat, AlterPartition, Envelope and similar requests
+// use the inter-broker listener, or the listener in control.plane.listener.name. All fields but
+// Dial and Committed are required.
 type ControlPlane struct {
 	Listener   string // the name of the listener that serves requests to the controller
 	Controller LocalController
@@ -25,7 +26,8 @@ type ControlPlane struct {
 	Committed func() *metadata.Image
 }
 
-// zooKeeperControl is the control plane of a broker whose metadata is in ZooKeeper.
+// zooKeeperControl serves the requests of brokers to the active controller if the metadata is in
+// ZooKeeper.
 type zooKeeperControl struct {
 	controlPlane
 	listener string
@@ -42,8 +44,9 @@ func newZooKeeperControl(b *Broker, o ControlPlane) *zooKeeperControl {
 	return c
 }
 
-// apis returns the control plane's APIs. They are served only on its listener, and before the broker is ready, because
-// the other brokers may need the controller.
+// apis returns the APIs with which brokers call the active controller. They are served only on
+// c.listener. They are served even before this broker is ready, because the other brokers may need
+// the controller.
 func (c *zooKeeperControl) apis() []api {
 	rows := c.controlPlane.apis()
 	for i := range rows {

@@ -64,7 +64,7 @@ type ControllerListener struct {
 	failures health.Recent // recent failures, for ReportProblems
 }
 
-// NewController returns a ControllerListener without listeners.
+// NewController returns a ControllerListener. It accepts no connections until Serve is called.
 func NewController(o ControllerOptions) *ControllerListener {
 	n := node{
 		nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, image: o.Image, loggers: o.Loggers,
@@ -87,6 +87,6 @@ func NewController(o ControllerOptions) *ControllerListener {
 	return l
 }
 
-// Close stops accepting connections. It answers the requests that were already read until ctx ends, then closes every
-// connection and waits for all goroutines.
+// Close stops accepting connections. Until ctx ends, it still answers the requests that were
+// already read. It then closes every connection and waits for all goroutines.
 func (l *ControllerListener) Close(ctx context.Context) error { return l.server.Close(ctx) }

@@ -9,11 +9,11 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// CoordinatorLog returns the log of a partition for a coordinator.
+// CoordinatorLog adapts a partition to the log interface in which a coordinator stores its state.
 func CoordinatorLog(p *replica.Partition) coordinator.Log { return coordinatorLog{p.CoordinatorLog()} }
 
-// coordinatorLog marks errors about one producer with [coordinator.Refused]. All other errors concern the whole
-// partition.
+// coordinatorLog implements [coordinator.Log]. It marks the append errors that concern only one
+// producer with [coordinator.Refused], to distinguish them from failures of the whole partition.
 type coordinatorLog struct{ replica.CoordinatorLog }
 
 func (c coordinatorLog) AppendTransactional(leaderEpoch int32, batch []byte, guard uint64) (int64, error) {

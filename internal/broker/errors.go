@@ -16,7 +16,8 @@ type refused struct {
 func (r refused) Error() string { return r.text }
 func (r refused) Unwrap() error { return r.kafka }
 
-// errorCode returns Kafka's error code: 0 for nil, UNKNOWN_SERVER_ERROR for an error that Kafka does not have.
+// errorCode maps err to a Kafka error code. It returns 0 for nil, and UNKNOWN_SERVER_ERROR if no
+// code corresponds to err.
 func errorCode(err error) int16 {
 	code, _ := errorOf(err)
 	return code
@@ -38,7 +39,8 @@ func errorOf(err error) (code int16, message *string) {
 	return kafka.Code, &text
 }
 
-// errorCode returns the error code and logs unexpected errors, because the client gets only UNKNOWN_SERVER_ERROR.
+// errorCode maps err to a Kafka error code. It logs an unexpected error, because the client sees
+// only UNKNOWN_SERVER_ERROR.
 func (b *Broker) errorCode(what string, err error) int16 {
 	code := errorCode(err)
 	if code == kerr.UnknownServerError.Code {

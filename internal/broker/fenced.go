@@ -16,7 +16,7 @@ type fencing struct {
 	last      atomic.Pointer[fencedImage]
 }
 
-// fencedImage caches the result of afterFencing for the image before.
+// fencedImage caches one call of afterFencing: before is the argument, and after is the result.
 type fencedImage struct{ before, after *metadata.Image }
 
 // SetFenced sets whether this broker is fenced, regardless of its metadata. A fenced broker refuses
@@ -29,7 +29,8 @@ func (b *Broker) SetFenced(fenced bool) {
 	}
 }
 
-// image returns the metadata for clients.
+// image returns the metadata that clients see. While this broker is fenced, that is the prediction
+// of afterFencing.
 func (f *fencing) image() *metadata.Image {
 	image := f.published()
 	if !f.fenced.Load() {

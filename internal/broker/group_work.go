@@ -108,8 +108,9 @@ func (b *Broker) carryOutShareWork(w group.Work, epoch int32) (failed sharestate
 	if w.Reset {
 		initialize = b.resetShareState
 	}
-	// replaced includes the partitions whose request fails, because the share coordinator may have
-	// applied it anyway.
+	// replaced lists the partitions whose state is deleted or reset, and whose leaders must be
+	// notified. It includes the partitions whose request fails, because the share coordinator may
+	// have applied the request anyway.
 	replaced := w.Delete
 	if w.Reset {
 		replaced = slices.Concat(replaced, w.Initialize)
@@ -129,7 +130,8 @@ func topicPartitionsOf(list []group.SharePartition) []ident.TopicIDPartition {
 	})
 }
 
-// askShareCoordinators calls ask with an event for each partition, and returns the results in their order.
+// askShareCoordinators runs the operation op for all partitions in parallel, by calling ask for
+// each. It returns the results in the order of partitions.
 func (b *Broker) askShareCoordinators(w *group.Work, epoch int32, op sharestate.Op, partitions []group.SharePartition,
 	ask func(context.Context, sharestate.Event) sharestate.Result) []sharestate.Result {
 	results := make([]sharestate.Result, len(partitions))

@@ -38,7 +38,8 @@ func (b *Broker) askGroup(r *server.Request, kind group.Kind) {
 	})
 }
 
-// answerOnWorker answers a request on a worker, where answer may wait for other parts of the cluster.
+// answerOnWorker calls answer on a worker goroutine, and sends the result as the response to r. So
+// answer may block.
 func (b *Broker) answerOnWorker(r *server.Request, answer func() kmsg.Response) {
 	if !b.server.Start(func() { r.Reply(answer()) }) {
 		r.Drop()

@@ -122,7 +122,7 @@ func (n *node) quorumAPIs() []api {
 	}
 }
 
-// apis returns the requests of brokers to the active controller.
+// apis returns the APIs with which brokers call the active controller.
 func (p *controlPlane) apis() []api {
 	return []api{
 		{server.API{Key: kmsg.AlterPartition, Min: 2, Max: 3, Serve: p.forward}, authorize.OnCluster(toAct), change.None}, // KIP-497, KIP-841, KIP-903
@@ -153,7 +153,8 @@ func (l *ControllerListener) apis() []api {
 
 // PrivateAPI is a request that only nodes of gregor send to each other. It is served but not advertised.
 type PrivateAPI struct {
-	// New returns an empty request. Its decoder must limit its allocations to a multiple of the bytes that it gets.
+	// New returns an empty request. The memory that its decoder allocates must be at most
+	// proportional to the size of the input.
 	New func() kmsg.Request
 	// Serve calls reply once, from any goroutine. It must not block. ctx ends with the connection.
 	Serve func(ctx context.Context, req kmsg.Request, reply func(kmsg.Response))

@@ -34,7 +34,7 @@ func (n *node) loggerEntries() []config.Entry {
 
 var logLevels = []string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"}
 
-// alterLoggers changes levels. If one of the changes is invalid, it makes none.
+// alterLoggers applies the log level changes in res. If any change is invalid, no level is changed.
 func (n *node) alterLoggers(res *kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) error {
 	if err := n.checkNodeID(res.ResourceName, "Node", "Unexpected node id. Expected %d, but received %s"); err != nil {
 		return err

@@ -32,7 +32,8 @@ func (l *logins) of(listener string) server.Login {
 	return l.byListener[listener]
 }
 
-// read reads the settings of all listeners with SASL. A listener whose new settings are invalid keeps its previous ones. The caller holds l.mu.
+// read rebuilds l.byListener from the SASL settings in v. A listener whose new settings are invalid
+// keeps its previous settings. The caller holds l.mu.
 func (l *logins) read(v *config.Values) {
 	l.values = v
 	ls, err := v.Listeners()

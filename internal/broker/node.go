@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// node is the common part of all listeners: the node's identity, configuration and metadata, and the controller for its
-// requests.
+// node contains the state that Broker and ControllerListener have in common: the node's identity,
+// configuration and metadata, and the controller to which requests are forwarded.
 type node struct {
 	nodeID     int32
 	clusterID  string
@@ -27,7 +27,8 @@ type node struct {
 	image      func() *metadata.Image
 	controller Controller
 	loggers    Loggers
-	// isBroker is false on controller listeners, which answer for all brokers.
+	// isBroker is true in a Broker, and false in a ControllerListener, which accepts configuration
+	// changes for any broker.
 	isBroker     bool
 	kraftVersion func() int16
 	// checkSecurity returns an error if the open listeners cannot work with a changed
@@ -88,8 +89,8 @@ func (n *node) setDefaults() {
 // Serve accepts connections until the listener or the server is closed. name is the listener's name in `listeners`.
 func (n *node) Serve(name string, l net.Listener) error { return n.server.Serve(name, l) }
 
-// StopListener closes the listeners with this name and their connections. It answers the requests that were already
-// read until ctx ends.
+// StopListener closes the listeners with this name and their connections. Until ctx ends, it still
+// answers the requests that were already read.
 func (n *node) StopListener(ctx context.Context, name string) { n.server.StopListener(ctx, name) }
 
 // callerOf returns the client on whose behalf a request is forwarded to the controller.

@@ -13,9 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// produceState is a Produce request with the state of its processing. It is the body of its own [server.Request]. If it is
-// answered before its handler returns, which is usual for partitions with one replica, it is reused for another
-// request, which then allocates nothing.
+// produceState is a Produce request with the state of its processing. It contains the
+// [server.Request] whose Body it is, so both share one allocation. If the response is sent before
+// the handler returns, which is usual for partitions with one replica, the struct is reused, and
+// the next request allocates nothing.
 type produceState struct {
 	kmsg.ProduceRequest
 	memory  int // size of the decoded request in bytes
@@ -23,22 +24,27 @@ type produceState struct {
 	resp    kmsg.ProduceResponse
 	b       *Broker
 
-	timeout     time.Duration
-	unwritten   atomic.Int32      // partitions that are postponed or being verified, plus one until the handler has gone through all partitions
-	openings    []replica.Opening // batches whose transaction must be verified
-	uncommitted atomic.Int32      // partitions that are not committed, plus one until all are written
-	counted     time.Time         // when the request was charged to the produce quota
-	room        float64           // bytes that the quota allows after this request
-	postponing  bool              // the batches are appended together with the batches of the following requests
-	caughtUp    bool              // validate has already caught up with the schema registry for this request
-	shared      bool              // a callback may use this struct after the response, so it must not be reused
+	timeout time.Duration
+	// unwritten counts the batches whose append is postponed or waits for the transaction
+	// coordinator. The handler holds one extra count until it has visited all partitions.
+	unwritten atomic.Int32
+	openings  []replica.Opening // batches whose transaction must be verified
+	// uncommitted counts the partitions that wait for their commit. It includes one extra count
+	// until all batches are written.
+	uncommitted atomic.Int32
+	counted     time.Time // when the request was charged to the produce quota
+	room        float64   // bytes that the quota allows after this request
+	postponing  bool      // the batches are appended together with the batches of the following requests
+	caughtUp    bool      // validate has already caught up with the schema registry for this request
+	shared      bool      // a callback may use this struct after the response, so it must not be reused
 
-	mu    sync.Mutex // guards waits, timer, and resp.Brokers until all is written
+	// mu guards waits and timer. It also guards resp.Brokers until all batches are written.
+	mu    sync.Mutex
 	waits []commitWait
 	timer *time.Timer
 }
 
-// newProduceState returns a finished request to reuse, or a new one.
+// newProduceState returns a produceState from the pool, or allocates one if the pool is empty.
 func (b *Broker) newProduceState() kmsg.Request {
 	if p, ok := b.produces.Get().(*produceState); ok {
 		return p
@@ -54,7 +60,7 @@ func (p *produceState) reuse() {
 	if p.shared || p.memory > maxReused {
 		return
 	}
-	for i := range p.Topics { // do not keep the request's frame, which may be large
+	for i := range p.Topics { // drop references into the request's buffer, which may be large
 		t := &p.Topics[i]
 		t.Topic, p.resp.Topics[i].Topic = "", ""
 		for j := range t.Partitions {
@@ -68,8 +74,9 @@ func (p *produceState) reuse() {
 // Carrier implements [server.SelfDecoder].
 func (p *produceState) Carrier() *server.Request { return &p.request }
 
-// Decode implements [server.SelfDecoder]. A transactional batch may be written after the handler returns, when the
-// coordinator has answered. So it needs a frame of its own instead of the reader's buffer.
+// Decode implements [server.SelfDecoder]. A transactional batch may be written after the handler
+// has returned, when the coordinator has answered. So its request needs its own buffer, and must
+// not point into the connection's read buffer.
 func (p *produceState) Decode(body []byte, frame *wire.Frame) (err error) {
 	p.memory, err = wire.DecodeProduce(&p.ProduceRequest, body)
 	if err == nil && p.TransactionID != nil && frame.Borrowed() {

@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// postponedAppends collects the batches of Produce requests that arrived at once on a connection, and appends those of each partition
-// with one write. The write and its locks cost more than the rest of a small request.
+// postponedAppends collects the batches of Produce requests that arrived together on a connection,
+// and appends all batches for the same partition with one write. For a small request, the write and
+// its locks cost more than all other processing.
 type postponedAppends struct {
 	b       *Broker
 	conn    *connState

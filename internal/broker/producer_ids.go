@@ -46,7 +46,8 @@ func (p *producerIDs) next(ctx context.Context, done func(int64, error)) {
 	}
 }
 
-// fill requests a block if there is none.
+// fill requests a block of ids from the controller if no ids are left and no request is in
+// progress.
 func (p *producerIDs) fill(ctx context.Context) {
 	p.mu.Lock()
 	request := !p.requesting && p.from == p.to && p.spare.from == p.spare.to
@@ -103,7 +104,9 @@ func (p *producerIDs) allocated(start int64, n int32, err error) {
 		answers = append(answers, answer{p.waiting[0], id, nil})
 		p.waiting = p.waiting[1:]
 	}
-	for _, w := range p.waiting { // there is no block, or it has too few ids: these clients must retry
+	// The remaining clients get an error and must retry, because the allocation failed or the new
+	// block is already used up.
+	for _, w := range p.waiting {
 		if err == nil {
 			err = fmt.Errorf("all %d producer ids of the new block are used; retry", n)
 		}

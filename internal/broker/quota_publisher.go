@@ -4,7 +4,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// QuotaPublisher passes the quotas of clients to a server.
+// QuotaPublisher applies changes of the client quotas in the metadata to a broker or controller
+// listener.
 type QuotaPublisher struct {
 	Server interface { // a [Broker] or a [ControllerListener]
 		SetQuotas(before, image *metadata.Image)

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// quotas measures what the clients of this node use. The quota on creating and deleting partitions
-// is enforced by the controller.
+// quotas measures each client's bandwidth and request time on this node. The quota on creating and
+// deleting partitions is enforced by the controller.
 type quotas struct {
 	produced *quota.Meter // bytes of Produce requests
 	fetched  *quota.Meter // bytes of records that consumers fetch
@@ -133,7 +133,7 @@ func (q workQuota) Count(r *server.Request, took time.Duration) time.Duration {
 	return q.Meter.Count(quotaClient(r), 100*took.Seconds(), q.now())
 }
 
-// isInternode reports whether only other nodes send a request.
+// isInternode reports whether the API with this key is used only between nodes, and not by clients.
 func isInternode(key kmsg.Key) bool {
 	switch key {
 	case kmsg.WriteTxnMarkers, kmsg.AlterPartition, kmsg.Envelope, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AllocateProducerIDs,

@@ -31,7 +31,8 @@ type searchQueue struct {
 	expired atomic.Int64 // searches that were not done in time
 }
 
-// searchingRequest is a request with remote searches. searchQueue.mu guards it, and the answers of its searches.
+// searchingRequest is a ListOffsets request that waits for searches in the remote tier.
+// searchQueue.mu guards its fields, and the response entries that its searches fill in.
 type searchingRequest struct {
 	ctx      context.Context
 	notBegun []remoteSearch
@@ -57,7 +58,8 @@ func (q *searchQueue) run(ctx context.Context, searches []remoteSearch, finish f
 	}
 }
 
-// admit queues a request if there is room. The caller starts the new workers.
+// admit queues a request, unless too many requests are pending. It returns how many additional
+// workers the caller must start.
 func (q *searchQueue) admit(r *searchingRequest) (newWorkers int, admitted bool) {
 	maxWorkers, maxRequests := q.limits()
 	q.mu.Lock()
@@ -72,7 +74,7 @@ func (q *searchQueue) admit(r *searchingRequest) (newWorkers int, admitted bool)
 	return newWorkers, true
 }
 
-// work does searches until none is left.
+// work runs queued searches until the queue is empty.
 func (q *searchQueue) work() {
 	for {
 		r, search := q.next()

@@ -30,10 +30,11 @@ type sequenceGaps struct {
 	byPart map[producerPartition]sequenceGap
 }
 
-// gaps returns the gaps of the request's connection.
+// gaps returns the record of refused batches for the request's connection.
 func (p *produceState) gaps() *sequenceGaps { return &p.conn().gaps }
 
-// producerPartition is a producer id in a partition. The partition is identified as in the request.
+// producerPartition is the map key for one producer in one partition. It identifies the topic by id
+// or by name, whichever the request uses.
 type producerPartition struct {
 	ident.PartitionKey
 	producerID int64
@@ -60,17 +61,19 @@ func sequenceAfter(a, b int32) bool {
 	return distance > 0 && distance < 1<<30
 }
 
-// precedes reports whether a batch comes after the first missing record.
+// precedes reports whether the gap starts before batch b in the same producer epoch, so that b
+// cannot be written yet.
 func (g *sequenceGap) precedes(b record.Batch) bool {
 	return b.ProducerEpoch() == g.epoch && sequenceAfter(b.BaseSequence(), g.next)
 }
 
-// isFilledBy reports whether a batch contains the first missing record.
+// isFilledBy reports whether batch b contains the first missing sequence number of the gap.
 func (g *sequenceGap) isFilledBy(b record.Batch) bool {
 	return b.ProducerEpoch() == g.epoch && !sequenceAfter(b.BaseSequence(), g.next) && !sequenceAfter(g.next, b.LastSequence())
 }
 
-// check returns an error if the batch comes after a refused one. It returns nil if the log must check the sequence.
+// check returns the error of an earlier refused batch if b follows that batch, and so must be
+// refused too. Otherwise it returns nil, and leaves the sequence check to the log.
 func (s *sequenceGaps) check(k ident.PartitionKey, b record.Batch) error {
 	if s.open.Load() == 0 || !b.HasProducerID() {
 		return nil
@@ -92,8 +95,9 @@ func (s *sequenceGaps) check(k ident.PartitionKey, b record.Batch) error {
 	return g.err
 }
 
-// noteRefused remembers a batch that was not written. After an error that is not retriable the producer does not send the
-// batch again, and the log checks the next ones.
+// noteRefused records that batch b was refused with err, so that the producer's following batches
+// are refused too. That applies only to a retriable error. After any other error the producer does
+// not resend b, and the log checks the sequence of the following batches.
 func (s *sequenceGaps) noteRefused(k ident.PartitionKey, b record.Batch, err error) {
 	if !b.HasProducerID() || b.IsControl() {
 		return
@@ -127,8 +131,8 @@ func (s *sequenceGaps) noteRefused(k ident.PartitionKey, b record.Batch, err err
 	s.open.Store(int32(len(s.byPart)))
 }
 
-// noteWritten records that a batch is in the log. It closes the gap, or moves its start if other refused batches are still
-// missing.
+// noteWritten records that batch b is in the log. If b had been refused before, the producer's gap
+// is removed, or shrinks to the refused batches that are still missing.
 func (s *sequenceGaps) noteWritten(k ident.PartitionKey, b record.Batch) {
 	if s.open.Load() == 0 || !b.HasProducerID() {
 		return

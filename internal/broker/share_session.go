@@ -22,7 +22,7 @@ type shareCall struct {
 	session  *share.Session
 	renews   bool
 	receipts []shareReceipt
-	named    map[ident.TopicIDPartition]int // the index of a partition's receipt
+	named    map[ident.TopicIDPartition]int // maps each partition to its index in receipts
 	leaders  leaders
 }
 

@@ -16,7 +16,7 @@ type replyInfo struct {
 	end   bool // close the connection after the answer
 }
 
-// outgoing is an answer that waits to be sent.
+// outgoing is a reply or watch event that waits to be sent.
 type outgoing struct {
 	replyInfo
 	c    *conn
@@ -84,9 +84,9 @@ func (l *loop) emit(a outgoing) {
 	// ahead of the disk: if client A creates a node and client B reads it before the sync, a crash
 	// would take away a node that B has already acted on.
 	a.zxid = l.tree.Zxid()
-	// This shortcut cannot overtake a held answer. Zxids only grow, and l.durable changes only in
-	// release, which first sends all held answers up to the new value. That is why this test must
-	// not use l.s.durable.
+	// Sending at once cannot overtake an answer in l.held. Zxids only grow, and l.durable changes
+	// only in release, which first sends all held answers up to the new value. That is why this
+	// test must not use l.s.durable, which another goroutine advances.
 	if a.zxid <= l.durable {
 		l.sendAnswer(a, time.Now())
 		return

@@ -187,7 +187,7 @@ func (c *Config) check(r *reader) error {
 	return nil
 }
 
-// reader reads values from properties and remembers the first invalid one.
+// reader parses the values of properties, and records the first error.
 type reader struct {
 	props    map[string]string
 	used     map[string]bool
@@ -219,7 +219,8 @@ func (r *reader) number(key string, def, least, most int) int {
 	if v == "" {
 		return def
 	}
-	// like Java's Integer.decode, which ZooKeeper uses for system properties, so 0x is allowed
+	// Accept prefixes such as 0x, like Java's Integer.decode, which ZooKeeper uses for system
+	// properties.
 	n, err := strconv.ParseInt(v, 0, 64)
 	if err != nil || n < int64(least) || n > int64(most) {
 		r.fail(key, "must be a number from %d to %d", least, most)
@@ -232,8 +233,8 @@ func (r *reader) millis(key string, def, least int) time.Duration {
 	return time.Duration(r.number(key, def, least, math.MaxInt32)) * time.Millisecond
 }
 
-// flag reports whether the value of key equals the argument on, ignoring case. As in ZooKeeper, all
-// other values mean off.
+// flag reports whether a setting is enabled, which means that its value equals the string in on,
+// ignoring case. As in ZooKeeper, all other values disable it.
 func (r *reader) flag(key, on string) bool { return strings.EqualFold(r.text(key), on) }
 
 func (r *reader) compression(c *Config) {

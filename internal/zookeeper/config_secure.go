@@ -29,17 +29,19 @@ type Secure struct {
 	SuperSubject   string            // X509AuthenticationProvider.superUser
 	CertificateACL bool              // ACLs may have the scheme x509
 
-	LoginConfig     string   // the file with the users of SASL (java.security.auth.login.config)
-	Section         string   // the section of LoginConfig to read; default "Server"
-	SASLACL         bool     // ACLs may use the scheme sasl; requires LoginConfig
-	SuperUsers      []string // SASL users who bypass all ACLs (superUser, superUser.*)
-	SuperPassword   string   // overrides the password of the user "super" in LoginConfig
-	AnySASLUser     string   // a user whose ACLs apply to all SASL users (letAnySaslUserDoX)
-	KeepFailed      bool     // keep a connection open after a failed login (allowSaslFailedClients)
-	RequiredSchemes []string // clients must have an id of one of these schemes; none: anybody may use the server
+	LoginConfig   string   // the file with the users of SASL (java.security.auth.login.config)
+	Section       string   // the section of LoginConfig to read; default "Server"
+	SASLACL       bool     // ACLs may use the scheme sasl; requires LoginConfig
+	SuperUsers    []string // SASL users who bypass all ACLs (superUser, superUser.*)
+	SuperPassword string   // overrides the password of the user "super" in LoginConfig
+	AnySASLUser   string   // a user whose ACLs apply to all SASL users (letAnySaslUserDoX)
+	KeepFailed    bool     // keep a connection open after a failed login (allowSaslFailedClients)
+	// RequiredSchemes lists authentication schemes, one of which every client must use. If it is
+	// empty, anybody may use the server.
+	RequiredSchemes []string
 }
 
-// sslKeys are the settings that go to package tls.
+// sslKeys are the settings that are collected in Secure.SSL to configure TLS.
 var sslKeys = []string{
 	"ssl.keyStore.location", "ssl.keyStore.password", "ssl.keyStore.passwordPath", "ssl.keyStore.type",
 	"ssl.trustStore.location", "ssl.trustStore.password", "ssl.trustStore.passwordPath", "ssl.trustStore.type",

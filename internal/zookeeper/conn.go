@@ -59,7 +59,7 @@ type conn struct {
 	old       bool        // an old client that sent no read-only flag and expects none
 	detached  bool        // the connection is being closed, and its requests are ignored
 	heldBytes int         // size of the answers that wait for the disk
-	deferred  []request   // requests that wait until the client reads
+	deferred  []request   // requests that wait until the client has read its earlier answers
 	stats     connStats
 
 	received atomic.Int64  // number of packets
@@ -72,7 +72,7 @@ type conn struct {
 	dead    bool
 	stalled bool // post evDrained once the backlog has fallen to half of softBacklogBytes
 	queued  int  // bytes in out and being written
-	done    bool // flushed is closed
+	done    bool // the channel flushed has been closed
 }
 
 // request is a frame received from a client.
@@ -199,8 +199,8 @@ func (c *conn) frame(r io.Reader, head [4]byte) ([]byte, error) {
 	}
 }
 
-// linger reads and ignores further data for a short time if this side closes the connection while answers are being
-// sent.
+// linger discards incoming data for a short time when the server ends a connection. Closing with
+// unread data would reset the connection, and the client could lose the last answers.
 func (c *conn) linger() {
 	c.mu.Lock()
 	ending := c.ending && !c.dead
@@ -276,7 +276,7 @@ func (c *conn) close() {
 	}
 }
 
-// write writes until out is empty.
+// write is the writer goroutine. It sends c.out to the client until no bytes are left.
 func (c *conn) write() {
 	var spare []byte
 	for {

@@ -7,7 +7,7 @@ type expiry struct {
 	tickMs  int64
 	next    int64 // next tick to check
 	buckets map[int64]map[int64]struct{}
-	at      map[int64]int64 // end time by session
+	at      map[int64]int64 // maps each session id to its deadline
 }
 
 func newExpiry(tickMs, nowMs int64) *expiry {
@@ -54,8 +54,9 @@ func (e *expiry) forget(session int64) {
 	}
 }
 
-// due removes and returns the expired sessions. If it is called more than a tick late, the process was paused, and
-// requests of clients have not been read yet. Then all sessions are extended by the delay.
+// due removes and returns the expired sessions. If it is called more than a tick late, the process
+// was paused, and the clients' heartbeats have not been read yet. In that case all sessions are
+// extended by the delay.
 func (e *expiry) due(nowMs int64) (over []int64) {
 	if late := nowMs - e.next; late > e.tickMs {
 		e.shift(e.round(late))

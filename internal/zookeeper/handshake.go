@@ -47,8 +47,8 @@ func (l *loop) answerConnect(c *conn, r request, resp proto.ConnectResponse, end
 	l.answer(c, r, replyInfo{op: "SESS", end: end})
 }
 
-// openSession creates a new session for a connection. Its id has ZooKeeper's format: the number of the server and the
-// time, so that it differs from ids of earlier starts.
+// openSession creates a new session for a connection. As in ZooKeeper, the session id is derived
+// from the server's id and start time, so that it differs from the ids of earlier runs.
 func (l *loop) openSession(c *conn) {
 	for {
 		l.nextSession++
@@ -78,7 +78,8 @@ func (l *loop) reopenSession(c *conn, req proto.ConnectRequest) bool {
 	return true
 }
 
-// firstSession returns the first session id of this start (ZooKeeper's SessionTrackerImpl.initializeNextSessionId, server 1).
+// firstSession returns the first session id for a server that starts at now. It matches ZooKeeper's
+// SessionTrackerImpl.initializeNextSessionId with server id 1.
 func firstSession(now time.Time) int64 {
 	return int64(uint64(now.UnixMilli())<<24>>8) | 1<<56
 }
@@ -107,7 +108,7 @@ func (l *loop) closeSession(id int64, cxid int32) tree.Result {
 	return res
 }
 
-// touch extends the connection's session.
+// touch restarts the timeout of the connection's session.
 func (l *loop) touch(c *conn) { l.expiry.touch(c.session, l.nowMs(), int64(c.timeoutMs)) }
 
 // detach separates a connection from its session and its watches, and ignores its remaining

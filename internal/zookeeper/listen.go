@@ -27,7 +27,7 @@ var (
 	ErrDirInUse = errors.New("directory in use")
 )
 
-// port is where clients connect.
+// port is a listener for client connections, with its TLS settings.
 type port struct {
 	net.Listener
 	tls       *tls.Server // nil: without TLS
@@ -77,7 +77,8 @@ func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err
 	return ports, nil
 }
 
-// listenAt opens one port. Errors name the process that uses it and say what to change.
+// listenAt opens one port. If the port is in use, the error names the process that holds it and the
+// setting to change.
 func listenAt(ctx context.Context, c Config, setting, address string, number int) (net.Listener, error) {
 	addr := net.JoinHostPort(address, strconv.Itoa(number))
 	l, err := c.Hooks.listen(ctx, config.Network(c.Secure.Java, addr), addr)
@@ -132,7 +133,7 @@ func (s *Server) portNumbers() (plain, secured int) {
 	return plain, secured
 }
 
-// explainDir adds to an error why a directory cannot be used and what to change.
+// explainDir wraps an error about a data directory with its cause and with advice.
 func explainDir(err error) error {
 	var locked *vfs.LockedError
 	var path *fs.PathError

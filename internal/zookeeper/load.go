@@ -108,7 +108,8 @@ func (l *loader) finishSnapshot() (err error) {
 	return nil
 }
 
-// compare logs once if the tree differs from the stored digest. Like ZooKeeper the server continues.
+// compare checks the tree's digest against the stored digest, and logs the first mismatch. As in
+// ZooKeeper, a mismatch does not stop the server.
 func (l *loader) compare(zxid int64, want proto.TxnDigest) {
 	have := l.tree.Digest()
 	if have.Version != want.Version || have.Tree == want.Tree {

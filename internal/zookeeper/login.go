@@ -94,7 +94,8 @@ func (l *loop) requires(scheme string) bool {
 	return slices.Contains(l.s.config.Secure.RequiredSchemes, scheme)
 }
 
-// authenticated reports whether a client may use the server.
+// authenticated reports whether a client has authenticated with one of the required schemes, or no
+// scheme is required.
 func (l *loop) authenticated(c *conn) bool {
 	if len(l.s.config.Secure.RequiredSchemes) == 0 {
 		return true

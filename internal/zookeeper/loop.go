@@ -26,14 +26,15 @@ const (
 	evOpened   eventKind = iota // new connection
 	evConnect                   // first frame of a connection
 	evRequest                   // any frame after the handshake
-	evWord                      // four-letter word
+	evWord                      // a four-letter monitoring command, such as ruok
 	evMetrics                   // a call of Server.Metrics
 	evDrained                   // the client has read its answers
 	evClosed                    // the connection was closed
 	evSnapshot                  // a snapshot was written, or has failed
 )
 
-// loop is the state of the server that only the event loop uses. It never waits for a client or the disk.
+// loop contains the server state that only the event loop's goroutine uses. That goroutine never
+// waits for a client or the disk.
 type loop struct {
 	s        *Server
 	opts     tree.Options
@@ -189,9 +190,9 @@ func (l *loop) request(c *conn, r request) {
 		l.drop(c, r)
 		return
 	}
-	// If authentication is required, only the two operations that authenticate may precede it.
-	// Identities belong to the connection and not to the session, so resuming a session does not
-	// bypass this check.
+	// If authentication is required, an unauthenticated client may send only auth and SASL
+	// requests. Identities belong to the connection and not to the session, so resuming a session
+	// does not bypass this check.
 	if h.Op != proto.OpAuth && h.Op != proto.OpSASL && !l.authenticated(c) {
 		l.refuseAnonymous(c, r, h)
 		return

@@ -9,8 +9,9 @@ import (
 	"gregor/internal/base/javafloat"
 )
 
-// wordMntr writes the metrics for dashboards, with ZooKeeper's names. Metrics of features that this server does not
-// have (ensemble, TLS, ZooKeeper's processing stages) are omitted, except for a few that dashboards expect.
+// wordMntr answers the mntr command, which lists metrics under ZooKeeper's names. Metrics that this
+// server does not collect (ensemble, TLS, ZooKeeper's processing stages) are omitted, except for a
+// few that dashboards expect.
 func (l *loop) wordMntr(_ *conn, b *strings.Builder) {
 	s, counts := &l.s.counters, l.tree.Counts()
 	open, most := descriptors()

@@ -18,7 +18,9 @@ type secureConn struct {
 	net.Conn // the underlying TCP connection
 	port     *port
 	secured  *tls.Conn // nil: without TLS
-	stream   net.Conn  // carries the ZooKeeper protocol: secured, or plain TCP with its first byte put back
+	// stream carries the ZooKeeper protocol. It is the TLS connection, or else the TCP connection
+	// with the byte put back that was read to detect TLS.
+	stream net.Conn
 }
 
 // secured wraps a new connection in a secureConn if the port accepts TLS.
@@ -35,7 +37,8 @@ const firstTLSByte = 22
 
 var errNoTLS = errors.New("the client does not use TLS")
 
-// begin does the handshake, and returns the subject of the client's certificate, "" without one.
+// begin performs the TLS handshake, and returns the subject of the client's certificate, or "" if
+// the client sent no certificate.
 func (c *secureConn) begin() (subject string, err error) {
 	_ = c.SetDeadline(time.Now().Add(c.port.firstByte))
 	first := make([]byte, 1)
@@ -93,7 +96,8 @@ func (r *replay) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// secure does the handshake of TLS if the connection needs one. It logs why a client is refused.
+// secure performs the TLS handshake if the connection's port accepts TLS. If the client is refused,
+// it logs the reason.
 func (c *conn) secure() (err error) {
 	s, ok := c.net.(*secureConn)
 	if !ok {
@@ -108,7 +112,9 @@ func (c *conn) secure() (err error) {
 	cause := why
 	var refused interface{ Explanation() string }
 	if errors.As(err, &refused) && refused.Explanation() != "" {
-		cause = refused.Explanation() // the rate limit's key omits certificate names, which a client can vary
+		// Rate-limit the log by the explanation, which omits the certificate names that a client
+		// could vary.
+		cause = refused.Explanation()
 	}
 	if c.s.refused.shouldLog(c.remote.Addr(), cause, time.Now()) {
 		c.s.log.Warn("closing a connection: no TLS", "client", c.String(), "error", why)

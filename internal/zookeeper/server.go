@@ -53,7 +53,7 @@ type Server struct {
 
 	mu      sync.Mutex
 	err     error              // the error that stopped the server; nil after a clean Close
-	ending  bool               // quit is closed
+	ending  bool               // the server is stopping: the channel quit is closed
 	clients map[netip.Addr]int // number of connections by address
 	open    map[*conn]struct{} // all connections
 	number  uint64             // number of the newest connection
@@ -212,7 +212,8 @@ func (s *Server) accept(p *port) {
 				return
 			}
 			s.log.Warn("cannot accept a connection, retrying", "error", err.Error())
-			select { // for example out of file descriptors: wait until some are free
+			// The process may be out of file descriptors, so pause before the next attempt.
+			select {
 			case <-time.After(acceptPause):
 			case <-s.quit:
 				return
@@ -223,7 +224,8 @@ func (s *Server) accept(p *port) {
 	}
 }
 
-// admitConn passes a new connection to the event loop, unless the server or its address has too many.
+// admitConn passes a new connection to the event loop, unless it would exceed maxCnxns or
+// maxClientCnxns.
 func (s *Server) admitConn(nc net.Conn) {
 	s.mu.Lock()
 	s.number++
@@ -285,7 +287,7 @@ func (s *Server) onDisk(zxid int64) {
 	wake.Up(s.synced)
 }
 
-// fail stops the server. It acknowledges no more changes.
+// fail stops the server after a disk error. No further changes are acknowledged.
 func (s *Server) fail(err error) {
 	s.stop(fmt.Errorf("the server stops because a write to its disk failed; all acknowledged changes are on disk. Start it again when the disk works: %w", err))
 }

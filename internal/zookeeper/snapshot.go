@@ -85,8 +85,9 @@ func (sn *snapshotter) run(w *storage.SnapshotWriter, quit <-chan struct{}) erro
 	}
 }
 
-// wanted returns the channel that requests chunks. It is nil if no snapshot is being written or all chunks were
-// passed.
+// wanted returns the channel on which the snapshot goroutine asks for the next chunk of encoded
+// nodes. It returns nil if no snapshot is being written, or if the last chunk was already
+// delivered.
 func (l *loop) wanted() <-chan struct{} {
 	if l.snapshot == nil || l.snapshot.given {
 		return nil
@@ -111,5 +112,5 @@ func (l *loop) encodeSnapshotChunk() {
 			return
 		}
 	}
-	sn.chunks <- b // never blocks: the goroutine asks for a chunk only after it has received the last
+	sn.chunks <- b // never blocks: the goroutine asks only after it has received the previous chunk
 }

@@ -43,7 +43,7 @@ func (l *latency) average() float64 {
 	return math.Round(float64(l.sum)/float64(l.count)*1e4) / 1e4 // ZooKeeper rounds to four decimals.
 }
 
-// sizes are the sizes of answers in bytes.
+// sizes records the latest, smallest and largest size of an answer, in bytes.
 type sizes struct{ last, min, max int64 }
 
 func newSizes() sizes { return sizes{-1, -1, -1} }

@@ -40,12 +40,13 @@ func knownWord(s string) bool {
 	return ok
 }
 
-// allowed reports whether the configuration allows a word. srvr is always allowed.
+// allowed reports whether 4lw.commands.whitelist enables a four-letter command. srvr is always
+// enabled.
 func (c *Config) allowed(word string) bool {
 	return word == "srvr" || slices.Contains(c.Whitelist, word) || slices.Contains(c.Whitelist, "*")
 }
 
-// word answers a four-letter word.
+// word runs a four-letter monitoring command, and returns its output.
 func (l *loop) word(c *conn, word string) string {
 	do, ok := words[word]
 	if !ok || !l.s.config.allowed(word) {

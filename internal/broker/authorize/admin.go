@@ -52,7 +52,9 @@ func IsRestore(t *kmsg.CreateTopicsRequestTopic) bool {
 	return isFromTrash(t) || slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == metadata.RestoreKey })
 }
 
-// onLiveTopics requires Delete on the cluster or on each topic. A client that may not describe a topic does not learn the name for its id.
+// onLiveTopics authorizes the deletion of topics that are not in the trash. It requires Delete on
+// the cluster or on each topic. If a topic is given by id, the response reveals its name only to a
+// client that may describe it.
 func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Response)) {
 	if c.SeesCluster(toDelete) {
 		return nil

@@ -60,7 +60,8 @@ func (c Caller) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string
 	return false
 }
 
-// isWorkOfBrokers reports whether brokers send this request to each other as clients would, for tiered storage or the schema registry.
+// isWorkOfBrokers reports whether brokers themselves use the caller's API on this resource, as they
+// do for tiered storage and the schema registry.
 func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 	schemasTopic, registryGroup := c.Node.SchemaRegistry()
 	switch kmsg.Key(c.Key) {

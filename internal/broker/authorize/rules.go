@@ -136,7 +136,9 @@ func All(rules ...Rule) Rule {
 	}
 }
 
-// OnProducer requires Write on the transactional id. Without one it needs IdempotentWrite on the cluster, or Write on any topic (KIP-679).
+// OnProducer authorizes InitProducerId. It requires Write on the transactional id. A request
+// without a transactional id requires IdempotentWrite on the cluster, or Write on any topic
+// (KIP-679).
 func OnProducer(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	id := req.(*kmsg.InitProducerIDRequest).TransactionalID
 	switch {

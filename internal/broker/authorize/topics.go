@@ -58,9 +58,10 @@ func listOffsetsOf(req *kmsg.ListOffsetsRequest, may func(string) bool) func(kms
 	}
 }
 
-// resolve stores the name of the topic id in *name if byID is set. For an unknown id it stores ""
-// and returns false, and the rule leaves the topic to the handler, which answers UNKNOWN_TOPIC_ID.
-// The handler may see a newer image, so it must accept the id only under the stored name.
+// resolve looks up a topic id if byID is set, and stores the topic's name in *name. For an unknown
+// id it stores "" and returns false, and the rule leaves the topic to the handler, which answers
+// UNKNOWN_TOPIC_ID. The handler may see newer metadata, so it must accept the id only if the topic
+// has the stored name, which is the name that was authorized.
 func (c *Caller) resolve(byID bool, name *string, id [16]byte) bool {
 	*name = c.Node.TopicName(byID, *name, id)
 	return !byID || *name != ""

@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OnAddedPartitions requires Write on the transactional id and on each topic. If any of them is denied, no partition is added. Newer versions are for
-// brokers and need ClusterAction.
+// OnAddedPartitions authorizes AddPartitionsToTxn. It requires Write on the transactional id and on
+// each topic. If any permission is missing, no partition is added. Versions from 4 are sent only by
+// brokers, and require ClusterAction instead.
 func OnAddedPartitions(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.AddPartitionsToTxnRequest)
 	if req.Version > response.LastProducerVersion {

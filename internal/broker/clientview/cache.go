@@ -25,14 +25,14 @@ type encodedTopics struct {
 	partitions atomic.Int64 // the total number of partitions in byTopic
 }
 
-// View is one image as the clients of one listener and version see it.
+// View presents a metadata image as it appears to the clients of one listener and protocol version.
 type View struct {
 	image    *metadata.Image
 	audience audience
 	topics   *encodedTopics
 }
 
-// View returns the view for one request.
+// View returns the view of image for a Metadata request with the given listener and version.
 func (c *Cache) View(image *metadata.Image, listener string, version int16) View {
 	a := audience{listener, wire.MetadataPartitionsVersion(version)}
 	brokers := slices.Collect(image.Brokers())

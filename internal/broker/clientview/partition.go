@@ -16,7 +16,7 @@ type State struct {
 	Offline   []int32
 }
 
-// StateOf returns the state of a partition of the image.
+// StateOf returns the leader and offline replicas of p, as clients of the given listener see them.
 func StateOf(image *metadata.Image, p *metadata.Partition, listener string) State {
 	s := State{Leader: metadata.NoLeader}
 	for _, id := range p.Replicas {

@@ -23,8 +23,9 @@ const (
 	versionLeaders       = 16 // responses include the new leader's address (KIP-951)
 )
 
-// Call is a Fetch request with the state of its processing. It does not use the request's buffer. The caller of Serve provides it, so
-// that it can share an allocation with the Request.
+// Call is a Fetch request with the state of its processing. It keeps no reference into the
+// request's buffer. The caller of Serve allocates the Call, so that it can share an allocation with
+// the Request.
 type Call struct {
 	service *Service
 	request Request
@@ -41,7 +42,7 @@ type Call struct {
 	session        *session // nil: the request has no session, or creates one
 	createsSession bool
 	superseded     bool // the follower has since fetched on a newer connection
-	requestNo      int  // the number of the request in its session
+	requestNo      int  // the value of session.requestNo when this request was accepted
 	parts          []part
 	skipped        int          // the number of session partitions that are not in parts
 	pooled         *partsMemory // the pooled memory behind parts, or nil
@@ -63,8 +64,8 @@ type callMemory struct {
 	response wire.FetchResponse
 }
 
-// Serve answers a request, at once or when its long poll ends. It never waits. c must be a new Call, and body is not used after Serve
-// has returned.
+// Serve answers a request, at once or when its long poll ends. It never blocks. c must be a new
+// Call, and body is not used after Serve has returned.
 func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 	if body.IsolationLevel < 0 || body.IsolationLevel > 1 {
 		r.ReplyFetch(unknownIsolation(body))
@@ -83,8 +84,8 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 		return
 	}
 	found := c.readFirst(body)
-	// The first fetch of a follower's session is answered at once. The next ones belong to the session, where a new
-	// leader or new records end the long poll.
+	// Answer at once if the request creates a follower's session. The follower's later requests
+	// wait within that session, where a new leader or new records end the long poll.
 	firstOfFollower := c.createsSession && c.follower != nil
 	switch {
 	case found.ready || firstOfFollower:

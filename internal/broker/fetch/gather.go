@@ -52,14 +52,16 @@ func eachPosition(body *kmsg.FetchRequest, f func(ident.PartitionKey, position))
 // part is one partition of a request. Keep the struct small: a request without a session may have
 // thousands of parts.
 type part struct {
-	key        ident.PartitionKey
-	replica    *replica.Partition // nil if the partition is unknown
-	err        error              // why the partition is not read: it is unknown or denied, or the remote tier has failed
-	options    replica.ReadOptions
-	inSession  *sessionPartition // the session's entry; nil without a session
-	positions  int32             // the value of inSession.positions when the request was read
-	awaitsTier bool              // the records are in the remote tier, and the last read could not return them
-	role       role              // the replica's role before the read
+	key       ident.PartitionKey
+	replica   *replica.Partition // nil if the partition is unknown
+	err       error              // why the partition is not read: it is unknown or denied, or the remote tier has failed
+	options   replica.ReadOptions
+	inSession *sessionPartition // the session's entry; nil without a session
+	// positions is the session's count of position updates for this partition at the time of the
+	// read. If the count has changed since, the answer is stale.
+	positions  int32
+	awaitsTier bool // the records are in the remote tier, and the last read could not return them
+	role       role // the replica's leader and epoch before the read, to detect a change
 }
 
 // refuse keeps the partition from being read, because of a denial or a failure of the remote tier.
@@ -82,7 +84,8 @@ func (p *part) unknown() bool {
 	return p.denied() || errors.Is(p.err, replica.ErrUnknownPartition) || errors.Is(p.err, replica.ErrUnknownTopicID)
 }
 
-// gather finds the partitions of a request without a session.
+// gather fills c.parts with the partitions that the request names. It is used for requests without
+// a session.
 func (c *Call) gather(body *kmsg.FetchRequest) {
 	count := 0
 	for i := range body.Topics {

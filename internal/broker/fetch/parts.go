@@ -38,7 +38,8 @@ func (c *Call) reserveParts(count int) {
 	c.parts = c.pooled.parts[:0]
 }
 
-// newAnswers returns room for one answer to each of c.parts. It may overwrite the answers of the last read.
+// newAnswers returns a slice with one response entry for each of c.parts. It may reuse the memory
+// of the previous read's entries.
 func (c *Call) newAnswers() []wire.FetchPartition {
 	count := len(c.parts)
 	switch {

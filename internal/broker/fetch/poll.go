@@ -34,8 +34,10 @@ type poll struct {
 	timeout   time.Duration
 	// idle is set if a follower's poll was extended beyond max.wait.ms because nothing had changed.
 	// Any change in the session ends such a poll.
-	idle       bool
-	waiters    []partWaiter  // one for each of call.parts; none in a session, which watches the partitions itself
+	idle bool
+	// waiters contains one waiter for each of call.parts. It is empty if the request has a session,
+	// because the session watches its partitions itself.
+	waiters    []partWaiter
 	stopNotify []func() bool // cancels the notification of each awaited download
 
 	mu     sync.Mutex

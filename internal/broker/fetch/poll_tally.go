@@ -7,10 +7,13 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// tally counts the bytes of one partition for the min.bytes of one long poll, by Kafka's rules:
+// tally counts how many bytes one partition contributes to the min.bytes of a long poll. It follows
+// Kafka's rules:
 //
-//   - The bytes from the fetch offset to the end of what the sender may read count, but no more than the partition's maximum.
-//   - If that end is in a later segment, the poll ends: a response has records of only one segment, so waiting brings no more.
+//   - All readable bytes from the fetch offset on count, up to the request's limit for the
+//     partition.
+//   - If the readable bytes extend into a later segment, the poll ends. A response contains records
+//     of only one segment, so waiting would not enlarge it.
 //   - A partition whose follower is throttled does not count.
 type tally struct {
 	poll      *poll
@@ -18,7 +21,9 @@ type tally struct {
 	options   replica.ReadOptions
 	gauge     log.Gauge
 	counted   atomic.Int64 // the bytes that this partition has added to poll.available
-	searches  atomic.Int64 // updates that the search goroutine has yet to handle
+	// searches counts the calls of update that need a file read, and that the goroutine running
+	// search has yet to handle.
+	searches atomic.Int64
 }
 
 // update measures the readable bytes again, and reports whether the poll must end. If measuring

@@ -6,7 +6,8 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// role is the state of a replica whose change ends a long poll.
+// role contains a replica's leader and leader epoch, and whether the replica has a log. A change of
+// any of them ends a long poll.
 type role struct {
 	leader, epoch int32
 	hasLog        bool
@@ -17,11 +18,12 @@ func roleOf(partition *replica.Partition) role {
 	return role{leader: leader, epoch: epoch, hasLog: partition.Log() != nil}
 }
 
-// watch is what a long poll knows about one of its partitions.
+// watch subscribes a long poll to the changes of one partition, and stores the state needed to
+// decide whether a change ends the poll.
 type watch struct {
 	replica.Watch
-	tally      atomic.Pointer[tally] // nil until a poll for more than one byte finds records
-	role       role                  // the replica's role before the last read
+	tally      atomic.Pointer[tally] // counts bytes towards min.bytes; nil until a poll with min.bytes > 1 finds records
+	role       role                  // the replica's leader and epoch before the last read
 	awaitsTier bool                  // the requested records are in the remote tier, and cannot be read yet
 }
 
@@ -37,8 +39,9 @@ func (w *watch) start(partition *replica.Partition, waiter replica.Waiter, follo
 	}
 }
 
-// count looks at a partition that may have changed, and reports whether the poll must end. New offsets without records do not end it:
-// they are sent with the next response.
+// count examines a partition that may have changed, counts its readable bytes towards min.bytes,
+// and reports whether the poll must end. A new high watermark or log start offset that makes no
+// records readable does not end the poll, and is sent with the next response.
 func (p *poll) count(w *watch, partition *replica.Partition, offset int64, maxBytes int32) (ends bool) {
 	if roleOf(partition) != w.role {
 		return true

@@ -27,7 +27,7 @@ type readResult struct {
 
 func (r *readResult) awaitsTier() bool { return len(r.pending) > 0 || r.failed > 0 }
 
-// read reads all partitions within the limits.
+// read reads records from all of c.parts, within the size limits of the request.
 func (c *Call) read() readResult {
 	found := readResult{answers: c.newAnswers()}
 	for i := range c.parts {
@@ -65,7 +65,7 @@ func (c *Call) read() readResult {
 func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult) {
 	options := p.options
 	options.MaxBytes = min(options.MaxBytes, max(c.maxBytes-found.size, 0))
-	options.AtLeastOne = found.size == 0 // KIP-74
+	options.AtLeastOne = found.size == 0 // the first batch may exceed the size limits (KIP-74)
 	result, err := p.replica.Read(options)
 	p.awaitsTier = result.Pending != nil
 	if result.MovedBack {
@@ -125,7 +125,7 @@ func (c *Call) fill(answer *wire.FetchPartition, result *replica.ReadResult, fir
 	}
 }
 
-// fail puts the code of an error into the answer.
+// fail sets the error code of a partition's answer to the Kafka error for err.
 func (c *Call) fail(p *part, answer *wire.FetchPartition, err error) {
 	kafkaError, _ := response.KafkaError(err)
 	switch {

@@ -51,7 +51,7 @@ func (c *Call) emptyResponse() *wire.FetchResponse {
 	return resp
 }
 
-// countTraffic counts the answers for the metrics of their topics.
+// countTraffic adds the answers to the fetch metrics of their topics.
 func (c *Call) countTraffic(answers []wire.FetchPartition) {
 	for i := range answers {
 		if c.parts[i].replica == nil {
@@ -156,8 +156,9 @@ func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) b
 	return topics
 }
 
-// unknownIsolation refuses a request with an unknown isolation level: the client might not expect records of open or aborted
-// transactions.
+// unknownIsolation returns the error response for a request with an unknown isolation level.
+// Serving it could expose records of open or aborted transactions to a client that does not expect
+// them.
 func unknownIsolation(body *kmsg.FetchRequest) *wire.FetchResponse {
 	resp := &wire.FetchResponse{Version: body.Version}
 	if body.Version < versionTopicIDs {

@@ -32,12 +32,13 @@ type Request interface {
 	// throttle time. If send is false, the client gets a response without partitions, as in Kafka,
 	// and repeats its request.
 	Throttle(follower bool, size int) (throttleMs int32, send bool)
-	// AddLeaders adds the current leaders for errors that send the client to another broker (KIP-951).
+	// AddLeaders adds the current leader to each partition whose error code redirects the client to
+	// another broker (KIP-951).
 	AddLeaders(*wire.FetchResponse)
 
 	// Ahead returns how many responses of the connection have to be sent before this one.
 	Ahead() int
-	// Release says that the body of the request is no longer needed.
+	// Release frees the request's buffer. The request body must not be used afterwards.
 	Release()
 	// OnEnd registers functions that must not block: closed is called if the connection closes, draining if the server shuts down.
 	// If that has already happened, OnEnd calls the function at once.
@@ -125,7 +126,7 @@ func (s *Service) partition(byID bool, key ident.PartitionKey) (*replica.Partiti
 // SessionState describes a session at one moment.
 type SessionState struct {
 	ID      int32
-	Waiting bool // a long poll waits
+	Waiting bool // a long poll is waiting in the session
 	Changed int  // partitions that have to be read again
 }
 

@@ -31,7 +31,7 @@ type session struct {
 
 	mu         sync.Mutex // guards the fields below, and every sessionPartition
 	epoch      int32      // the session epoch that the next request must carry
-	requestNo  int        // the number of the last request
+	requestNo  int        // counts the accepted requests, and so identifies the newest
 	view       view       // the request-wide parameters of the last request
 	closed     bool
 	partitions map[ident.PartitionKey]*sessionPartition
@@ -80,7 +80,9 @@ func newSession(byID bool, followerID int32) *session {
 	return &session{byID: byID, followerID: followerID, epoch: 1, partitions: make(map[ident.PartitionKey]*sessionPartition)}
 }
 
-// joinSession finds the session of a request and updates it, or notes that the response may create one.
+// joinSession looks up the request's session, and applies the request's changes to it. A full
+// request instead closes the session that it names. If it asks for a new session, joinSession sets
+// c.createsSession, and the session is created with the response.
 func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
 	if body.Version < versionSessions {
 		return nil
@@ -101,7 +103,7 @@ func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
 	if err != nil {
 		return err
 	}
-	previous.end(woken) // the new response cannot be sent before the previous one
+	previous.end(woken) // end the previous long poll, because its response must be sent first
 	if s.size.Load() == 0 {
 		cache.drop(s.id)
 		return nil
@@ -110,8 +112,8 @@ func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
 	return nil
 }
 
-// accept checks that a request is the next one of the session, and applies its changes. It returns the long poll of the previous
-// request, if that still waits.
+// accept checks that a request carries the session's next epoch, and applies its changes. It
+// returns the long poll of the previous request, if that poll is still waiting.
 func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err *kerr.Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,12 +148,13 @@ func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err 
 // isCurrent reports whether the session is open and c is its newest request. The caller holds s.mu.
 func (s *session) isCurrent(c *Call) bool { return !s.closed && c.requestNo == s.requestNo }
 
-// setView stores the view of a new request. If the view differs, it marks all partitions as
-// changed. The caller holds s.mu.
+// setView stores the request-wide parameters of a new request. If they differ from the previous
+// parameters, it marks all partitions as changed. The caller holds s.mu.
 //
-// A follower's view changes if its broker has registered again while the session stayed open.
-// Positions with the old broker epoch cannot add the follower to an ISR (KIP-903), and it sends no
-// new positions for idle partitions. So all positions must be reported to the leader again.
+// A follower's parameters change if its broker has registered again while the session stayed open.
+// Positions with the old broker epoch cannot add the follower to an ISR (KIP-903), and the follower
+// sends no new positions for idle partitions. So all positions must be reported to the leader
+// again.
 func (s *session) setView(v view) {
 	if s.view == v {
 		return
@@ -170,7 +173,8 @@ func nextEpoch(epoch int32) int32 {
 	return epoch + 1
 }
 
-// setPosition stores the position that a request sends for a partition, which may be new. The caller holds s.mu.
+// setPosition stores the fetch position of a partition, and adds the partition to the session if
+// necessary. The caller holds s.mu.
 func (s *session) setPosition(key ident.PartitionKey, at position) {
 	p := s.partitions[key]
 	if p == nil {
@@ -184,7 +188,7 @@ func (s *session) setPosition(key ident.PartitionKey, at position) {
 	s.markChanged(p)
 }
 
-// add adds a partition, which the next request reads.
+// add adds a partition to the session, and schedules it for the next read.
 func (s *session) add(key ident.PartitionKey) *sessionPartition {
 	p := &sessionPartition{session: s, key: key}
 	s.partitions[key] = p

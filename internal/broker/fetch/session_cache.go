@@ -11,7 +11,7 @@ import (
 // Session epochs with a special meaning.
 const (
 	initialEpoch int32 = 0  // a full request that creates a session
-	finalEpoch   int32 = -1 // a full request that closes the session, or that needs none
+	finalEpoch   int32 = -1 // a full request that closes its session, or uses no session
 )
 
 const (
@@ -68,8 +68,9 @@ func (c *sessionCache) drop(id int32) {
 	}
 }
 
-// create adds the session that build returns, which has size partitions, and returns its id. It returns 0 if there is no room: the
-// client then continues with full requests. Followers always get a session: there are few of them, and without sessions replication
+// create adds a session with size partitions to the cache, and returns its id. It calls build to
+// construct the session. It returns 0 if the cache is full, and the client then continues with full
+// requests. Followers always get a session: there are few of them, and without sessions replication
 // would slow down the whole cluster.
 func (c *sessionCache) create(follower bool, size int, build func() *session) int32 {
 	now := c.now()
@@ -101,7 +102,8 @@ func (c *sessionCache) create(follower bool, size int, build func() *session) in
 	return s.id
 }
 
-// makeRoom reserves a slot for a session with size partitions, if it can. The caller closes the session that was evicted for it.
+// makeRoom tries to reserve a cache slot for a session with size partitions. If it evicts another
+// session, the caller must close that session.
 func (c *sessionCache) makeRoom(now time.Time, size int64) (evicted *session, hasRoom bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

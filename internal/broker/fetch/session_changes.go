@@ -63,8 +63,8 @@ func (p *sessionPartition) ends(parked *poll) bool {
 	return parked.count(&p.watch, p.replica, p.offset, p.maxBytes)
 }
 
-// watchReplica starts to watch the replica current in place of the previous replica. If current is
-// nil, it stops watching. The caller holds the session's mutex.
+// watchReplica subscribes to the changes of the given replica, in place of the previous replica. If
+// current is nil, it only unsubscribes. The caller holds the session's mutex.
 func (p *sessionPartition) watchReplica(current *replica.Partition) {
 	p.replica = current
 	p.watch.start(current, p, p.session.isFollower())
@@ -77,9 +77,9 @@ func (s *session) park(waiting *poll) bool {
 	if !s.isCurrent(waiting.call) {
 		return false
 	}
-	// A partition that changed since the read had no poll to end, and may have stopped its watch.
-	// Watch it again, and then check it. s.mu is held until s.parked is set, so every later Wake
-	// finds the poll.
+	// A partition may have changed between the read and now, when there was no poll to wake, and
+	// may have stopped its watch. So watch each changed partition again, and then check it. s.mu is
+	// held until s.parked is set, so every later Wake finds the poll.
 	for _, p := range s.changed {
 		p.watchReplica(p.replica)
 		if p.ends(waiting) {
@@ -102,8 +102,8 @@ func (s *session) unpark(p *poll) {
 	}
 }
 
-// backlog is a heap of the session partitions whose records did not fit into a response, ordered by
-// turn. It implements [heap.Interface].
+// backlog is a heap of the session partitions whose records did not fit into a response, in the
+// order in which they are to be read. It implements [heap.Interface].
 type backlog []*sessionPartition
 
 func (b backlog) Len() int           { return len(b) }
@@ -137,7 +137,7 @@ func (b *backlog) add(p *sessionPartition) {
 	}
 }
 
-// remove removes a partition if it is there.
+// remove removes p from the backlog, if p is in it.
 func (b *backlog) remove(p *sessionPartition) {
 	if p.inBacklog > 0 {
 		heap.Remove(b, p.inBacklog-1)

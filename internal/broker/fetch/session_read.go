@@ -7,8 +7,9 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// minFromBacklog is the minimum number of partitions that a read takes from the backlog. A read
-// takes two more for each partition that had records in the last response.
+// minFromBacklog is the minimum number of partitions that a read takes from the backlog, which
+// holds the partitions whose records did not fit into earlier responses. A read takes two more for
+// each partition that had records in the last response.
 const minFromBacklog = 16
 
 // readSession reads the changed partitions of the session, and the first partitions of the backlog.
@@ -98,10 +99,13 @@ func (c *Call) keepChanged(found *readResult) {
 	}
 }
 
-// keep decides whether a partition that was just read is changed, goes to the backlog, or becomes
-// idle. mayBeFull is true if records of earlier partitions are being sent. Only then can an empty
-// answer be due to a full response. A partition that is empty for another reason would block the
-// front of the backlog.
+// keep decides when a partition that was just read is read again. A partition that is marked as
+// changed is part of the next read. A partition whose records did not fit waits in the backlog. Any
+// other partition is idle until it changes.
+//
+// mayBeFull is true if the response contains records of earlier partitions. Only then can an empty
+// answer be due to a full response. A partition whose answer is empty for another reason must stay
+// out of the backlog, because it would block the partitions behind it.
 func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	s := c.session
 	p := in.inSession

@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// kafkaErrors maps the errors of other packages to Kafka's. No other place does this. The first match counts.
+// kafkaErrors is the only mapping from the errors of other packages to Kafka errors. The first
+// matching entry is used.
 var kafkaErrors = []struct {
 	err   error
 	kafka *kerr.Error
@@ -60,8 +61,9 @@ var kafkaErrors = []struct {
 	{err: context.DeadlineExceeded, kafka: kerr.RequestTimedOut},
 }
 
-// KafkaError returns Kafka's error for an error that is not nil; UNKNOWN_SERVER_ERROR if there is none. withText reports that the
-// client may get the text of err.
+// KafkaError maps err, which must not be nil, to a Kafka error. It returns UNKNOWN_SERVER_ERROR if
+// no Kafka error corresponds to err. withText reports whether the text of err may be sent to the
+// client.
 func KafkaError(err error) (kafka *kerr.Error, withText bool) {
 	var wrapped *kerr.Error
 	if errors.As(err, &wrapped) {

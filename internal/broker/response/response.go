@@ -21,8 +21,8 @@ const LastProducerVersion = 3
 // ask for.
 const NotRequested = -1 << 31
 
-// AnswerAll returns one answer for each element. The handlers use it for the topics of a request, and for the
-// partitions of a topic.
+// AnswerAll calls answer for each element of topics, and returns the results in order. Handlers use
+// it to build the response entries for the topics of a request, and for the partitions of a topic.
 func AnswerAll[TQ, TR any](topics []TQ, answer func(*TQ) TR) []TR {
 	out := make([]TR, len(topics))
 	for i := range topics {
@@ -31,8 +31,8 @@ func AnswerAll[TQ, TR any](topics []TQ, answer func(*TQ) TR) []TR {
 	return out
 }
 
-// Split divides the items of a request into those that are kept and the others. It reuses the memory of items.
-// keep may modify the item.
+// Split separates the items for which keep returns true from the other items. kept reuses the
+// memory of items. keep may modify the item.
 func Split[T any](items []T, keep func(*T) bool) (kept, others []T) {
 	kept = items[:0]
 	for i := range items {
@@ -54,7 +54,8 @@ func WithCode(resp kmsg.Response, err *kerr.Error) kmsg.Response {
 	return resp
 }
 
-// ListOffsetsError is the answer for a partition whose offsets cannot be listed.
+// ListOffsetsError returns the ListOffsets response entry for a partition that has failed with
+// code.
 func ListOffsetsError(partition int32, code int16) kmsg.ListOffsetsResponseTopicPartition {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition, out.ErrorCode = partition, code
@@ -62,7 +63,8 @@ func ListOffsetsError(partition int32, code int16) kmsg.ListOffsetsResponseTopic
 	return out
 }
 
-// FailedOffsets returns the same error for every partition.
+// FailedOffsets returns OffsetFetch response entries in which every requested partition has the
+// given error code.
 func FailedOffsets(topics []kmsg.OffsetFetchRequestGroupTopic, code int16) []kmsg.OffsetFetchResponseGroupTopic {
 	return AnswerAll(topics, func(t *kmsg.OffsetFetchRequestGroupTopic) kmsg.OffsetFetchResponseGroupTopic {
 		rt := kmsg.NewOffsetFetchResponseGroupTopic()

@@ -15,17 +15,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Timeout limits the wait for a turn or for a commit.
+// Timeout limits how long a request waits for its broker's turn to write, or for its batch to be
+// committed.
 const Timeout = 15 * time.Second
 
-// Partition is this broker's replica of the topic: a [replica.Partition].
+// Partition is this broker's replica of the schema registry's topic. [replica.Partition] implements
+// it.
 type Partition interface {
 	Topic() string
 	AppendAt(batch []byte, leaderEpoch int32, offset int64) (replica.Appended, error)
 	AwaitCommit(lastOffset int64, leaderEpoch int32, done func(error)) (cancel func() bool)
 }
 
-// Sequencer serves AppendSchemas. It has no goroutine.
+// Sequencer serves AppendSchemas requests. It runs no background goroutine.
 type Sequencer struct {
 	topic string
 	find  func(topicID metadata.UUID) (Partition, error)
@@ -91,7 +93,7 @@ func (s *Sequencer) check(req *Request) (Partition, error) {
 	return partition, nil
 }
 
-// Stopping is the answer of a broker that serves no more requests.
+// Stopping returns the response of a broker that is shutting down.
 func Stopping() *Response { return answer(kerr.NotLeaderForPartition, false) }
 
 func answer(err error, mayBeStored bool) *Response {

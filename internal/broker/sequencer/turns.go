@@ -12,7 +12,8 @@ import (
 // does not block the other brokers.
 const longestTurn = time.Second
 
-// turns gives brokers their turns in the order in which they ask. Without it the leader's own broker would win every race.
+// turns lets one broker at a time write to the schema registry's topic, in the order in which the
+// brokers ask. Without it, the broker that leads the topic would win every race.
 type turns struct {
 	taken turn.Mutex // locked during a turn
 
@@ -20,13 +21,13 @@ type turns struct {
 	current *lease
 }
 
-// lease is one broker's turn.
+// lease is one broker's turn to write, which ends at the latest when expiry fires.
 type lease struct {
 	broker int32
 	expiry *time.Timer
 }
 
-// await returns when it is a broker's turn.
+// await blocks until it is the given broker's turn to write, or until ctx ends.
 func (t *turns) await(ctx context.Context, broker int32) error {
 	t.end(t.of(broker)) // if the broker still holds a turn, the response that granted it was lost
 	if err := t.taken.Lock(ctx); err != nil {
@@ -50,7 +51,8 @@ func (t *turns) of(broker int32) *lease {
 	return t.current
 }
 
-// end ends a turn, unless it is nil or over.
+// end ends a turn, so that the next broker may write. It does nothing if ended is nil or is no
+// longer the current turn.
 func (t *turns) end(ended *lease) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

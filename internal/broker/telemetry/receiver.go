@@ -31,7 +31,7 @@ type Receiver struct {
 	bytes         int
 }
 
-// Push is the latest push of a client.
+// Push contains the metrics that a client has most recently sent with PushTelemetry.
 type Push struct {
 	Client
 	TimeMs  int64
@@ -65,7 +65,7 @@ func (r *Receiver) Subscribe(all []Subscription) {
 	r.version++
 }
 
-// HasSubscriptions reports whether there is any subscription, also one without metrics.
+// HasSubscriptions reports whether any subscription exists, even if it selects no metrics.
 func (r *Receiver) HasSubscriptions() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,7 +126,8 @@ func (r *Receiver) Subscriptions(c Client, maxBytes int32, nowMs int64) *kmsg.Ge
 		return &kmsg.GetTelemetrySubscriptionsResponse{ErrorCode: kerr.ThrottlingQuotaExceeded.Code}
 	}
 	in.askedMs, in.mayPush, in.mustAsk = nowMs, true, false
-	// Kafka asks for deltas. Only the latest push is kept here, so its sums must be cumulative.
+	// Unlike Kafka, do not ask the client for delta values. Only the latest push is stored, so its
+	// sums must be cumulative.
 	return &kmsg.GetTelemetrySubscriptionsResponse{
 		ClientInstanceID: c.Instance, SubscriptionID: in.id, PushIntervalMillis: in.intervalMs, TelemetryMaxBytes: maxBytes, RequestedMetrics: in.metrics,
 		AcceptedCompressionTypes: []int8{int8(record.Zstd), int8(record.LZ4), int8(record.Gzip), int8(record.Snappy)},

@@ -53,8 +53,9 @@ type Client struct {
 	Principal                            string
 }
 
-// maxMatchSteps limits the time for one label, whose length the client chooses. It is enough for 300 characters and any pattern
-// within the limits. A label that takes longer does not match.
+// maxMatchSteps limits the work of matching a pattern against a client label, such as the client
+// id, whose length the client chooses. It suffices for 300 characters and any valid pattern. A
+// label that needs more steps does not match.
 const maxMatchSteps = 300 * 4 * pattern.MaxCost
 
 func (s *Subscription) matches(c *Client) bool {
@@ -71,7 +72,8 @@ func (s *Subscription) matches(c *Client) bool {
 	return true
 }
 
-// defaultIntervalMs is how often a client without a subscription asks for one.
+// defaultIntervalMs is how often a client that matches no subscription repeats
+// GetTelemetrySubscriptions.
 const defaultIntervalMs = 300_000
 
 // demand is the union of all subscriptions that match one client. Every broker computes the same id

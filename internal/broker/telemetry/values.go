@@ -28,7 +28,7 @@ const (
 	intValue                                      = 3
 )
 
-// Values yields the gauges and sums of a push. It skips what it cannot read.
+// Values yields the gauges and sums of a push. It skips data that it cannot decode.
 func (p *Push) Values() iter.Seq[Value] {
 	return func(yield func(Value) bool) {
 		for _, metric := range fields(p.Metrics, resourceMetrics, scopeMetrics, metricsOfScope) {

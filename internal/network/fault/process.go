@@ -16,7 +16,8 @@ var (
 	errNoRoute = errors.New("no route to host (injected)")
 )
 
-// Process is one run of a node.
+// Process represents one run of a node, from its start until Kill. The node accesses the network
+// and the disk through it.
 type Process struct {
 	machine   *Machine
 	alive     context.Context
@@ -25,7 +26,7 @@ type Process struct {
 	relays    sync.WaitGroup
 }
 
-// NewProcess begins a run of the machine's node.
+// NewProcess returns the Process for a new start of the machine's node.
 func (m *Machine) NewProcess() *Process {
 	alive, end := context.WithCancel(context.Background())
 	return &Process{machine: m, alive: alive, end: end}
@@ -54,7 +55,7 @@ func (p *Process) Kill() {
 // first.
 func (p *Process) Wait() { p.relays.Wait() }
 
-// Listen opens a port.
+// Listen opens a TCP listener at addr, whose connections end when the process is killed.
 func (p *Process) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	var config net.ListenConfig
 	l, err := config.Listen(ctx, "tcp", addr)

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// blockable is a port that closes all new connections while a security setting of its listener cannot be resolved.
+// blockable is a listener that closes every new connection while one of its security settings
+// contains a ${...} reference that cannot be resolved.
 type blockable struct {
 	wire.DeadlineListener
 	name string

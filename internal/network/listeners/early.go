@@ -21,8 +21,9 @@ func (e Early) Close() {
 	}
 }
 
-// withEarly returns a listener that first yields the early connections that are still acceptable,
-// and then accepts from b's socket.
+// withEarly returns a listener that first yields conns, which were accepted while the node was
+// starting, and then accepts from b's socket. It closes any of conns that the current security
+// settings might refuse.
 func (s *Set) withEarly(b *Bound, conns []*wire.EarlyConn) net.Listener {
 	l := &earlyListener{Listener: b.Socket}
 	for _, c := range conns {
@@ -48,7 +49,8 @@ func hasOutdatedTLS(c net.Conn) bool {
 	return false
 }
 
-// earlyListener is a listener whose Accept returns the early connections before any new connection.
+// earlyListener is a listener whose Accept first returns the connections that were accepted while
+// the node was starting.
 type earlyListener struct {
 	net.Listener
 

@@ -66,7 +66,8 @@ func (s *Set) prepareHTTPS(l config.Listener) error {
 	return s.Security.Prepare(l)
 }
 
-// Open opens the port with listen. The caller adds TLS to it, and closes it.
+// Open opens the port by calling listen. The caller must wrap the returned listener in TLS, if
+// configured, and close it.
 func (p *HTTPPort) Open(ctx context.Context, listen func(ctx context.Context, addr string) (net.Listener, error)) (net.Listener, error) {
 	socket, err := listen(ctx, p.Addr())
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// Security has the TLS settings of this node's listeners, and of its connections to other nodes.
+// Security manages the TLS settings of this node's listeners, and of its connections to other
+// nodes.
 type Security struct {
 	// Certificates monitors the certificates of all listeners. The node's other TLS clients
 	// register themselves with it.
@@ -95,7 +96,7 @@ func (s *Security) add(l config.Listener, server *tls.Server) {
 	}
 }
 
-// listener adds TLS to an open port, if its protocol asks for it.
+// listener wraps port in TLS if the security protocol of l requires it.
 func (s *Security) listener(l config.Listener, port net.Listener) net.Listener {
 	if !UsesTLS(l) {
 		return port
@@ -126,7 +127,8 @@ func (s *Security) Check(values *config.Values) error {
 			if s.live().Blocked(l) == nil {
 				return err
 			}
-			// The listener is already blocked, which must not prevent changes to other settings.
+			// The listener already refuses all connections because of an unresolved setting. That
+			// must not prevent changes to other settings.
 			continue
 		}
 		if err := checkLogin(values, l); err != nil {

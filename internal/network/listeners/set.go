@@ -163,7 +163,8 @@ func (s *Set) Addr(name string) string {
 	return ""
 }
 
-// ServeBroker starts srv on all broker listeners, and hands the early connections over to srv.
+// ServeBroker starts srv on all broker listeners. srv also takes over the connections in early,
+// which were accepted while the node was starting.
 func (s *Set) ServeBroker(srv Server, early Early) {
 	for _, b := range s.Broker() {
 		s.serve(srv, b, s.withEarly(b, early[b.Name]))

@@ -68,9 +68,9 @@ type Conn struct {
 	format   *kmsg.RequestFormatter
 	pool     wire.Pool
 	versions map[int16]versionRange // versions that the peer supports; set before Dial returns
-	gregor   bool                   // the peer has sent GregorTag
-	tiering  bool                   // the peer has sent TieringTag
-	offers   []int16                // the private requests that the peer has offered
+	gregor   bool                   // the peer runs gregor: it has sent GregorTag
+	tiering  bool                   // the peer supports tiered storage: it has sent TieringTag
+	offers   []int16                // keys of the gregor-only APIs that the peer has listed with Offer
 
 	// direct lets Send write to the socket without waking the writer goroutine. It is nil if the
 	// connection does not support that. Only the goroutine that has set c.writing may use it.
@@ -101,7 +101,8 @@ type pending struct {
 	done   func(kmsg.Response, *wire.Frame, error)
 }
 
-// Dial connects and asks for the versions that the peer supports. ctx limits both. The caller must call Close.
+// Dial connects to a node, and asks which API versions it supports. ctx applies to both steps. The
+// caller must call Close.
 func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if o.Dial == nil {
 		o.Dial = DialTCP
@@ -299,7 +300,7 @@ func (c *Conn) queue(b []byte, p pending) error {
 func (c *Conn) expect(b []byte, p pending) {
 	p.id = c.nextID
 	c.nextID++
-	binary.BigEndian.PutUint32(b[8:], uint32(p.id)) // after length, key and version
+	binary.BigEndian.PutUint32(b[8:], uint32(p.id)) // the id follows the length, API key and version
 	c.pending = append(c.pending, p)
 	if len(c.pending) == 1 {
 		_ = c.net.SetReadDeadline(time.Now().Add(c.o.Timeout))

@@ -27,7 +27,7 @@ type HelloRequest struct {
 	From    Identity
 }
 
-// HelloResponse has the identity of the process that answers.
+// HelloResponse contains the identity of the process that answers.
 type HelloResponse struct {
 	Version int16
 	Identity
@@ -45,11 +45,12 @@ type Identity struct {
 
 	// Older versions do not send the following fields.
 
-	// HasPast is set if the node's directories contain partitions or record earlier metadata, even
-	// if the node has no metadata log.
+	// HasPast is set if the node's directories contain partitions, or show that the node has seen
+	// metadata before. That is possible even if the node has no metadata log.
 	HasPast bool
 	Voters  []int32 // the sorted ids in the node's controller.quorum.voters
-	// Newcomers are the Voters that were added to the setting later, and have never voted.
+	// Newcomers are the Voters that were added to controller.quorum.voters later, and have never
+	// voted.
 	Newcomers []int32
 
 	// The Seen fields identify the newest metadata batch that the node has applied, in this run or
@@ -131,7 +132,7 @@ func appendIDs(b []byte, ids []int32) []byte {
 	return b
 }
 
-// readIDs returns a list and the bytes after it.
+// readIDs decodes a list of node ids from the start of b, and returns the remaining bytes.
 func readIDs(b []byte) (ids []int32, rest []byte, err error) {
 	if len(b) == 0 || len(b) < 1+4*int(b[0]) {
 		return nil, nil, errHello

@@ -26,7 +26,8 @@ func Offer(resp *kmsg.ApiVersionsResponse, keys ...int16) {
 	resp.UnknownTags.Set(offersTag, value)
 }
 
-// offered returns the keys that were passed to Offer.
+// offered returns the keys of the private requests that a peer has listed in its ApiVersions
+// response; see Offer.
 func offered(resp *kmsg.ApiVersionsResponse) []int16 {
 	var keys []int16
 	value, _ := tagged.Value(&resp.UnknownTags, offersTag)

@@ -37,7 +37,8 @@ func renewalTime(lifetime time.Duration) time.Time {
 	return time.Now().Add(max(lifetime/100*85, time.Second))
 }
 
-// RenewsWithin reports whether a request that is sent within this time may have to wait for a login.
+// RenewsWithin reports whether a request that is sent within the next d may have to wait for SASL
+// re-authentication.
 func (c *Conn) RenewsWithin(d time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

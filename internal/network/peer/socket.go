@@ -10,9 +10,10 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// By default TCP resends lost data after 200 ms, then after twice that time, and so on. If a network was down for ten
-// seconds, TCP may notice up to ten seconds later that it works again. That is too long for nodes that wait for each
-// other. So their connections end soon when the other machine is silent, and new ones are tried repeatedly.
+// By default TCP resends lost data after 200 ms, then after twice that time, and so on. If a
+// network was down for ten seconds, TCP may take another ten seconds to notice that it works again.
+// That is too long for nodes that wait for each other. So a connection between nodes is closed soon
+// after the other machine falls silent, and dialing is retried at short intervals.
 
 const (
 	// lostAfter is how long the other machine may leave data unacknowledged, or send nothing, before the connection
@@ -26,9 +27,9 @@ const (
 	redialAfter = time.Second
 )
 
-// NoticeLoss makes a connection between nodes end soon after the other machine has gone. Both sides must call it,
-// because a side that only waits for a response sends nothing that could remain unacknowledged. It does nothing if c
-// is not a TCP connection.
+// NoticeLoss configures TCP to close a connection between nodes soon after the other machine
+// becomes unreachable. Both sides must call it, because a side that only waits for a response sends
+// nothing that could remain unacknowledged. It does nothing if c is not a TCP connection.
 func NoticeLoss(c net.Conn) {
 	tc := wire.TCP(c)
 	if tc == nil {

@@ -7,7 +7,7 @@ import "time"
 // worth of tokens. The zero value is ready for use. Buckets is not safe for concurrent use.
 type Buckets struct {
 	byClient map[Client]*bucket
-	prune    int // number of buckets at which the full ones are removed
+	prune    int // size of byClient at which removeFull next scans it
 }
 
 type bucket struct {
@@ -43,7 +43,8 @@ func (b *Buckets) Take(l Limits, w Window, c Client, tokens int, strict bool, no
 	return milliseconds(-it.tokens / limit), true
 }
 
-// removeFull removes full buckets each time that the number of buckets has doubled.
+// removeFull frees the buckets of idle clients, which have refilled completely. It scans the map
+// only when the number of buckets has doubled since the last scan.
 func (b *Buckets) removeFull(w Window, now time.Time) {
 	if b.byClient == nil {
 		b.byClient, b.prune = map[Client]*bucket{}, minPrune

@@ -12,7 +12,7 @@ const (
 
 // Client identifies the sender of a request.
 type Client struct {
-	User string // the name in the principal
+	User string // the principal's name, without a type prefix such as "User:"
 	ID   string
 }
 
@@ -36,8 +36,8 @@ func ReadLimits(image *metadata.Image, name string) Limits {
 	return l
 }
 
-// Update changes l, which holds the limits of before, to hold the limits of image. Its cost is
-// proportional to the difference between the images.
+// Update applies the quota changes between two metadata images to l, which must match the older
+// image. Its cost is proportional to the difference between the images.
 func (l Limits) Update(before, image *metadata.Image, name string) {
 	for old, now := range image.QuotasSince(before) {
 		if e, _, ok := limitOf(old, name); ok {

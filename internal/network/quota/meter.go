@@ -23,7 +23,7 @@ type Meter struct {
 
 	mu    sync.Mutex
 	rates map[Client]*Rate
-	prune int // number of rates at which the expired ones are removed
+	prune int // size of rates at which removeExpired next scans it
 }
 
 // NewMeter returns a meter without quotas. maxWait caps the throttle time; 0 means no cap.
@@ -80,8 +80,8 @@ func (m *Meter) CountWithRoom(a *Account, c Client, value float64, now time.Time
 	return wait, room
 }
 
-// Ask is like Count, but is called before the usage. If value would exceed the quota, Ask records
-// nothing and returns false, and the client must wait and retry.
+// Ask is like Count, but is called before the client uses the amount in value. If value would
+// exceed the quota, Ask records nothing and returns false, and the client must wait and retry.
 //
 // A value that is too large for a whole window could never pass. Ask grants such a value if the
 // client is below its limit, and throttles the client afterwards.
@@ -163,7 +163,8 @@ func (m *Meter) most(limit float64) float64 {
 // minPrune is how many clients must be tracked before idle clients are removed.
 const minPrune = 1000
 
-// removeExpired removes expired rates each time that the number of rates has doubled.
+// removeExpired frees the rates of idle clients. It scans the map only when the number of rates has
+// doubled since the last scan.
 func (m *Meter) removeExpired(now time.Time) {
 	if len(m.rates) < m.prune {
 		return

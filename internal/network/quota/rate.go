@@ -29,7 +29,7 @@ type sample struct {
 	sum         float64
 }
 
-// NewRate returns a rate of 0.
+// NewRate returns a Rate over the window w, with no recorded values.
 func NewRate(w Window) *Rate { return &Rate{window: w} }
 
 // Add records a value. A negative value undoes an earlier Add.

@@ -128,7 +128,7 @@ func (s *Server) forget(c *Conn) {
 	s.signalRoom()
 }
 
-// limitConnections applies changed limits.
+// limitConnections applies new connection limits after a change of the configuration.
 func (s *Server) limitConnections(l connLimits) {
 	s.mu.Lock()
 	s.quotas.configure(l)

@@ -45,7 +45,7 @@ func newConnLimits(v *config.Values, maximum func() int) connLimits {
 }
 
 // listenerInt returns the listener's override of an integer setting. If there is no valid override,
-// it returns the default in otherwise.
+// it returns the last argument.
 func listenerInt(v *config.Values, prefix, key string, otherwise int) int {
 	text, ok := v.Text(prefix + key)
 	if !ok {
@@ -129,7 +129,8 @@ func (q *connQuotas) countNew(listener string, now time.Time) (wait time.Duratio
 	return max(wait, q.countDelay(l.rate, l.limits.rate, now))
 }
 
-// countDelay counts a connection in a rate, and returns how long it must wait to stay within the limit, at most the width of one sample.
+// countDelay adds a new connection to r, and returns how long the connection must wait for r to
+// stay within limit. The result is at most quota.window.size.seconds.
 func (q *connQuotas) countDelay(r *quota.Rate, limit int, now time.Time) time.Duration {
 	r.Add(1, now)
 	switch limit {
@@ -155,8 +156,9 @@ func (q *connQuotas) full(listener string) string {
 	return ""
 }
 
-// countAddress counts a connection against the rate quota of its address. If the quota is exceeded, it takes the connection
-// out of all counts again and returns after what time the caller must close it. Otherwise it returns 0.
+// countAddress charges a new connection to the rate quota of its IP address, and returns 0 if the
+// quota allows it. Otherwise it removes the connection from the rates of the address, the listener
+// and the broker, and returns the delay after which the caller must close it.
 func (q *connQuotas) countAddress(listener, ip string, now time.Time) time.Duration {
 	limit, ok := q.ipLimits[ip]
 	if !ok {

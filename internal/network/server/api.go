@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// API is one row of the table: a request type, its versions, and the function that answers it.
+// API is one row of a [Table]: a request type, its versions, and the function that answers it.
 type API struct {
 	Key      kmsg.Key
 	Min, Max int16 // the range of supported versions
@@ -43,9 +43,11 @@ type API struct {
 // SelfDecoder is a request that decodes itself and holds its own [Request], so that the server allocates nothing for it.
 type SelfDecoder interface {
 	kmsg.Request
-	// Decode reads the body, and charges the frame for the memory that this takes.
+	// Decode decodes body, and charges the memory of the decoded request to frame, so that it
+	// counts against queued.max.request.bytes.
 	Decode(body []byte, frame *wire.Frame) error
-	// Carrier returns the request's own [Request]. The server sets its Body to this request.
+	// Carrier returns the [Request] that is stored inside the SelfDecoder. The server sets its Body
+	// to the SelfDecoder.
 	Carrier() *Request
 }
 
@@ -60,7 +62,7 @@ func (a *API) request() kmsg.Request {
 	return a.Key.Request()
 }
 
-// Serves reports whether a version is served.
+// Serves reports whether version is in the API's supported range.
 func (a *API) Serves(version int16) bool { return version >= a.Min && version <= a.Max }
 
 // Table finds an API by its key.
@@ -70,7 +72,7 @@ type Table struct {
 	private map[int16]*API
 }
 
-// NewTable makes a table. Each key may occur once.
+// NewTable returns a table of the given APIs, whose keys must be distinct.
 func NewTable(apis ...API) *Table {
 	t := &Table{private: make(map[int16]*API)}
 	for _, a := range apis {

@@ -35,7 +35,7 @@ type tlsConn interface {
 // handshakeTimeout limits the time for the handshake, and for the first login.
 const handshakeTimeout = 30 * time.Second
 
-// authenticate does the handshake if the connection needs one.
+// authenticate performs the TLS handshake if the connection implements [Authenticator].
 func (c *Conn) authenticate() error {
 	a, ok := c.net.(Authenticator)
 	if !ok {

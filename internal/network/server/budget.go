@@ -29,8 +29,8 @@ type budgetWait struct {
 
 func newBudget(limit int64) *budget { return &budget{limit: limit} }
 
-// acquire takes n bytes. It waits until they are available or ctx ends. begun says that the request already holds
-// memory.
+// acquire takes n bytes from the budget. It waits until they are available or ctx ends. begun must
+// be true if the request already holds memory, which gives it priority.
 func (b *budget) acquire(ctx context.Context, n int64, begun bool) error {
 	w := &budgetWait{n: n}
 	b.mu.Lock()

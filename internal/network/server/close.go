@@ -11,8 +11,8 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// Close stops accepting connections and reading requests. It answers the requests that were already read until ctx
-// ends, then closes every connection and waits for all goroutines.
+// Close stops accepting connections and reading requests. Until ctx ends, it still answers the
+// requests that were already read. It then closes every connection and waits for all goroutines.
 func (s *Server) Close(ctx context.Context) error {
 	if !s.isReady() { // the server will never become ready, so waiting requests cannot be answered
 		ended, cancel := context.WithCancel(ctx)
@@ -55,8 +55,8 @@ func (s *Server) closeIdleLoop() {
 		s.mu.Lock()
 		var expired []*Conn
 		for c := range s.conns {
-			// Check allSent before active. A writer updates active before it gives up the right to
-			// write, so a connection that has just finished a long write never looks idle.
+			// Check allSent before loading c.active. A writer updates c.active before allSent
+			// becomes true, so a connection that has just finished a long write never looks idle.
 			if c.replies.allSent() && c.active.Load() < before {
 				expired = append(expired, c)
 			}

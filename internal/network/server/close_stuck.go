@@ -18,7 +18,8 @@ func (s *Server) CloseStuck(silence time.Duration) (closed int) {
 	return s.closeWhere("a disk does not answer", func(c *Conn) bool { return !c.replies.allSent() && c.active.Load() <= before })
 }
 
-// CloseConnections closes the connections that are open now, without their pending responses. It does not wait.
+// CloseConnections closes all open connections, and discards their pending responses. It does not
+// wait for them to close.
 func (s *Server) CloseConnections(reason string) {
 	s.closeWhere(reason, func(*Conn) bool { return true })
 }

@@ -39,9 +39,10 @@ type Conn struct {
 	ctx       context.Context
 	cancel    context.CancelFunc
 	replies   replyQueue
-	out       *progressConn // used only by the goroutine that has the right to write
+	out       *progressConn // used only by the goroutine that is currently writing responses
 
-	// Used only by the reader.
+	// Only the goroutine that reads the connection's requests, called the reader, uses the
+	// following fields.
 	frames   *wire.FrameReader
 	frame    wire.Frame // the frame that is being read
 	socket   *rawReader // the socket that frames reads; nil if the reader cannot be suspended
@@ -49,8 +50,9 @@ type Conn struct {
 	clientID string // client id of the latest request
 	timed    bool   // a read deadline is set
 
-	// Used only by the reader, see postpone.go.
-	more         bool // the next request is in memory
+	// The reader uses the following fields to batch the work of pipelined requests; see
+	// Request.Postpone.
+	more         bool // another request is already buffered
 	postponedKey int16
 	postponed    Task
 
@@ -64,8 +66,8 @@ type Conn struct {
 	// connection is not muted.
 	mutedUntil atomic.Int64
 	mutedAs    atomic.Pointer[string] // the principal when the connection was muted, for metrics
-	// writes counts socket writes, to sample their duration. Only the goroutine that has the right
-	// to write uses it.
+	// writes counts socket writes, to sample their duration. Only the goroutine that is currently
+	// writing responses uses it.
 	writes int
 
 	draining  atomic.Bool  // the server shuts down, and the reader must stop
@@ -146,7 +148,8 @@ func (c *Conn) start() {
 	c.read()
 }
 
-// read runs the reader until it is suspended or has ended.
+// read serves requests until the connection ends, or until it falls quiet and the poller takes over
+// the wait for the next request.
 func (c *Conn) read() {
 	err := c.serveRequests()
 	for err == errNoRequest {
@@ -201,8 +204,8 @@ func (c *Conn) serveRequests() error {
 			return errConnClosing
 		}
 		l := c.server.limits.Load()
-		// Reading far ahead uses memory that no budget counts, so allow it only if no budget
-		// applies to this connection.
+		// The memory for reading far ahead is not charged to a budget. So allow it only if neither
+		// queued.max.request.bytes nor the budget for unauthenticated clients applies.
 		frames.Far = l.queuedMaxBytes <= 0 && !c.mustLogIn()
 		if !frames.Whole() {
 			// A frame must be complete in reasonable time. Otherwise a client could hold memory for ever with half a
@@ -267,7 +270,7 @@ func (c *Conn) closeAfter(err error) {
 	switch {
 	case isDisconnect(err), errors.Is(err, errConnClosing):
 		c.close("peer closed")
-	case errors.Is(err, errLoginFailed), errors.Is(err, errExpired): // a failed login is in the log already
+	case errors.Is(err, errLoginFailed), errors.Is(err, errExpired): // a failed login was already logged
 		c.close(err.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.Refuse(errors.New("timed out reading a request (after connections.max.idle.ms, or earlier if queued.max.request.bytes is set)"))

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// StopListener closes the listeners with this name and their connections. It answers the requests that were already
-// read until ctx ends.
+// StopListener closes the listeners with this name and their connections. Until ctx ends, it still
+// answers the requests that were already read.
 func (s *Server) StopListener(ctx context.Context, name string) {
 	s.mu.Lock()
 	for l, n := range s.listeners {

@@ -43,7 +43,8 @@ var (
 // minReauthInterval is the shortest time between two logins of one connection, as in Kafka.
 const minReauthInterval = time.Second
 
-// loginState is the progress of a connection's SASL login. It belongs to the reader.
+// loginState is the progress of a connection's SASL login. Only the goroutine that reads the
+// connection's requests uses it.
 type loginState struct {
 	rules     Login
 	mechanism string
@@ -166,7 +167,7 @@ func (c *Conn) MayGetTokens() bool {
 	return c.principal != Anonymous
 }
 
-// Mechanism is the SASL mechanism of the connection; "" if it has none.
+// Mechanism returns the SASL mechanism of the connection, or "" if it does not use SASL.
 func (c *Conn) Mechanism() string {
 	if c.login == nil {
 		return ""
@@ -219,7 +220,7 @@ func (c *Conn) nextFrame(frames *wire.FrameReader, frame *wire.Frame, limit int)
 	return err
 }
 
-// loginSizeError is a request that is too large for a client that has not logged in.
+// loginSizeError reports a request that is too large for a client that has not logged in.
 type loginSizeError struct{ *wire.FrameSizeError }
 
 func (e *loginSizeError) Error() string {

@@ -2,7 +2,8 @@ package server
 
 import "gregor/internal/base/logging"
 
-// MayLog reports whether a line may be logged now, as [logging.Limiter.Allow] does.
+// MayLog applies the server's rate limit for log lines, and reports whether the line may be written
+// now. See [logging.Limiter.Allow] for the arguments.
 func (s *Server) MayLog(source logging.Source, class, text string) (times int, ok bool) {
 	return s.logLimit.Allow(source, class, text)
 }
@@ -10,8 +11,9 @@ func (s *Server) MayLog(source logging.Source, class, text string) (times int, o
 // Warn logs a warning about the client, at most once a minute for each address and message. The message must be a fixed text.
 func (c *Conn) Warn(message string, args ...any) { c.warn(message, "", message, args...) }
 
-// warn logs a warning at most once a minute for each address, class and text. "occurrences" counts the warnings since the last line.
-// Any goroutine may call it, so it does not read the principal, which a login changes.
+// warn logs a warning at most once a minute for each address, class and text. The line's
+// "occurrences" attribute counts the warnings since the previous line. Any goroutine may call warn,
+// so it must not read c.principal, which a login changes.
 func (c *Conn) warn(class, text, message string, args ...any) {
 	if times, ok := c.server.logLimit.Allow(logging.SourceOf("", c.host), class, c.host+" "+text); ok {
 		c.server.log.Warn(message, append([]any{"address", c.net.RemoteAddr().String(), "listener", c.listener, "occurrences", times}, args...)...)

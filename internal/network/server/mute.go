@@ -15,7 +15,8 @@ import (
 
 // TimeQuota limits the time that the server works for each client (request_percentage).
 type TimeQuota interface {
-	// IsOn reports whether any client has a quota. Otherwise no time is measured.
+	// IsOn reports whether any client has a quota. If not, the server does not measure request
+	// times for it.
 	IsOn() bool
 	// Count counts the time that a request took, and returns how long the client must wait.
 	Count(r *Request, took time.Duration) time.Duration
@@ -48,7 +49,7 @@ func (c *Conn) waitMuted() bool {
 			if c.mutedUntil.CompareAndSwap(until, 0) {
 				return true
 			}
-			continue // muted again meanwhile
+			continue // Mute has set a new end time in the meantime
 		}
 		if !clock.Sleep(c.ctx, d) {
 			return false

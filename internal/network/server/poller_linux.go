@@ -69,7 +69,7 @@ func (p *poller) find(fd int32) *Conn {
 	return p.suspended[fd]
 }
 
-// open starts the poller unless it runs. The caller holds p.mu.
+// open starts the poller, unless it is already running. The caller holds p.mu.
 func (p *poller) open() error {
 	if p.epoll != nil {
 		return nil

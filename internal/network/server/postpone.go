@@ -8,7 +8,8 @@ package server
 // with.
 func (r *Request) MayPostpone() bool {
 	c := r.Conn
-	// A request whose time is measured for a quota must do its own work.
+	// Do not batch a request whose time is measured for request_percentage, because its postponed
+	// work would not be charged to it.
 	return (c.more || c.postponed != nil) && r.frame.Borrowed() && r.work == nil
 }
 

@@ -64,7 +64,8 @@ func (q *replyQueue) init(pool *wire.Pool) {
 
 func (q *replyQueue) at(id slotID) *slot { return &q.slots[id&slotID(len(q.slots)-1)] }
 
-// add appends a slot for a request. The reader must call uncork before it waits.
+// add reserves the next slot for a request's response, and corks the queue: finished responses are
+// left for the reader to write. The reader must call uncork before it waits.
 func (q *replyQueue) add(parks bool) slotID {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -98,8 +99,9 @@ func (q *replyQueue) shrink() {
 	}
 }
 
-// finish stores the response of a request. kept is false if the connection is already closed: then the caller must free
-// the response. write is true if the caller now has the right to write, and must call Conn.write.
+// finish stores the response of a request. If kept is false, the connection is already closed, and
+// the caller must free the response. If write is true, the caller has become the connection's only
+// writer, and must call Conn.write.
 func (q *replyQueue) finish(id slotID, out outgoing) (kept, write bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -117,18 +119,18 @@ func (q *replyQueue) finish(id slotID, out outgoing) (kept, write bool) {
 		q.idle.Broadcast()
 	}
 	// No finished response is left unsent. If it is not at the front, it is written together with
-	// the earlier responses. If the queue is corked, uncork finds it. If a goroutine is writing,
-	// its next call of take finds it, because take gives up the right to write under the same lock.
-	// In all other cases the caller must write.
+	// the earlier responses. If the reader is still processing requests (q.corked), uncork finds
+	// it. If a goroutine is writing, its next call of take finds it, because take clears q.writing
+	// under the same lock. In all other cases the caller must write.
 	if id == q.first && !q.corked && !q.writing {
 		q.writing, write = true, true
 	}
 	return true, write
 }
 
-// uncork records that the reader is about to wait. If write is true, the reader has gained the
-// right to write, and must call Conn.write first. If full is true, the reader must not read more
-// requests.
+// uncork records that the reader is about to wait. If write is true, the reader has become the
+// connection's only writer, and must call Conn.write first. If full is true, too many responses are
+// pending, and the reader must not read more requests.
 func (q *replyQueue) uncork() (write, full bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -205,7 +207,7 @@ func (q *replyQueue) onEnd(id slotID, close, drain func()) {
 	}
 }
 
-// ahead returns how many responses are pending before a slot that is not finished.
+// ahead returns how many pending responses precede the slot id, which must not be finished yet.
 func (q *replyQueue) ahead(id slotID) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -226,8 +228,9 @@ func (q *replyQueue) waitForRoom() bool {
 	return !q.closed
 }
 
-// drain asks the waiting requests to finish. It returns when all responses are sent, except those of parked requests,
-// or when the connection is closed. The caller has told the reader to stop.
+// drain asks the waiting requests to finish, and returns when all responses are sent or the
+// connection is closed. It does not wait for requests that depend on other clients, such as
+// JoinGroup. The caller must already have told the reader to stop.
 func (q *replyQueue) drain() {
 	q.mu.Lock()
 	q.draining = true
@@ -249,8 +252,8 @@ func (q *replyQueue) drain() {
 	}
 }
 
-// busy reports whether drain must keep waiting: the reader or a writer is active, or a request that
-// is not parked is unfinished.
+// busy reports whether drain must keep waiting: the reader or a writer is active, or a request is
+// unfinished. Requests that wait for other clients ([API.Parks]) do not count.
 func (q *replyQueue) busy() bool {
 	if q.corked || q.writing || q.frontDone() {
 		return true

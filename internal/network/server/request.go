@@ -38,9 +38,9 @@ type Request struct {
 	MayBlock bool
 }
 
-// Reply sends the response after those of earlier requests. It sets the version of resp to that of the request. The
-// caller must not change resp afterwards. An error message that is too long for the protocol is cut. If another
-// string is too long, Reply closes the connection.
+// Reply sends resp after the responses to all earlier requests, in the version of the request. The
+// caller must not change resp afterwards. An error message that is too long for the protocol is
+// truncated. If another string is too long, Reply closes the connection.
 func (r *Request) Reply(resp kmsg.Response) {
 	if r.Amend != nil {
 		r.Amend(resp)
@@ -84,7 +84,8 @@ func (r *Request) replyAs(resp kmsg.Response) {
 	r.finish(outgoing{buf: buf, head: buf})
 }
 
-// ReplyProduce does the same as Reply, but allocates less than kmsg's encoder.
+// ReplyProduce is like Reply, but uses an encoder for Produce responses that allocates less than
+// kmsg's.
 func (r *Request) ReplyProduce(resp *kmsg.ProduceResponse) {
 	r.errorCounts().addProduce(resp)
 	resp.Version = r.Version
@@ -128,7 +129,8 @@ func (r *Request) OnEnd(closed, draining func()) { r.Conn.replies.onEnd(r.slot, 
 // must not block. The handler must still end the request.
 func (r *Request) OnClose(f func()) { r.Conn.replies.onEnd(r.slot, f, nil) }
 
-// Ahead returns how many earlier requests of the connection have responses that are not being written yet.
+// Ahead returns how many responses are queued before this request's response, not counting
+// responses that are already being written.
 func (r *Request) Ahead() int { return r.Conn.replies.ahead(r.slot) }
 
 // Drop ends a request that gets no response (Produce with acks=0).
@@ -193,8 +195,9 @@ func (r *Request) refuseVersion(api *API) {
 	r.replyAs(resp)
 }
 
-// finish passes the response to the connection's queue and releases the request's memory. If this call gets the right
-// to write, it writes the response: here if this goroutine may block, otherwise on a worker.
+// finish passes the response to the connection's queue, and releases the request's memory. If the
+// response is next in order and no other goroutine will write it, finish starts the write: on this
+// goroutine if r.MayBlock is set, and otherwise on a worker.
 func (r *Request) finish(out outgoing) {
 	r.observe(nil)
 	s := r.Conn.server
@@ -213,8 +216,8 @@ func (r *Request) finish(out outgoing) {
 	case write && r.MayBlock:
 		r.Conn.write()
 	case write && !r.Conn.server.Do(r.Conn):
-		// The server and its connections are closed, so write does not block. It only gives up the
-		// right to write.
+		// The server and its connections are closed, so write does not block. It only records that
+		// no goroutine is writing any more.
 		r.Conn.write()
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // Stats contains the counters of a server since it started.
 type Stats struct {
-	APIs [maxCountedKey + 1]APIStats // by key; the last one is for all private APIs
+	APIs [maxCountedKey + 1]APIStats // indexed by API key; all private APIs share the last entry
 	Send timing.Histogram            // durations of a sample of the socket writes
 
 	// Received, Sent and Responses count the bytes and responses of the APIs that are not

@@ -12,11 +12,13 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// countedCodes is above the highest error code of the protocol. A higher code counts as UNKNOWN_SERVER_ERROR.
+// countedCodes is the number of error counters per API, and exceeds the highest error code of the
+// protocol. Codes beyond it are counted as UNKNOWN_SERVER_ERROR.
 const countedCodes = 256
 
-// ErrorCounts counts the error codes in the responses of one API: of the whole response, and of each topic, partition or group in it.
-// Success is not counted, so a response without an error writes to no shared memory.
+// ErrorCounts counts the error codes in the responses of one API, both at the top level and in the
+// entries for topics, partitions and groups. Success is not counted, so a response without an error
+// writes to no shared memory.
 type ErrorCounts struct {
 	byCode atomic.Pointer[[countedCodes]atomic.Int64] // nil until the first error; index 0 is UNKNOWN_SERVER_ERROR
 }
@@ -83,7 +85,8 @@ type codeFields struct {
 	nested []nestedCodes
 }
 
-// nestedCodes is a field with error codes in it: a struct, a pointer to one or a slice of them.
+// nestedCodes describes a field that contains further error codes: a struct, a pointer to a struct,
+// or a slice of structs.
 type nestedCodes struct {
 	index  int
 	fields *codeFields
@@ -149,7 +152,7 @@ func (c *codeFinder) count(resp kmsg.Response, counts *ErrorCounts) {
 	}
 }
 
-// errorCounts returns the counts of the request's API.
+// errorCounts returns the error counters of the request's API.
 func (r *Request) errorCounts() *ErrorCounts { return &r.Conn.server.stats.of(r.Key).Errors }
 
 // CountProduceErrors counts the errors of a response that is not sent because the request has acks=0.

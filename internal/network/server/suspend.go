@@ -21,7 +21,8 @@ const (
 	pauseAfter = time.Second
 )
 
-// errNoRequest means that no byte of the next request has arrived, and that the reader is to be suspended.
+// errNoRequest means that no byte of the next request has arrived, so the reader should give up its
+// goroutine and let the poller watch the socket.
 var errNoRequest = errors.New("no request has arrived")
 
 // pace tracks how often requests arrive, to decide whether a connection is busy. Its times are

@@ -9,7 +9,7 @@ type workers struct {
 	idle int       // number of idle workers that have no task in next; guarded by Server.mu
 }
 
-// Task is the work of a worker.
+// Task is a unit of work that [Server.Do] runs on a worker goroutine.
 type Task interface{ Run() }
 
 // taskFunc adapts a function to Task.
@@ -18,13 +18,15 @@ type taskFunc func()
 // Run implements [Task].
 func (f taskFunc) Run() { f() }
 
-// maxIdleWorkers limits the kept goroutines. Their stacks take half a megabyte.
+// maxIdleWorkers limits the idle goroutines that are kept for reuse. Together their stacks take
+// half a megabyte.
 const maxIdleWorkers = 64
 
-// Start runs f on a worker. Close waits for it. Start returns false if the server is already closed.
+// Start runs f on a worker goroutine, and Close waits for f to return. Start returns false if the
+// server is already closed.
 func (s *Server) Start(f func()) bool { return s.Do(taskFunc(f)) }
 
-// Do does the same as Start, without allocating a closure.
+// Do is like Start, but takes a Task, so that the caller need not allocate a closure.
 func (s *Server) Do(t Task) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

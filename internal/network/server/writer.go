@@ -19,7 +19,8 @@ const (
 )
 
 // write sends finished responses in request order until none is ready, and batches them into few
-// system calls. The caller must have the right to write. write may block until the client reads.
+// system calls. The reply queue must have made the caller the connection's only writer. write may
+// block until the client reads.
 func (c *Conn) write() {
 	var some [maxReplies]outgoing
 	for {
@@ -73,8 +74,10 @@ type progressConn struct {
 	vectors net.Buffers
 	rawWriter
 
-	attempt func(fd uintptr) bool // the write function of progressRaw, stored once to avoid an allocation per call
-	current func(fd uintptr) bool // the function that attempt calls
+	// attempt calls current, and renews the deadline if the write has to wait for the socket. It is
+	// stored once to avoid an allocation per write.
+	attempt func(fd uintptr) bool
+	current func(fd uintptr) bool // the argument of the running progressRaw.Write
 }
 
 func newProgressConn(c net.Conn, copies *copyBuffers, timeout func() time.Duration) *progressConn {
@@ -158,7 +161,7 @@ func (w *progressConn) heads(batch []outgoing) error {
 	return nil
 }
 
-// writePart writes a range of a file and the bytes after it.
+// writePart writes a file range with records, and the encoded response bytes that follow the range.
 func writePart(w io.Writer, p *wire.Part) error {
 	n, err := p.Range.WriteTo(w)
 	if err == nil && n != int64(p.Range.Len()) {

@@ -50,7 +50,7 @@ func ServePort(l net.Listener, server *http.Server, o PortOptions) *Port {
 	return p
 }
 
-// Drain closes the listener, and waits for the answers to the running requests, at most for limit.
+// Drain closes the listener, and waits up to limit for the running requests to be answered.
 func (p *Port) Drain(limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()

@@ -25,7 +25,7 @@ import (
 	"gregor/internal/base/metrics"
 )
 
-// Console is the handler of the console. Close ends its connections to the brokers.
+// Console is the HTTP handler of the web console. Close ends its connections to the brokers.
 type Console interface {
 	http.Handler
 	Close()
@@ -40,7 +40,7 @@ type Options struct {
 	// restart is set, Ready checks whether a node of the cluster can safely be stopped.
 	Health func() error
 	Ready  func(restart bool) error
-	// Logs returns the last lines of the log. nil: there is no /debug/.
+	// Logs returns the node's most recent log lines. If Logs is nil, /debug/ is not served.
 	Logs   func() []byte
 	Logger *slog.Logger
 	// TLS makes it an https listener. nil: plain HTTP.
@@ -48,7 +48,8 @@ type Options struct {
 	// Blocked, if not nil, reports whether a security setting cannot be resolved. TLS might then
 	// admit clients that it should refuse, so only health checks are answered.
 	Blocked func() bool
-	// Hosts are the names that requests may use, besides localhost and addresses. nil: all names.
+	// Hosts lists the names that are accepted in the Host header, besides localhost and IP
+	// addresses. If Hosts is nil, all names are accepted.
 	Hosts []string
 	// Problems, if not nil, receives a problem when the listener fails.
 	Problems *health.Board
@@ -64,7 +65,7 @@ const (
 	ioTimeout   = 10 * time.Second
 )
 
-// Server serves one listener.
+// Server serves the metrics, health checks and console of a node on one HTTP listener.
 type Server struct {
 	o       Options
 	port    *Port

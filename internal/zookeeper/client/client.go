@@ -46,7 +46,7 @@ type Event struct {
 	Path  string
 }
 
-// String is the event as ZooKeeper's client prints it.
+// String formats the event as ZooKeeper's Java client prints it.
 func (e Event) String() string {
 	path := "null"
 	if e.Kind != "None" {
@@ -67,7 +67,7 @@ const (
 // authentication. Requests are answered in their order; watch events come between the replies as the server orders them.
 type Client struct {
 	servers []string
-	chroot  string // "" or a path
+	chroot  string // prefix of all paths; "" if there is no chroot
 	timeout time.Duration
 	dial    Dialer
 	event   func(Event) // receives watch events and state changes in order
@@ -381,7 +381,8 @@ func (c *Client) read(ctx context.Context, conn net.Conn) {
 	c.failAll(proto.ConnectionLoss)
 }
 
-// ping keeps the session alive. The server answers, so the reader knows that the server is alive.
+// ping sends periodic pings to keep the session alive. Their replies also keep reads on an idle
+// connection from timing out.
 func (c *Client) ping(ctx context.Context) {
 	tick := time.NewTicker(max(c.timeout/3, 10*time.Millisecond))
 	defer tick.Stop()

@@ -53,7 +53,7 @@ func (w watches) fired(event proto.EventType, path string) {
 	}
 }
 
-// remove forgets the watches of a path of the given kinds and returns the kinds that were there.
+// remove deletes the watches of the given kinds on path, and returns the kinds that were set.
 func (w watches) remove(path string, kinds ...WatchKind) (removed []WatchKind) {
 	for _, kind := range kinds {
 		if w[kind][path] {

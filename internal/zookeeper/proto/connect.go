@@ -8,11 +8,12 @@ type ConnectRequest struct {
 	SessionID       int64
 	Password        []byte
 	ReadOnly        bool
-	// HasReadOnly says that the client sent the flag. Clients before 3.4 do not, and expect no flag in the reply.
+	// HasReadOnly is set if the request includes the ReadOnly field. Clients before 3.4 omit the
+	// field, and do not expect it in the reply.
 	HasReadOnly bool
 }
 
-// DecodeConnectRequest decodes a frame.
+// DecodeConnectRequest decodes the first frame that a client sends.
 func DecodeConnectRequest(b []byte) (ConnectRequest, error) {
 	d := NewDecoder(b)
 	r := ConnectRequest{
@@ -25,7 +26,7 @@ func DecodeConnectRequest(b []byte) (ConnectRequest, error) {
 	return r, d.Err()
 }
 
-// Append appends the request.
+// Append appends the encoded request to b.
 func (r *ConnectRequest) Append(b []byte) []byte {
 	b = AppendInt64(AppendInt32(b, r.ProtocolVersion), r.LastZxidSeen)
 	b = AppendBuffer(AppendInt64(AppendInt32(b, r.TimeoutMs), r.SessionID), r.Password)
@@ -43,10 +44,10 @@ type ConnectResponse struct {
 	SessionID       int64
 	Password        []byte
 	ReadOnly        bool
-	HasReadOnly     bool // see ConnectRequest
+	HasReadOnly     bool // the encoding includes ReadOnly, which clients before 3.4 do not expect
 }
 
-// DecodeConnectResponse decodes a frame.
+// DecodeConnectResponse decodes the first frame that a server sends.
 func DecodeConnectResponse(b []byte) (ConnectResponse, error) {
 	d := NewDecoder(b)
 	r := ConnectResponse{ProtocolVersion: d.Int32(), TimeoutMs: d.Int32(), SessionID: d.Int64(), Password: d.Buffer()}
@@ -56,7 +57,7 @@ func DecodeConnectResponse(b []byte) (ConnectResponse, error) {
 	return r, d.Err()
 }
 
-// Append appends the response.
+// Append appends the encoded response to b.
 func (r *ConnectResponse) Append(b []byte) []byte {
 	b = AppendInt64(AppendInt32(AppendInt32(b, r.ProtocolVersion), r.TimeoutMs), r.SessionID)
 	b = AppendBuffer(b, r.Password)

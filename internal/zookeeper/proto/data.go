@@ -10,10 +10,11 @@ const (
 	PermAll    int32 = PermRead | PermWrite | PermCreate | PermDelete | PermAdmin
 )
 
-// ID is an identity in an ACL or of a connection: a scheme (world, auth, digest, ip, super) and an expression.
+// ID is an identity that an ACL names or that a connection has. It consists of a scheme, such as
+// world, digest or ip, and a value whose format depends on the scheme.
 type ID struct{ Scheme, ID string }
 
-// ACL gives an ID permissions.
+// ACL grants a set of permissions to one identity.
 type ACL struct {
 	Perms int32
 	ID    ID
@@ -61,7 +62,7 @@ type Stat struct {
 // StatSize is the encoded length of a Stat.
 const StatSize = 68
 
-// Append appends the stat.
+// Append appends the encoding of s to b.
 func (s *Stat) Append(b []byte) []byte {
 	b = AppendInt64(AppendInt64(AppendInt64(AppendInt64(b, s.Czxid), s.Mzxid), s.CtimeMs), s.MtimeMs)
 	b = AppendInt32(AppendInt32(AppendInt32(b, s.Version), s.Cversion), s.Aversion)
@@ -69,7 +70,7 @@ func (s *Stat) Append(b []byte) []byte {
 	return AppendInt64(b, s.Pzxid)
 }
 
-// Stat decodes a stat.
+// Stat decodes the metadata of a node, as replies contain it.
 func (d *Decoder) Stat() Stat {
 	return Stat{
 		Czxid: d.Int64(), Mzxid: d.Int64(), CtimeMs: d.Int64(), MtimeMs: d.Int64(),
@@ -91,7 +92,7 @@ type StatPersisted struct {
 // StatPersistedSize is the encoded length of a StatPersisted.
 const StatPersistedSize = 60
 
-// Append appends the stat.
+// Append appends the encoding of s to b.
 func (s *StatPersisted) Append(b []byte) []byte {
 	b = AppendInt64(AppendInt64(AppendInt64(AppendInt64(b, s.Czxid), s.Mzxid), s.CtimeMs), s.MtimeMs)
 	b = AppendInt32(AppendInt32(AppendInt32(b, s.Version), s.Cversion), s.Aversion)

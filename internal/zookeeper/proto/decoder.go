@@ -9,7 +9,8 @@ import (
 // ErrMalformed is wrapped by all decoding errors. The server answers such a request with MarshallingError.
 var ErrMalformed = errors.New("zookeeper: malformed record")
 
-// Decoder decodes jute from a byte slice. After the first error all values are zero.
+// Decoder decodes values in jute, ZooKeeper's serialization format, from a byte slice. After the
+// first error, all decoding methods return zero values.
 type Decoder struct {
 	buf  []byte
 	size int // total size, for offsets in errors
@@ -72,8 +73,8 @@ func (d *Decoder) Int64() int64 {
 	return int64(binary.BigEndian.Uint64(b))
 }
 
-// Buffer decodes a buffer. It returns nil for null, but not for an empty one. The result refers to the decoder's
-// input.
+// Buffer decodes a length-prefixed byte slice, which refers to the decoder's input. It returns nil
+// only for null, and a non-nil slice for length 0.
 func (d *Decoder) Buffer() []byte {
 	n := d.Int32()
 	if d.err != nil || n == -1 {

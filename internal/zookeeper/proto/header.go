@@ -9,7 +9,7 @@ type RequestHeader struct {
 // RequestHeaderSize is the encoded length of a RequestHeader.
 const RequestHeaderSize = 8
 
-// Append appends the header.
+// Append appends the encoded header to b.
 func (h RequestHeader) Append(b []byte) []byte {
 	return AppendInt32(AppendInt32(b, h.Xid), int32(h.Op))
 }
@@ -30,7 +30,7 @@ type ReplyHeader struct {
 // ReplyHeaderSize is the encoded length of a ReplyHeader.
 const ReplyHeaderSize = 16
 
-// Append appends the header.
+// Append appends the encoded header to b.
 func (h ReplyHeader) Append(b []byte) []byte {
 	return AppendInt32(AppendInt64(AppendInt32(b, h.Xid), h.Zxid), int32(h.Err))
 }
@@ -67,14 +67,15 @@ func (t EventType) String() string { return eventNames[t] }
 // StateSyncConnected is the only state that a server sends in an event (ZooKeeper's Watcher.Event.KeeperState).
 const StateSyncConnected int32 = 3
 
-// WatcherEvent is the body of a message with xid XidNotification and zxid -1.
+// WatcherEvent notifies a client that a watch has fired. It follows a ReplyHeader with xid
+// XidNotification and zxid -1.
 type WatcherEvent struct {
 	Type  EventType
 	State int32
 	Path  string
 }
 
-// Append appends the event.
+// Append appends the encoded event to b.
 func (e WatcherEvent) Append(b []byte) []byte {
 	return AppendString(AppendInt32(AppendInt32(b, int32(e.Type)), e.State), e.Path)
 }

@@ -1,6 +1,7 @@
 package proto
 
-// multiHeader precedes each part of a multi and of its reply. A header with done marks the end.
+// multiHeader precedes each operation in a multi request, and each result in its reply. A header
+// with done set ends the list.
 type multiHeader struct {
 	op   Op
 	done bool
@@ -17,8 +18,8 @@ func (d *Decoder) multiHeader() multiHeader {
 
 var endOfMulti = multiHeader{op: -1, done: true, err: -1}
 
-// reads reports whether an operation may be in a multiRead. A multi with operations of both kinds is malformed
-// (ZooKeeper's MultiOperationRecord).
+// reads reports whether an operation is allowed in a multiRead request. As in ZooKeeper's
+// MultiOperationRecord, a request that mixes reads and writes is malformed.
 func (o Op) reads() bool { return o == OpGetData || o == OpGetChildren }
 
 func (d *Decoder) multi(op Op) *MultiRequest {
@@ -60,7 +61,7 @@ func (r *CreateRequest) normalizeType(d *Decoder) {
 	}
 }
 
-// Append appends the multi.
+// Append appends the encoded request, with all its operations, to b.
 func (r *MultiRequest) Append(b []byte) []byte {
 	for _, op := range r.Ops {
 		b = multiHeader{op: op.Op(), err: -1}.append(b)
@@ -72,8 +73,9 @@ func (r *MultiRequest) Append(b []byte) []byte {
 // MultiReply contains the replies to the parts of a multi or multiRead, in order.
 type MultiReply struct{ Parts []MultiPart }
 
-// MultiPart is the result of one part: an error or a reply. In a failed multi all parts have errors: OK before the
-// failed part, RuntimeInconsistency after it.
+// MultiPart is the result of one operation of a multi request: an error or a reply. If the request
+// has failed, every result is of the error type. Err is OK for the operations before the failed
+// operation, and RuntimeInconsistency for the operations after it.
 type MultiPart struct {
 	// Op is OpError for an error, and OpCreate2 for all creates whose reply has a stat.
 	Op    Op
@@ -81,7 +83,7 @@ type MultiPart struct {
 	Reply Reply // nil if the reply has no body
 }
 
-// Append appends the reply.
+// Append appends the encoded reply to b.
 func (r *MultiReply) Append(b []byte) []byte {
 	for _, p := range r.Parts {
 		b = multiHeader{op: p.Op, err: int32(p.Err)}.append(b)

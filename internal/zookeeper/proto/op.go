@@ -61,9 +61,9 @@ func (o Op) String() string {
 	return "op" + strconv.Itoa(int(o))
 }
 
-// Writes reports whether a request of this type becomes a transaction. Such a request gets a zxid and is written to
-// the log, even if it fails. This applies to a multi, but not to a multiRead, nor to a check outside a multi (which
-// no client sends).
+// Writes reports whether a request of this type becomes a transaction. Such a request gets a zxid
+// and is written to the log, even if it fails. The result is true for OpMulti, but false for
+// OpMultiRead and for a standalone OpCheck, which no client sends.
 func (o Op) Writes() bool {
 	switch o {
 	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpDeleteContainer, OpSetData, OpSetACL, OpMulti,
@@ -73,7 +73,8 @@ func (o Op) Writes() bool {
 	return false
 }
 
-// Xids of a client's special requests and of messages that the server sends by itself (ZooKeeper's ClientCnxn).
+// Reserved request ids (xids), which mark watch events and special requests, as in ZooKeeper's
+// ClientCnxn.
 const (
 	XidNotification int32 = -1
 	XidPing         int32 = -2

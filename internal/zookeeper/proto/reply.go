@@ -28,18 +28,20 @@ type (
 		ACL  []ACL
 		Stat Stat
 	}
-	// ChildrenReply answers getChildren, and getEphemerals with paths.
+	// ChildrenReply answers getChildren. It also answers getEphemerals, in which case Children
+	// contains full paths.
 	ChildrenReply struct{ Children []string }
 	// Children2Reply answers getChildren2.
 	Children2Reply struct {
 		Children []string
 		Stat     Stat
 	}
-	// NumberReply answers getAllChildrenNumber. It is also the body of the reply to addWatch, with an error code.
+	// NumberReply answers getAllChildrenNumber. It also answers addWatch, in which case Number is
+	// an error code.
 	NumberReply struct{ Number int32 }
 	// SyncReply answers sync.
 	SyncReply struct{ Path string }
-	// WhoAmIReply answers whoAmI: schemes and users.
+	// WhoAmIReply answers whoAmI with the identities of the connection.
 	WhoAmIReply struct{ IDs []ID }
 )
 

@@ -4,7 +4,7 @@ import "fmt"
 
 // Request is the body of a request.
 type Request interface {
-	// Op returns the type for the header.
+	// Op returns the operation code for the request header.
 	Op() Op
 	// Append appends the encoded body.
 	Append(b []byte) []byte
@@ -67,7 +67,8 @@ type (
 		ACL     []ACL
 		Version int32 // the expected ACL version; -1 matches any
 	}
-	// GetChildrenRequest is getChildren or getChildren2, whose reply has a stat.
+	// GetChildrenRequest is a getChildren or getChildren2 request. Only the reply to getChildren2
+	// includes the node's Stat.
 	GetChildrenRequest struct {
 		Type  Op
 		Path  string
@@ -96,8 +97,9 @@ type (
 		Path    string
 		Watcher int32 // WatcherChildren, WatcherData or WatcherAny
 	}
-	// SetWatchesRequest is setWatches or setWatches2, which also has persistent watches. A client that reconnects
-	// sends its watches and the last zxid that it has seen.
+	// SetWatchesRequest restores a client's watches after a reconnect. RelativeZxid is the last
+	// zxid that the client has seen. Type is setWatches, or setWatches2, which also carries
+	// persistent watches.
 	SetWatchesRequest struct {
 		Type                            Op
 		RelativeZxid                    int64
@@ -211,9 +213,10 @@ func (r *ReconfigRequest) Append(b []byte) []byte {
 	return AppendInt64(b, r.CurConfigID)
 }
 
-// DecodeRequest decodes the body of a client's request. An unknown operation, or one that clients may not use, is
-// answered with Unimplemented (ZooKeeper then closes the connection). Other errors wrap ErrMalformed, with the code
-// MarshallingError. Like ZooKeeper it ignores bytes after the request.
+// DecodeRequest decodes the body of a client's request. If the operation is unknown or not meant
+// for clients, the error wraps Unimplemented, after which ZooKeeper closes the connection. Other
+// errors wrap ErrMalformed, and are answered with MarshallingError. As in ZooKeeper, trailing bytes
+// are ignored.
 func DecodeRequest(op Op, body []byte) (Request, error) {
 	d := NewDecoder(body)
 	var r Request

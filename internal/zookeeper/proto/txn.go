@@ -2,8 +2,8 @@ package proto
 
 import "fmt"
 
-// TxnHeader precedes each transaction in the log. Type is OpError for a failed request. A failed multi keeps its
-// type.
+// TxnHeader precedes each transaction in the log. Type is OpError for a failed request, except that
+// a failed multi request keeps OpMulti.
 type TxnHeader struct {
 	Session int64
 	Cxid    int32
@@ -23,14 +23,14 @@ type Txn interface {
 }
 
 type (
-	// CreateTxn is create or create2.
+	// CreateTxn is the transaction for a create or create2 request.
 	CreateTxn struct {
 		Path      string
 		Data      []byte
 		ACL       []ACL
 		Ephemeral bool
-		// ParentCversion is the new creation count of the parent, or -1 if the transaction does not have it
-		// (ZooKeeper 3.3).
+		// ParentCversion is the number of children ever created under the parent, including this
+		// node. It is -1 in transactions of ZooKeeper 3.3, which lack the field.
 		ParentCversion int32
 	}
 	CreateTTLTxn struct {
@@ -46,9 +46,9 @@ type (
 		ACL            []ACL
 		ParentCversion int32
 	}
-	// DeleteTxn is delete or deleteContainer.
+	// DeleteTxn is the transaction for a delete or deleteContainer request.
 	DeleteTxn struct{ Path string }
-	// SetDataTxn is setData or reconfig.
+	// SetDataTxn is the transaction for a setData or reconfig request.
 	SetDataTxn struct {
 		Path    string
 		Data    []byte
@@ -59,7 +59,7 @@ type (
 		ACL     []ACL
 		Version int32 // the new version
 	}
-	// CheckTxn only occurs in a multi.
+	// CheckTxn records a check of a node's version. It occurs only inside a MultiTxn.
 	CheckTxn struct {
 		Path    string
 		Version int32
@@ -69,7 +69,8 @@ type (
 	CloseSessionTxn struct{ Paths []string }
 	// ErrorTxn is a failed request. It has a zxid but changes nothing.
 	ErrorTxn struct{ Err Code }
-	// MultiTxn has failed if one of its parts is an error. Then none of them takes effect.
+	// MultiTxn groups transactions that are applied atomically. If any part is an ErrorTxn, no part
+	// takes effect.
 	MultiTxn struct{ Parts []TxnPart }
 	// TxnPart is a transaction inside a multi.
 	TxnPart struct {
@@ -123,12 +124,12 @@ func (t *MultiTxn) Append(b []byte) []byte {
 	return b
 }
 
-// Append appends the digest.
+// Append appends the encoded digest to b.
 func (t *TxnDigest) Append(b []byte) []byte {
 	return AppendInt64(AppendInt32(b, t.Version), int64(t.Tree))
 }
 
-// Append appends the header.
+// Append appends the encoded header to b.
 func (h TxnHeader) Append(b []byte) []byte {
 	b = AppendInt64(AppendInt32(AppendInt64(b, h.Session), h.Cxid), h.Zxid)
 	return AppendInt32(AppendInt64(b, h.TimeMs), int32(h.Type))
@@ -139,8 +140,8 @@ func (d *Decoder) TxnHeader() TxnHeader {
 	return TxnHeader{Session: d.Int64(), Cxid: d.Int32(), Zxid: d.Int64(), TimeMs: d.Int64(), Type: Op(d.Int32())}
 }
 
-// AppendTxn appends a transaction as in an entry of the log. Without a digest it has the format of ZooKeeper before
-// 3.6, which newer versions can read.
+// AppendTxn appends a transaction to b, encoded for the transaction log. If digest is nil, the
+// result has the format of ZooKeeper before 3.6, which newer versions can read.
 func AppendTxn(b []byte, h TxnHeader, t Txn, digest *TxnDigest) []byte {
 	b = h.Append(b)
 	if t != nil {

@@ -24,10 +24,12 @@ type Dialer struct {
 	certificate bool // the client presents a TLS certificate
 }
 
-// Authenticates reports whether servers know who this client is, so that it can own znodes.
+// Authenticates reports whether the client proves its identity with a SASL login or a TLS
+// certificate, so that it can own znodes.
 func (d *Dialer) Authenticates() bool { return d.Login != nil || d.certificate }
 
-// Dial connects to a server. The login follows when the client has sent its connect request and reads the answer.
+// Dial connects to a server. The SASL login happens later, when the caller reads the response to
+// its connect request.
 func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c, err := d.Connect(ctx, addr)
 	if err != nil {

@@ -19,8 +19,8 @@ const (
 // inlineKey is the setting that contains a client's JAAS configuration inline, in place of a file.
 const inlineKey = "zookeeper.sasl.jaas.config"
 
-// section reads the login modules of one section of the JAAS file that the JVM properties in props
-// name.
+// section returns the login modules in the named section of the JAAS file. The JVM properties in
+// props specify the file.
 func section(props map[string]string, name string) (modules []sasl.LoginModule, where string, err error) {
 	if modules, where, err = loginconfig.Section(props, name); err != nil {
 		return nil, "", err
@@ -45,7 +45,8 @@ func checkModule(m sasl.LoginModule) error {
 	return nil
 }
 
-// IsAbsent reports whether an error says only that there is no such section, or no login configuration at all.
+// IsAbsent reports whether err only means that there is no JAAS file, or that the file lacks the
+// requested section.
 func IsAbsent(err error) bool {
 	return errors.Is(err, loginconfig.ErrNoFile) || errors.Is(err, loginconfig.ErrNoSection)
 }

@@ -41,12 +41,12 @@ func (c *conn) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// maxAnswerBytes limits what a server sends before the login has ended.
+// maxAnswerBytes limits how many bytes are accepted from a server before the login is complete.
 const maxAnswerBytes = 64 << 10
 
 var errNoZooKeeper = errors.New("the server does not speak ZooKeeper's protocol; if this is its port for TLS, set zookeeper.ssl.client.enable=true")
 
-// frame reads one message with its length.
+// frame reads one message, and returns it including its length prefix.
 func (c *conn) frame() ([]byte, error) {
 	head := make([]byte, 4)
 	if _, err := io.ReadFull(c.Conn, head); err != nil {
@@ -61,7 +61,7 @@ func (c *conn) frame() ([]byte, error) {
 	return b, err
 }
 
-// begin reads the answer to the connect request, and logs in if there is a session.
+// begin reads the connect response, and logs in if the server has granted a session.
 func (c *conn) begin() error {
 	first, err := c.frame()
 	if alert := neterr.TLSAlert(err); alert != nil { // with TLS 1.3, a refused certificate shows only after the handshake

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/config"
 )
 
-// SSL has TLS settings by the names that they have in zoo.cfg, such as ssl.keyStore.location.
+// SSL contains TLS settings, keyed by their names in zoo.cfg, such as ssl.keyStore.location.
 type SSL map[string]string
 
 const sha1Key = "ssl.allow.sha1.signatures"

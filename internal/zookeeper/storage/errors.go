@@ -22,7 +22,7 @@ var (
 	ErrClosed = errors.New("storage is closed")
 )
 
-// damaged returns the error for a damaged log: the position, and what to do.
+// damaged returns an ErrDamaged error that states the position of the damage and how to recover.
 func damaged(path string, at int64, why string, nextAt, nextZxid int64) error {
 	return fmt.Errorf("%w: %s at byte %d: %s, but transaction 0x%x follows at byte %d. Restore the file from a backup; "+
 		"or, to give up all transactions from there on, run truncate -s %d %s and remove later logs",

@@ -15,7 +15,8 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// Loader receives what Load reads: a snapshot, then transactions. It may keep all arguments except the slice of Txn.
+// Loader receives the data that Store.Load reads: first a snapshot, then the later transactions. It
+// may retain all arguments, except for the slice that is passed to Txn.
 type Loader interface {
 	// Begin resets the loader for the snapshot with the given zxid. If that snapshot is invalid,
 	// Begin is called again for an older snapshot, or with zxid 0 if none is left.
@@ -25,8 +26,8 @@ type Loader interface {
 	Node(n *Node) error
 	Digest(d Digest)
 
-	// Txn passes a transaction: its header, its body and, if there is one, its digest. The first transactions may
-	// already be applied to some of the nodes.
+	// Txn receives an encoded transaction: its header, its body and an optional digest. The
+	// snapshot may already include some effects of the first transactions.
 	Txn(txn []byte) error
 }
 
@@ -182,7 +183,8 @@ func (r *snapReader) tree(load Loader) error {
 	}
 }
 
-// digest reads what ZooKeeper 3.6 and later write after the first checksum. Older snapshots end there.
+// digest reads the tree digest, which ZooKeeper 3.6 and later write after the first checksum. Older
+// snapshots end at that checksum.
 func (r *snapReader) digest(load Loader) error {
 	if _, err := r.r.Peek(1); errors.Is(err, io.EOF) {
 		return nil

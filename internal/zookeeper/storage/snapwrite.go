@@ -28,7 +28,8 @@ type Digest struct {
 	Value   int64
 }
 
-// AppendSession encodes a session. The number of sessions must precede them, see AppendCount.
+// AppendSession encodes a session for a snapshot. The list of sessions must start with its length;
+// see AppendCount.
 func AppendSession(b []byte, id int64, timeoutMs int32) []byte {
 	return proto.AppendInt32(proto.AppendInt64(b, id), timeoutMs)
 }
@@ -36,7 +37,8 @@ func AppendSession(b []byte, id int64, timeoutMs int32) []byte {
 // AppendCount encodes the number of following sessions or lists of ACLs.
 func AppendCount(b []byte, n int) []byte { return proto.AppendInt32(b, int32(n)) }
 
-// AppendACL encodes a list of ACLs. The number of lists must precede them, see AppendCount.
+// AppendACL encodes one entry of a snapshot's table of ACL lists. The table must start with its
+// length; see AppendCount.
 func AppendACL(b []byte, id int64, list []proto.ACL) []byte {
 	return proto.AppendACLs(proto.AppendInt64(b, id), list)
 }

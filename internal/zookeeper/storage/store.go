@@ -21,8 +21,9 @@ type Options struct {
 	PreAllocBytes int64  // the log grows in steps of this size; 0 or less: no preallocation
 	Gzip          bool   // compress snapshots
 
-	// Durable is called in order by one goroutine with the last transaction that is on disk. Failed is called once if
-	// the disk fails. Neither may block.
+	// Durable is called after each sync with the zxid of the last transaction on disk. The calls
+	// come in order, from one goroutine. Failed is called once if the disk fails. Neither function
+	// may block.
 	Durable func(zxid int64)
 	Failed  func(err error)
 	Logger  *slog.Logger
@@ -83,8 +84,9 @@ func Open(o Options) (_ *Store, err error) {
 	return s, s.sweep()
 }
 
-// makeDir creates a directory and its parents, and makes each durable in its parent. This includes existing ones: an
-// earlier process may have been killed before it synced them.
+// makeDir creates a directory and its parents, and syncs the directory entry of each. It also syncs
+// the entries that already exist, because an earlier process may have been killed before it synced
+// them.
 func makeDir(fsys vfs.FS, dir string) error {
 	dir = filepath.Clean(dir)
 	if err := fsys.MkdirAll(dir); err != nil {
@@ -100,8 +102,9 @@ func makeDir(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// checkDirs refuses swapped or newly separated directories, like ZooKeeper. Otherwise half of the data would be
-// searched in the wrong place.
+// checkDirs returns an error if a separate log directory contains snapshots, or the snapshot
+// directory contains logs, as ZooKeeper does. That happens if dataDir and dataLogDir were swapped
+// or newly separated, and Load would miss these files.
 func (s *Store) checkDirs() error {
 	if s.snapDir == s.logDir {
 		return nil
@@ -137,9 +140,10 @@ func (s *Store) sweep() error {
 	return nil
 }
 
-// Load passes the newest valid snapshot and all later transactions to load. It returns the zxid of the last one and
-// the number of transactions. fresh says that the directory was empty: then the server must write a snapshot before
-// its first transaction, because ZooKeeper does not open logs without a snapshot.
+// Load passes the newest valid snapshot and all later transactions to load. It returns the zxid of
+// the last transaction, and the number of replayed transactions. fresh is true if the directory was
+// empty. In that case the server must write a snapshot before its first transaction, because
+// ZooKeeper does not open logs without a snapshot.
 func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int, fresh bool, err error) {
 	if err := s.syncDirs(); err != nil {
 		return 0, 0, false, err
@@ -178,8 +182,8 @@ func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int
 	return s.last, s.txnLoaded, !found && s.last == 0, nil
 }
 
-// loadSnapshot tries the snapshots, starting with the newest. If none is valid, the logs may still be complete from
-// the first transaction on.
+// loadSnapshot loads the newest valid snapshot. Even if no snapshot is valid, recovery is possible
+// if the logs reach back to the first transaction.
 func (s *Store) loadSnapshot(snapshots []zxidFile, load Loader) (from int64, found bool, err error) {
 	var bad []error
 	for i := len(snapshots) - 1; i >= 0; i-- {
@@ -299,8 +303,8 @@ func (s *Store) gapIsDamage(path string, r *entryReader, at int64) (damage bool,
 	return farther, err
 }
 
-// Append adds a transaction: header, body, digest. Durable reports when it is on disk. After an error all further
-// calls fail.
+// Append queues an encoded transaction for the log. Options.Durable is called when the transaction
+// is on disk. After an error, all further calls fail.
 func (s *Store) Append(zxid int64, txn []byte) error { return s.w.append(zxid, txn) }
 
 // BeginSnapshot starts a snapshot of the tree after a zxid. The next transaction starts a new log. Transactions can

@@ -34,7 +34,7 @@ type writer struct {
 	fs       vfs.FS
 	dir      string
 	prealloc int64
-	durable  func(zxid int64) // called by the goroutine after each sync, in order
+	durable  func(zxid int64) // called by the writer goroutine after each sync, in order
 	failed   func(error)      // called once, when a write or sync fails
 
 	mu        sync.Mutex

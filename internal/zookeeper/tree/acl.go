@@ -18,8 +18,8 @@ type aclEntry struct {
 	refs int
 }
 
-// aclTable stores each list once. Ids increase and are never reused, so that a snapshot can recognize a list created
-// after it started.
+// aclTable stores each distinct ACL list once, under an id. Ids increase and are never reused, so
+// that a list created during a snapshot cannot be confused with a list in that snapshot.
 type aclTable struct {
 	byKey  map[string]*aclEntry
 	lastID int64

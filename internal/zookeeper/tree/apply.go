@@ -21,7 +21,8 @@ type Result struct {
 	Events []Event
 }
 
-// Event is a change of a node for watches. Watchers that may not read the node must not get it.
+// Event describes a change of a node that may trigger watches. It must not be sent to watchers that
+// may not read the node.
 type Event struct {
 	Type proto.EventType
 	Path string
@@ -77,7 +78,7 @@ func (t *Tree) apply(h proto.TxnHeader, txn proto.Txn) Result {
 		t.sessions[h.Session] = txn.TimeoutMs
 	case *proto.CloseSessionTxn:
 		t.closeSession(h, txn.Paths)
-	case nil: // an old closeSession without paths
+	case nil: // a closeSession from ZooKeeper before 3.6, which lists no paths
 		t.closeSession(h, nil)
 	case *proto.MultiTxn:
 		t.multi(&r, h, txn)
@@ -208,7 +209,8 @@ func (t *Tree) replaceACL(n *node, acl []proto.ACL) {
 	t.acls.release(old)
 }
 
-// closeSession deletes the nodes in the transaction and all others that the session still owns.
+// closeSession removes a session. It deletes the ephemeral nodes in paths, and any other nodes that
+// the session still owns.
 func (t *Tree) closeSession(h proto.TxnHeader, paths []string) {
 	delete(t.sessions, h.Session)
 	for _, path := range paths {
@@ -222,8 +224,8 @@ func (t *Tree) closeSession(h proto.TxnHeader, paths []string) {
 	}
 }
 
-// Reply returns the answer to a request of this type. A reply with a code other than OK has no body. A failed multi
-// has the code OK, and its errors are in the body.
+// Reply converts the result to the reply for a request of type op. A reply with a code other than
+// OK has no body. A failed multi request has the code OK, and its errors are in the body.
 func (r *Result) Reply(op proto.Op) (proto.Reply, proto.Code) {
 	if r.Err != proto.OK {
 		return nil, r.Err
@@ -251,7 +253,9 @@ func (r *Result) part() proto.MultiPart {
 	case proto.OpError:
 		return proto.MultiPart{Op: op, Err: r.Err}
 	case proto.OpCreateContainer, proto.OpCreateTTL:
-		op = proto.OpCreate2 // for all replies with a stat (ZooKeeper's OpResult.CreateResult)
+		// As in ZooKeeper's OpResult.CreateResult, every create result that includes a Stat has the
+		// type create2.
+		op = proto.OpCreate2
 	}
 	reply, _ := r.Reply(op)
 	return proto.MultiPart{Op: op, Reply: reply}

@@ -32,7 +32,8 @@ func (o *Options) Authenticate(ids []proto.ID, req *proto.AuthRequest) ([]proto.
 	return ids, proto.AuthFailed
 }
 
-// Login returns the ids of a connection whose client has logged in with SASL.
+// Login adds the identities of a SASL user to ids, the identities of a connection, and returns the
+// result.
 func (o *Options) Login(ids []proto.ID, user string) []proto.ID {
 	ids = addID(ids, proto.ID{Scheme: "sasl", ID: user})
 	if slices.Contains(o.SuperUsers, user) {
@@ -41,8 +42,8 @@ func (o *Options) Login(ids []proto.ID, user string) []proto.ID {
 	return ids
 }
 
-// Certificate returns the ids of a connection whose client has shown a certificate. subject is its name in the form of
-// RFC 2253.
+// Certificate adds the identities of a client certificate to ids, the identities of a connection,
+// and returns the result. subject is the certificate's subject in the form of RFC 2253.
 func (o *Options) Certificate(ids []proto.ID, subject string) []proto.ID {
 	if o.SuperSubject != "" && subject == o.SuperSubject {
 		ids = addID(ids, proto.ID{Scheme: "super", ID: subject})
@@ -54,7 +55,8 @@ func (o *Options) Certificate(ids []proto.ID, subject string) []proto.ID {
 // include a port or zone.
 func IPID(addr string) proto.ID { return proto.ID{Scheme: "ip", ID: addr} }
 
-// Digest returns the form of user:password in ACLs and in the superuser setting: user:base64(SHA-1(user:password)).
+// Digest hashes user:password into the form that ACLs and the superuser setting use:
+// user:base64(SHA-1(user:password)).
 func Digest(userPassword string) string {
 	user, _, _ := strings.Cut(userPassword, ":")
 	sum := sha1.Sum([]byte(userPassword))
@@ -89,7 +91,7 @@ func (o *Options) Allowed(acl []proto.ACL, perm int32, ids []proto.ID) bool {
 	}
 	for _, a := range acl {
 		if a.Perms&perm != 0 && a.ID.Scheme == "world" && a.ID.ID == "anyone" {
-			return true // the usual case
+			return true // fast path for the common ACL world:anyone
 		}
 	}
 	for _, id := range ids {
@@ -129,7 +131,7 @@ func (o *Options) matches(id proto.ID, expr string) bool {
 // client's identities. It returns InvalidACL for an empty list or an invalid entry.
 func (o *Options) resolveACL(acl []proto.ACL, ids []proto.ID) ([]proto.ACL, proto.Code) {
 	if len(acl) == 1 && acl[0].ID == (proto.ID{Scheme: "world", ID: "anyone"}) {
-		return acl, proto.OK // the usual case
+		return acl, proto.OK // fast path for the common ACL world:anyone
 	}
 	var out []proto.ACL
 	seen := map[proto.ACL]bool{} // the client chooses the length of acl, so avoid a quadratic search

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// children are the children of a node, sorted by name. This needs 8 bytes for each child and no hashing, has the same
-// order everywhere, and allows a snapshot to continue after any name. They are stored in chunks, so that an insertion
-// into a million children moves little memory.
+// children stores the children of a node, sorted by name. Unlike a map, a sorted list needs only 8
+// bytes per child, has a deterministic order, and lets a snapshot continue after any name. The list
+// is split into chunks, so that an insertion among a million children moves little memory.
 type children struct {
 	chunks [][]*node // no chunk is empty
 	n      int
@@ -17,7 +17,7 @@ const maxChunk = 256
 
 func compareName(c *node, name string) int { return strings.Compare(c.name, name) }
 
-// chunk returns the chunk where a name is or would be: the last one that does not start after it.
+// chunk returns the index of the chunk that contains name, or into which name would be inserted.
 func (c *children) chunk(name string) int {
 	i, found := slices.BinarySearchFunc(c.chunks, name, func(chunk []*node, name string) int {
 		return strings.Compare(chunk[0].name, name)

@@ -55,7 +55,7 @@ func (t *Tree) header(op proto.Op, o Origin) proto.TxnHeader {
 	return proto.TxnHeader{Session: o.Session, Cxid: o.Cxid, Zxid: t.zxid + 1, TimeMs: o.TimeMs, Type: op}
 }
 
-// state is the part of a node that is needed for decisions.
+// state contains the fields of a node that are needed to validate a write request.
 type state struct {
 	gone                        bool
 	version, cversion, aversion int32
@@ -103,8 +103,10 @@ func (v *view) set(path string, s state) {
 
 func (v *view) allowed(s state, perm int32) bool { return v.t.opts.Allowed(s.acl, perm, v.o.Auth) }
 
-// decide handles requests that may also be in a multi, and setACL and reconfig. The order of the checks is the same
-// as in ZooKeeper (PrepRequestProcessor.pRequest2Txn), because it determines which of several errors is returned.
+// decide validates a single write operation, and returns its transaction or an error code. It
+// handles setACL, reconfig and the operations that a multi request may contain. The checks run in
+// the same order as in ZooKeeper (PrepRequestProcessor.pRequest2Txn), because the order determines
+// which of several errors is returned.
 func (v *view) decide(req proto.Request) (proto.Txn, proto.Code) {
 	switch req := req.(type) {
 	case *proto.CreateRequest:
@@ -161,7 +163,8 @@ func (v *view) delete(req *proto.DeleteRequest) (proto.Txn, proto.Code) {
 	return &proto.DeleteTxn{Path: req.Path}, proto.OK
 }
 
-// special reports whether a path always exists (ZooKeeper's DataTree.isSpecialPath).
+// special reports whether path is a built-in node that cannot be deleted (ZooKeeper's
+// DataTree.isSpecialPath).
 func special(path string) bool {
 	switch path {
 	case "/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config":
@@ -234,7 +237,8 @@ func (v *view) setACL(req *proto.SetACLRequest) (proto.Txn, proto.Code) {
 	return &proto.SetACLTxn{Path: req.Path, ACL: acl, Version: s.aversion + 1}, proto.OK
 }
 
-// multi decides the parts in order, each with the results of the earlier ones. It stops at the first part that fails.
+// multi validates the operations of a multi request in order, and returns their transaction. Each
+// operation sees the effects of the earlier operations. Validation stops at the first failure.
 func (v *view) multi(req *proto.MultiRequest) (proto.Txn, proto.Code) {
 	v.overlay = map[string]state{}
 	m := &proto.MultiTxn{Parts: make([]proto.TxnPart, 0, len(req.Ops))}

@@ -17,7 +17,7 @@ type Loader struct {
 	parent     *node
 }
 
-// NewLoader starts with an empty tree.
+// NewLoader returns a Loader whose tree is empty.
 func NewLoader(opts Options) *Loader {
 	return &Loader{t: empty(opts), acls: map[int64][]proto.ACL{openACLID: proto.OpenACL()}}
 }

@@ -67,8 +67,9 @@ func (n *node) path() string {
 	return string(b)
 }
 
-// stat returns the stat for clients. For them Cversion counts creations and deletions of children, but only creations
-// are stored. The number of deletions is the difference between creations and existing children.
+// stat returns the node's metadata as clients see it. Its Cversion counts both creations and
+// deletions of children, whereas n.cversion counts only creations. The number of deletions is the
+// difference between creations and existing children.
 func (n *node) stat() proto.Stat {
 	kids := int32(n.numChildren())
 	s := proto.Stat{

@@ -19,8 +19,8 @@ const (
 	maxTTLMs       int64  = 0x0000_00ff_ffff_ffff // 34 years
 )
 
-// ownerKind returns the kind for an owner. Session ids must not start with 0xff, because they would look like TTL
-// nodes.
+// ownerKind returns the kind of node that an ephemeralOwner value encodes. The top byte of a
+// session id must not be 0xff, because that marks a TTL node.
 func ownerKind(owner int64) kind {
 	switch {
 	case owner == 0:

@@ -19,7 +19,8 @@ func ValidPath(path string) bool {
 		}
 	}
 	for _, c := range path {
-		// Characters above 16 bits are surrogate pairs in Java, and invalid UTF-8 is U+FFFD.
+		// These ranges also reject characters above U+FFFF, which Java sees as forbidden
+		// surrogates, and invalid UTF-8, which decodes to U+FFFD.
 		if c <= 0x1f || c >= 0x7f && c <= 0x9f || c >= 0xd800 && c <= 0xf8ff || c >= 0xfff0 {
 			return false
 		}

@@ -159,7 +159,9 @@ func (t *Tree) multiRead(ws *Watches, req *proto.MultiRequest, c Reader) (proto.
 		if size > maxMultiReadBytes {
 			return nil, proto.MarshallingError
 		}
-		switch op := op.(type) { // a part never sets a watch, even if it asks for one (ZooKeeper's Op.GetData, Op.GetChildren)
+		// As in ZooKeeper, an operation inside a multiRead never sets a watch, even if it asks for
+		// one.
+		switch op := op.(type) {
 		case *proto.GetDataRequest:
 			op.Watch = false
 		case *proto.GetChildrenRequest:
@@ -183,7 +185,7 @@ func (t *Tree) multiRead(ws *Watches, req *proto.MultiRequest, c Reader) (proto.
 	return m, proto.OK
 }
 
-// below returns the number of nodes below a node.
+// below returns the number of descendants of n.
 func (n *node) below() int {
 	if n.kids == nil {
 		return 0

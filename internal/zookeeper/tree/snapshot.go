@@ -59,8 +59,9 @@ func (t *Tree) Snapshot() *Snapshot {
 	return s
 }
 
-// Next returns up to limit further nodes, parents before their children, and whether there may be more. Only one
-// goroutine may use the tree during the call. Transactions may be applied between two calls.
+// Next passes up to limit further nodes to yield, parents before their children, and reports
+// whether there may be more. No other goroutine may use the tree during the call. Transactions may
+// be applied between two calls.
 func (s *Snapshot) Next(limit int, yield func(NodeImage)) (more bool) {
 	for ; limit > 0 && !s.done; limit-- {
 		if s.at == nil {
@@ -79,9 +80,9 @@ func (s *Snapshot) Next(limit int, yield func(NodeImage)) (more bool) {
 // that zxid are replayed. Call it when Next has returned all nodes.
 func (s *Snapshot) End() (zxid int64, digest proto.TxnDigest) { return s.t.zxid, *s.t.Digest() }
 
-// advance moves to the next node: the first child, or else the next sibling of the node or of the nearest ancestor
-// that has one. If the node was deleted, it continues after its position. If it was created again with children,
-// replaying the transactions creates them.
+// advance moves to the next node in depth-first order, and returns false at the end of the tree. If
+// the current node has been deleted, advance continues after its path. If that path was created
+// again, its new children are skipped, because the replay of the log creates them.
 func (s *Snapshot) advance() bool {
 	if s.at.kids != nil { // a deleted node has no children
 		s.at = s.at.kids.first()

@@ -30,7 +30,8 @@ type Options struct {
 	AnySASLUser string
 }
 
-// Tree is the state that results from the log: nodes, and sessions, which own ephemeral nodes.
+// Tree is the state that the transaction log produces: the znodes, and the sessions that own
+// ephemeral znodes.
 type Tree struct {
 	opts     Options
 	root     *node
@@ -64,7 +65,9 @@ func New(opts Options) *Tree {
 	}
 	t.root.data = []byte{}
 	config := t.find("/zookeeper/config")
-	config.aversion = -1 // ZooKeeper restricted its ACL at the creation without counting a change (ZOOKEEPER-2014)
+	// ZooKeeper restricts the ACL of this node at its creation, and leaves the ACL version at -1
+	// (ZOOKEEPER-2014).
+	config.aversion = -1
 	t.replaceACL(config, []proto.ACL{{Perms: proto.PermRead, ID: proto.ID{Scheme: "world", ID: "anyone"}}})
 	return t
 }
@@ -83,15 +86,15 @@ func empty(opts Options) *Tree {
 // Zxid returns the zxid of the last applied transaction, including failed ones.
 func (t *Tree) Zxid() int64 { return t.zxid }
 
-// Digest returns ZooKeeper's digest of the tree (ZooKeeper's DigestCalculator, version 2). It must be written with the last
-// applied transaction.
+// Digest returns the checksum of the whole tree, as version 2 of ZooKeeper's DigestCalculator
+// computes it. It belongs in the log entry of the last applied transaction.
 func (t *Tree) Digest() *proto.TxnDigest {
 	return &proto.TxnDigest{Version: digestVersion, Tree: t.digest}
 }
 
 // Counts are statistics of the tree.
 type Counts struct {
-	Nodes      int   // including the root
+	Nodes      int   // the number of nodes, including the root
 	Ephemerals int   // the number of ephemeral nodes
 	Sessions   int   // open sessions
 	DataBytes  int64 // size of all paths and data
@@ -123,8 +126,9 @@ func (t *Tree) Ephemerals(session int64) []string { return sortedPaths(t.ephemer
 // EphemeralOwners returns the sorted ids of sessions that own ephemeral nodes.
 func (t *Tree) EphemeralOwners() []int64 { return slices.Sorted(maps.Keys(t.ephemerals)) }
 
-// Orphans returns sessions that own ephemeral nodes but are not open. Like ZooKeeper (ZooKeeperServer.loadData), a
-// server must close them after loading. Logs of this server never have any.
+// Orphans returns the ids of sessions that own ephemeral nodes but are not open. Like ZooKeeper
+// (ZooKeeperServer.loadData), a server must close them after loading. Such sessions never occur in
+// logs that gregor has written.
 func (t *Tree) Orphans() []int64 {
 	return slices.DeleteFunc(t.EphemeralOwners(), func(id int64) bool {
 		_, open := t.sessions[id]
@@ -193,9 +197,9 @@ func (t *Tree) addNode(path string, parent, n *node) {
 	}
 }
 
-// removeNode removes a node and all nodes below it. A normal delete has no children. A delete that is replayed on a fuzzy
-// snapshot may find children that were created after the node was created again; later transactions create them
-// again.
+// removeNode removes a node and all its descendants. A deleted node can have descendants only
+// during a replay: the snapshot may already contain a newer node at the same path, with children.
+// Later transactions of the replay create these nodes again.
 func (t *Tree) removeNode(path string, n *node) {
 	for n.numChildren() > 0 {
 		c := n.kids.first()

@@ -72,9 +72,10 @@ func NewWatches() *Watches {
 // Len returns the number of watches. Like ZooKeeper it counts a persistent one twice.
 func (ws *Watches) Len() int { return ws.total }
 
-// Fire calls yield for each watcher that waits for one of the events, in the order in which a connection must send
-// them, and for each event in the order of watchers. One-shot watches are removed before yield is called, so that a
-// new watch is not confused with the old one. The caller must check whether a watcher may read the node.
+// Fire calls yield for each pair of an event and a watcher that the event triggers. The calls
+// follow the order of events, and within an event the order of the watchers' numbers. One-shot
+// watches are removed before yield is called, so that a new watch is not confused with the fired
+// watch. The caller must check whether a watcher may read the node.
 func (ws *Watches) Fire(events []Event, yield func(Watcher, Event)) {
 	var hit, deleted []Watcher
 	for _, e := range events {
@@ -98,9 +99,9 @@ func (ws *Watches) Fire(events []Event, yield func(Watcher, Event)) {
 	}
 }
 
-// trigger appends to hit the watchers of a path's children if child is set, or else of its data,
-// and removes their one-shot watches. If recursive is set, it includes recursive watches on the
-// path and its ancestors.
+// trigger appends the watchers of path to hit, and removes their one-shot watches. It selects child
+// watches if child is set, and data watches otherwise. If recursive is set, it includes recursive
+// watches on the path and its ancestors.
 func (ws *Watches) trigger(hit []Watcher, path string, child, recursive bool) []Watcher {
 	if p := ws.paths[path]; p != nil {
 		fired := 0
@@ -152,7 +153,7 @@ func (ws *Watches) forget(w watch) {
 	}
 }
 
-// shrink removes a path without watches.
+// shrink removes p from ws.paths if p has no watches left.
 func (ws *Watches) shrink(p *watched) {
 	if len(p.by) == 0 {
 		p.by = nil
