@@ -53,7 +53,7 @@ func readSnapshot(fsys vfs.FS, path string, load Loader) (err error) {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil {
 		return err
@@ -275,7 +275,7 @@ func looksWhole(fsys vfs.FS, path string) bool {
 	if err != nil {
 		return false
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil || size < 10 {
 		return false

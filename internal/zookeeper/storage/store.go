@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -88,18 +87,10 @@ func Open(o Options) (_ *Store, err error) {
 // the entries that already exist, because an earlier process may have been killed before it synced
 // them.
 func makeDir(fsys vfs.FS, dir string) error {
-	dir = filepath.Clean(dir)
 	if err := fsys.MkdirAll(dir); err != nil {
 		return err
 	}
-	for parent := filepath.Dir(dir); parent != dir; dir, parent = parent, filepath.Dir(parent) {
-		if err := fsys.SyncDir(parent); errors.Is(err, fs.ErrPermission) {
-			return nil // an earlier server cannot have created anything in an inaccessible parent
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
+	return vfs.SyncAbove(fsys, dir)
 }
 
 // checkDirs returns an error if a separate log directory contains snapshots, or the snapshot
@@ -216,7 +207,7 @@ func (s *Store) loadLog(ctx context.Context, path string, last bool, load Loader
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ func (c *Client) lastTransaction(addr string) (zxid int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	if _, err := io.WriteString(conn, "srvr"); err != nil {

@@ -88,7 +88,7 @@ func copyFile(fsys vfs.FS, from, to string) error {
 	if err != nil {
 		return err
 	}
-	defer source.Close()
+	defer func() { _ = source.Close() }()
 	size, err := source.Size()
 	if err != nil {
 		return err

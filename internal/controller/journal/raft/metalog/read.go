@@ -139,7 +139,7 @@ func (l *Log) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) 
 	if err != nil {
 		return nil, 0, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, err := f.Size()
 	if err != nil {
 		return nil, 0, err

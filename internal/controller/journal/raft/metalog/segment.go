@@ -90,7 +90,7 @@ func (s *segment) cutTail(pos int64) error {
 
 func (s *segment) close() {
 	if s.log != nil {
-		s.log.Close()
+		_ = s.log.Close()
 	}
 	if s.index != nil {
 		s.index.Close()
