@@ -35,7 +35,7 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) > 0 {
-		switch args[0] { // the harness starts this program again for its helper processes
+		switch args[0] { // subcommands, including the processes that the harness starts
 		case "limit":
 			return harness.ServeLimit(ctx, args[1:])
 		case "touch":

@@ -28,7 +28,7 @@ type waitingChanges struct {
 	baselinesZxid int64
 }
 
-func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err error) {
+func (m *Mirror) listChanges(f *fence, open []requestZnode) (w waitingChanges, err error) {
 	w = waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
 	for _, r := range open {
 		w.zxids[r.created] = true
@@ -44,7 +44,7 @@ func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err er
 // change in the znode of its user or broker. Such a controller ignores change notifications, so
 // values that it wrote after the notification are newer and must win. This release records newer
 // values below overtakenPath instead.
-func (w waitingChanges) overwritten(entity znode, change configChange, announcement request) bool {
+func (w waitingChanges) overwritten(entity znode, change configChange, announcement requestZnode) bool {
 	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
 	}
@@ -68,7 +68,7 @@ var errSkipped = errors.New("its znode below " + changesPath + " was locked, and
 
 // readChange determines which settings the change notification r sets or deletes. It returns nil if
 // there is nothing to apply.
-func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange, error) {
+func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedChange, error) {
 	if !r.isReadable() {
 		return nil, gozk.ErrNoAuth
 	}
@@ -126,7 +126,7 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 
 // withOwnValues handles a change notification from gregor's kafka-configs, which contains the
 // changed values itself. It returns the change to apply, or nil if a newer write has superseded it.
-func (m *Mirror) withOwnValues(change configChange, entity znode, r request, waiting waitingChanges) (*announcedChange, error) {
+func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode, waiting waitingChanges) (*announcedChange, error) {
 	if waiting.overwritten(entity, change, r) {
 		m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
 		return nil, nil
@@ -155,7 +155,7 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r request, wai
 
 // withValuesOfZnode handles a change notification from Apache Kafka's kafka-configs, which only
 // names a znode. It derives the change from the data of that znode.
-func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request) (*announcedChange, error) {
+func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r requestZnode) (*announcedChange, error) {
 	s := r.under.s
 	p := change.path()
 	values, err := zkdata.ParseConfig(entity.data)
@@ -195,7 +195,7 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request)
 // warnOfOutdated logs the settings in which a znode still differs from the metadata after a change.
 // These values are treated as stale and are not applied, but the user of the tool may have intended
 // them.
-func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r request) {
+func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r requestZnode) {
 	image := m.currentImage()
 	var actual map[string]string
 	if change.isOfBroker() {

@@ -151,7 +151,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 		delete(m.configsCopy.leftOut, p)
 		m.configsCopy.written = nil
 	}
-	maps.DeleteFunc(m.entities.stuck, func(r request, _ bool) bool { return !slices.Contains(open, r) })
+	maps.DeleteFunc(m.entities.stuck, func(r requestZnode, _ bool) bool { return !slices.Contains(open, r) })
 	var stuck error
 	for _, r := range open {
 		p := r.path
@@ -181,7 +181,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(left, func(r request) bool { return !slices.Contains(open, r) }) {
+	if slices.ContainsFunc(left, func(r requestZnode) bool { return !slices.Contains(open, r) }) {
 		m.signal() // a notification's data has changed, which the watch does not report
 		return errChangesWaiting
 	}
@@ -193,7 +193,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 
 // skipAnnouncement marks an announcement that cannot be applied as skipped. Later changes may now overwrite
 // its settings, so the mark ensures that its values are never applied.
-func (m *Mirror) skipAnnouncement(r request) error {
+func (m *Mirror) skipAnnouncement(r requestZnode) error {
 	if m.entities.stuck[r] {
 		return nil
 	}
@@ -224,7 +224,7 @@ func (m *Mirror) logRefusal(change configChange, reason error) {
 	m.log.Error("a change of kafka-configs --zookeeper is not applied", "entity", change.Entity, "error", reason)
 }
 
-func (m *Mirror) applyChange(r request, waiting *waitingChanges) (err error) {
+func (m *Mirror) applyChange(r requestZnode, waiting *waitingChanges) (err error) {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()
 	if m.rereadMarkers {

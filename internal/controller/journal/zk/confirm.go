@@ -23,12 +23,12 @@ const brokerWait = 4 * time.Second
 // confirmEmptied reads the request znodes at paths, schedules the deletion of each finished request
 // once, and returns the unfinished requests in order. The parameter empty is the data that marks a
 // request as finished.
-func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []request, err error) {
+func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []requestZnode, err error) {
 	requests, err := m.readRequests(f, paths)
 	if err != nil {
 		return nil, err
 	}
-	var batch []request
+	var batch []requestZnode
 	for _, r := range requests {
 		if r.data != empty {
 			open = append(open, r)
@@ -45,7 +45,7 @@ func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []
 // confirm deletes the znodes of finished requests once the broker of this node has applied their
 // changes. All requests must have the same parent. If this node loses the leadership, the next
 // leader deletes the remaining znodes.
-func (m *Mirror) confirm(f *fence, batch []request) {
+func (m *Mirror) confirm(f *fence, batch []requestZnode) {
 	defer func() {
 		for _, r := range batch {
 			m.confirming.Delete(r)

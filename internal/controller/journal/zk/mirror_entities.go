@@ -48,7 +48,7 @@ type copiedEntities struct {
 	doubtful     bool
 	usersCreated int64 // the zxid of the creation of usersPath
 
-	stuck map[request]bool // the announcements that could not be applied
+	stuck map[requestZnode]bool // the announcements that could not be applied
 	// newAndUnreadable contains the unreadable znodes of users and brokers that have no settings in
 	// the metadata yet. Their announcements stay pending until the brokers may read the znodes.
 	newAndUnreadable subtrees
@@ -58,7 +58,7 @@ type copiedEntities struct {
 }
 
 func newCopiedEntities() copiedEntities {
-	return copiedEntities{touched: subtrees{}, spared: unannounced{}, erased: erasedCredentials{}, stuck: map[request]bool{}, newAndUnreadable: subtrees{}}
+	return copiedEntities{touched: subtrees{}, spared: unannounced{}, erased: erasedCredentials{}, stuck: map[requestZnode]bool{}, newAndUnreadable: subtrees{}}
 }
 
 // rereadEntities prepares an incremental update from the znodes in old to the znodes in want. Tools

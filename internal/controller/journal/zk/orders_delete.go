@@ -44,7 +44,7 @@ type deleteOrders struct{ *orders }
 
 // deletion is a request below /admin/delete_topics.
 type deletion struct {
-	request
+	requestZnode
 	// id identifies the topic that currently has the requested name. It is zero if there is no such
 	// topic.
 	id metadata.UUID
@@ -93,7 +93,7 @@ func (o *deleteOrders) carryOut() error {
 // bindAll ties each deletion request to the id of the topic that currently has the requested name,
 // so that the request cannot delete a later topic with that name. A request that is already tied to
 // a topic stays unchanged.
-func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
+func (o *deleteOrders) bindAll(open []requestZnode) ([]deletion, error) {
 	stored, err := o.readStoredBindings(open)
 	if err != nil || len(open) == 0 {
 		return nil, err
@@ -104,7 +104,7 @@ func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 	err = o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
 		for i, r := range open {
 			topic := image.Topic(path.Base(r.path))
-			deletions[i] = deletion{request: r, current: bindingOf(topic)}
+			deletions[i] = deletion{requestZnode: r, current: bindingOf(topic)}
 			if topic != nil {
 				deletions[i].id = topic.ID
 			}
@@ -118,7 +118,7 @@ func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 		d := &deletions[i]
 		err := o.bind(d, cmp.Or(stored[d.path], d.current))
 		if d.stuck != nil && stored[d.path] == "" {
-			return o.storeBinding(d.request, d.current)
+			return o.storeBinding(d.requestZnode, d.current)
 		}
 		return err
 	})
@@ -131,7 +131,7 @@ func (o *deleteOrders) bind(d *deletion, binding string) error {
 	if isBinding(d.data) {
 		return nil
 	}
-	err := o.m.rewriteRequest(d.request, []byte(binding))
+	err := o.m.rewriteRequest(d.requestZnode, []byte(binding))
 	if isStuck(err) {
 		d.stuck = fmt.Errorf("%w; delete the znode, and use kafka-topics --delete", err)
 		return nil
@@ -141,7 +141,7 @@ func (o *deleteOrders) bind(d *deletion, binding string) error {
 	}
 	n, err := o.m.readRequest(o.f, d.path)
 	if n.stat != nil {
-		d.request = newRequest(o.f, d.path, n)
+		d.requestZnode = newRequest(o.f, d.path, n)
 	}
 	return err
 }
@@ -149,16 +149,16 @@ func (o *deleteOrders) bind(d *deletion, binding string) error {
 // deleteTopics executes the deletion requests that bindAll has returned, and schedules the removal
 // of their znodes.
 func (o *deleteOrders) deleteTopics(deletions []deletion) error {
-	var requests []request
+	var requests []requestZnode
 	for _, d := range deletions {
-		requests = append(requests, d.request)
+		requests = append(requests, d.requestZnode)
 	}
 	paths := pathsOf(requests)
 	o.m.log.Info("deleting topics as requested in ZooKeeper", "znodes", Examples(paths))
 	if err := o.askToDelete(deletions); err != nil {
 		return err
 	}
-	_, failure := tryEach(requests, func(r request) error { return o.m.emptyRequest(r, emptyDeletion) })
+	_, failure := tryEach(requests, func(r requestZnode) error { return o.m.emptyRequest(r, emptyDeletion) })
 	_, err := o.m.confirmEmptied(o.f, paths, emptyDeletion)
 	return cmp.Or(err, failure)
 }

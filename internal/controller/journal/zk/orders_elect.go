@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	gozk "github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,15 +37,13 @@ func (o *electOrders) carryOut() error {
 }
 
 func (o *electOrders) elect(partitions []ordered) error {
-	req := kmsg.NewPtrElectLeadersRequest()
-	req.Version, req.Topics = 2, []kmsg.ElectLeadersRequestTopic{}
 	var ids []ident.TopicPartition
 	for _, p := range partitions {
 		ids = append(ids, ident.TopicPartition{Topic: p.Topic, Partition: p.Partition})
 	}
-	ident.ByTopic(ids, func(topic string, numbers []int32) {
-		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: topic, Partitions: numbers})
-	})
+	const timeoutMs = 60_000
+	req := request.NewElectLeaders(request.PreferredElection, ids, timeoutMs)
+	req.Version = 2
 	o.m.log.Info("electing preferred leaders as requested in ZooKeeper", "znode", electPath, "partitions", len(partitions))
 	answer, err := o.ask(req)
 	if err != nil {

@@ -23,18 +23,18 @@ type storedBinding struct {
 
 // mayBelongTo reports whether the binding may have been stored for the request r. In case of doubt
 // it returns true, which is safe: a wrong binding can only prevent a deletion.
-func (b storedBinding) mayBelongTo(r request) bool {
+func (b storedBinding) mayBelongTo(r requestZnode) bool {
 	return b.Zxid == r.zxid || b.Zxid == 0 || !r.isReadable()
 }
 
 // readStoredBindings returns the topic bindings that are stored below bindingsPath for the given
 // pending deletions, by the path of the request. It deletes all other stored bindings.
-func (o *deleteOrders) readStoredBindings(open []request) (map[string]string, error) {
+func (o *deleteOrders) readStoredBindings(open []requestZnode) (map[string]string, error) {
 	names, err := o.f.s.list(o.m.ctx, bindingsPath)
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
-	byTopic := map[string]request{}
+	byTopic := map[string]requestZnode{}
 	for _, r := range open {
 		byTopic[path.Base(r.path)] = r
 	}
@@ -60,7 +60,7 @@ func (o *deleteOrders) readStoredBindings(open []request) (map[string]string, er
 
 // storeBinding records below bindingsPath which topic a deletion request refers to. It is used if
 // the request's own znode cannot be written.
-func (o *deleteOrders) storeBinding(r request, binding string) error {
+func (o *deleteOrders) storeBinding(r requestZnode, binding string) error {
 	data, _ := json.Marshal(storedBinding{r.zxid, binding}) // numbers and strings always encode
 	s := o.f.s
 	for _, create := range (ops{s.create(bindingsPath, nil, 0), s.create(path.Join(bindingsPath, path.Base(r.path)), data, 0)}) {

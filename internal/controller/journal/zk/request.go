@@ -8,9 +8,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// request is a znode below /admin or /config/changes, as the leader has read it. Its author may
+// requestZnode is a znode below /admin or /config/changes, as the leader has read it. Its author may
 // write another request into the same znode at any time.
-type request struct {
+type requestZnode struct {
 	under   *fence
 	path    string
 	data    string
@@ -19,13 +19,13 @@ type request struct {
 	zxid int64
 }
 
-func newRequest(f *fence, p string, n znode) request {
-	return request{under: f, path: p, data: string(n.data), created: n.stat.Czxid, zxid: n.stat.Mzxid}
+func newRequest(f *fence, p string, n znode) requestZnode {
+	return requestZnode{under: f, path: p, data: string(n.data), created: n.stat.Czxid, zxid: n.stat.Mzxid}
 }
 
-func (r request) isReadable() bool { return r.zxid != 0 }
+func (r requestZnode) isReadable() bool { return r.zxid != 0 }
 
-func pathsOf(requests []request) (paths []string) {
+func pathsOf(requests []requestZnode) (paths []string) {
 	for _, r := range requests {
 		paths = append(paths, r.path)
 	}
@@ -43,7 +43,7 @@ func (m *Mirror) readRequest(f *fence, p string) (znode, error) {
 }
 
 // readRequests reads the requests at paths, in the given order. It skips missing znodes.
-func (m *Mirror) readRequests(f *fence, paths []string) (requests []request, err error) {
+func (m *Mirror) readRequests(f *fence, paths []string) (requests []requestZnode, err error) {
 	found := make([]znode, len(paths))
 	err = parallel(len(paths), window, func(i int) (err error) {
 		found[i], err = m.readRequest(f, paths[i])
@@ -66,7 +66,7 @@ func (m *Mirror) readRequests(f *fence, paths []string) (requests []request, err
 // A multi can only check the version, which starts at 0 for each new znode. So the zxid is compared
 // before each attempt. That leaves one round trip in which a znode that is deleted and created
 // again is mistaken for the original.
-func (m *Mirror) changeRequest(r request, change func(s *session, version int32) ops) error {
+func (m *Mirror) changeRequest(r requestZnode, change func(s *session, version int32) ops) error {
 	f := r.under
 	err := f.s.retry(m.ctx, func() error {
 		n, err := m.readRequest(f, r.path)
@@ -88,17 +88,17 @@ func (m *Mirror) changeRequest(r request, change func(s *session, version int32)
 	return nil
 }
 
-func (m *Mirror) setRequest(r request, data []byte) error {
+func (m *Mirror) setRequest(r requestZnode, data []byte) error {
 	return m.changeRequest(r, func(s *session, version int32) ops { return ops{s.set(r.path, data, version)} })
 }
 
-func (m *Mirror) deleteRequest(r request) error {
+func (m *Mirror) deleteRequest(r requestZnode) error {
 	return m.changeRequest(r, func(s *session, version int32) ops { return ops{s.delete(r.path, version)} })
 }
 
 // rewriteRequest replaces the data of a request. If the controller may not read or write the znode,
 // it deletes the znode and creates it again, which needs only permissions on the parent.
-func (m *Mirror) rewriteRequest(r request, data []byte) error {
+func (m *Mirror) rewriteRequest(r requestZnode, data []byte) error {
 	if r.isReadable() {
 		if err := m.setRequest(r, data); !errors.Is(err, gozk.ErrNoAuth) {
 			return err
@@ -109,7 +109,7 @@ func (m *Mirror) rewriteRequest(r request, data []byte) error {
 
 // emptyRequest marks an executed request as finished, by overwriting its znode with the no-op data
 // in the parameter empty. If the ACL forbids that write, the request is deleted at once.
-func (m *Mirror) emptyRequest(r request, empty string) error {
+func (m *Mirror) emptyRequest(r requestZnode, empty string) error {
 	err := m.setRequest(r, []byte(empty))
 	if errors.Is(err, gozk.ErrNoAuth) {
 		return m.deleteRequest(r)
@@ -124,7 +124,7 @@ func isStuck(err error) bool {
 }
 
 // tryEach calls try for each request. It returns the requests that have failed, and the first error.
-func tryEach(requests []request, try func(request) error) (failed []request, err error) {
+func tryEach(requests []requestZnode, try func(requestZnode) error) (failed []requestZnode, err error) {
 	errs := make([]error, len(requests))
 	_ = parallel(len(requests), window, func(i int) error {
 		errs[i] = try(requests[i])
